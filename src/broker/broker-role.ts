@@ -81,7 +81,7 @@ export interface BrokerRoleParts {
   readonly authorizer: Authorizer | null
   /** Handles the requests that this broker sends to itself. */
   readonly ownRequests: LocalRequests
-  /** Handles this broker's Produce requests to itself. They need a raw handler, which `ownRequests` cannot run. */
+  /** Handles this broker's Produce requests to itself. Their handler reads raw bytes, unlike those of `ownRequests`. */
   readonly ownProduce: LocalRequests
   /** Sends requests to any broker. */
   readonly brokers: Pick<OwnRequests, 'call'>
@@ -372,7 +372,8 @@ export class BrokerRole {
 
   #makeStalls(): StallLink {
     const { config, directories, watches, quorum } = this.#parts
-    // This is needed even with stall detection off, to bring back replicas that an earlier process gave up in a stall.
+    // Create the link even if stall detection is off. An earlier process may have given up replicas because their disk
+    // stalled, and this process must bring them back.
     const isOff = config.get('log.dir.stall.timeout.ms') === 0
     const servingStates = new ServingStates({
       ...directories,
@@ -401,7 +402,8 @@ export class BrokerRole {
     const { node } = config
     const { data } = directories
     const answerMsMax = config.get('broker.session.timeout.ms') / 2
-    // Identify each directory by its lock file, because no process writes or renames that file.
+    // The page cache id must change if a directory is replaced by a copy. The lock file is a good marker for that,
+    // because no process writes or renames it.
     const files = data.filter(({ offline }) => offline === null).map(({ path }) => `${path}/${lockName}`)
     const reporting = reportingFeature(ports.pageCacheId?.(files) ?? null)
     const registration = () => ({

@@ -44,7 +44,8 @@ export class DynamicConfig implements MetadataSubscriber {
     const isFirst = this.#image === null
     this.#image = image
     if (!delta.configs.some(({ type }) => type === ResourceType.BROKER)) {
-      // Always notify on the first image, because the node may have started with stored options that are now deleted.
+      // Notify on the first image even if it has no broker options. The node may have started with dynamic options from
+      // its own disk that have since been deleted.
       if (isFirst) this.#onChange(this.#current)
       return
     }

@@ -197,7 +197,7 @@ export class Node {
     return this.#leaving
   }
 
-  /** After controlled shutdown, close the broker listeners at once, even if the node still runs as a controller. */
+  /** Performs the controlled shutdown, then closes the broker listeners, even if the controller keeps running. */
   async #leave(): Promise<void> {
     await this.#broker?.leave()
     this.#closeOwnRequests()

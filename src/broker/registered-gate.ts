@@ -6,9 +6,7 @@ import { MetadataState } from '../metadata/state/metadata-state.js'
  * Withholds metadata from subscribers that act on partitions until this process is registered. Earlier metadata is
  * about the previous process of this broker, and may name it as leader in an epoch whose records a crash destroyed.
  * The controller removes these leaderships before it registers the new process, so subscribers never see them.
- *
- *   ... leader 3, epoch 0 | broker 3 registers anew: leader 2, epoch 1 | ...
- *   withheld -------------> the first metadata that subscribers get
+ * After the registration, each subscriber gets the whole image as its first delta.
  */
 export function gateUntilRegistered(
   nodeId: number,

@@ -99,7 +99,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   #waiting: Request[] = []
   /** Requests that wait for a commit. */
   readonly #held = new Set<Request>()
-  /** When the current wait for a commit began. Reset whenever the broker sessions are extended. */
+  /** The start of the commit wait that `#extendSessions` has not yet added to the broker sessions. */
   #heldSince: Millis = 0
   #committedOffset = -1
   #appendedOffset = -1
@@ -234,7 +234,8 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       this.#settle(request, () => request.reject(refusal(error)))
       if (!(error instanceof ApiError || error instanceof RecordBatchTooLargeError)) {
         if (!(error instanceof NotLeaderError)) logger.error({ err: error }, 'a controller command failed')
-        // Resign if some appended records were not replayed, so that the state is rebuilt from the log.
+        // If the command failed between appending and replaying its records, the in-memory state no longer matches the
+        // log. Resign, so that the state is rebuilt from the log.
         if (this.#controller === controller && controller.state.offset !== this.#appendedOffset) this.#resign(error)
       }
       return

@@ -57,7 +57,7 @@ export interface PublishedMetadata {
   waitFor(offset: number): Promise<void>
 }
 
-/** A partition before and after a TopicDelta. */
+/** Returns one partition's state before and after a topic change. */
 export function partitionChange(change: TopicDelta, partition: number): Change<PartitionImage> {
   return {
     before: change.before?.partitions[partition] ?? null,

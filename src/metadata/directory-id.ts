@@ -7,7 +7,7 @@ export const DirectoryId = {
   MIGRATING: ZERO_UUID,
   /** The broker has several directories and has not reported which one it chose. */
   UNASSIGNED: 'AAAAAAAAAAAAAAAAAAAAAQ',
-  /** The directory is offline, or it is stalled and the broker has left the partition to the other replicas. */
+  /** The directory is offline. A broker also reports this for a stalled disk, so that other replicas take over. */
   LOST: 'AAAAAAAAAAAAAAAAAAAAAg',
 } as const
 

@@ -25,7 +25,6 @@ export interface MetadataImage {
   readonly delegationTokens: DelegationTokensImage
 }
 
-/** Finalized features. */
 export interface FeaturesImage {
   /** The finalized metadata.version; the lowest supported one if the log does not contain any. */
   readonly metadataVersion: number
@@ -91,7 +90,7 @@ export interface TopicsImage {
   byId(id: string): TopicImage | undefined
   partition(name: string, partition: number): PartitionImage | undefined
   partitionById(id: string, partition: number): PartitionImage | undefined
-  /** Whether the replica on `nodeId` is known to have lost an unclean election, and has not rejoined the ISR. */
+  /** Whether an unclean election passed over the replica on `nodeId`, and it has not rejoined the ISR since. */
   isPassedOver(id: string, partition: number, nodeId: number): boolean
   /** All topics in any order. */
   all(): IterableIterator<TopicImage>

@@ -128,5 +128,5 @@ export interface SnapshotImage {
   readonly records: Iterable<MetadataRecord>
 }
 
-/** Returns the state for a snapshot; null if it is not possible now (during a metadata transaction). */
+/** Returns the state to write to a snapshot, or null while a metadata transaction is open. */
 export type SnapshotSource = () => SnapshotImage | null

@@ -1,6 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 
-/** A block of producer ids for this broker. */
 export interface ProducerIdBlock {
   readonly producerIdStart: number
   readonly producerIdLen: number

@@ -26,12 +26,11 @@ export interface PublishedWait {
 }
 
 /**
- * Replays committed metadata into the image of this node and calls the subscribers:
+ * Replays committed metadata into the image of this node and calls the subscribers.
  *
- *   committed batches -> one step: replay, delta -> subscriber, subscriber, … -> waiting callers
- *
- * Batches that arrive together form one step. The next step starts when the last subscriber has finished. A subscriber
- * must not wait for the controller, because the controller's response may wait for a step.
+ * Each step replays the batches that have arrived, passes the delta to one subscriber after another, and then wakes the
+ * callers that wait for those offsets. Steps never overlap. So a subscriber must not wait for the controller: the
+ * controller's response may be waiting for the next step, which would be a deadlock.
  */
 export class MetadataPublisher implements MetadataLogListener, PublishedMetadata {
   readonly #state = new MetadataState()
@@ -107,7 +106,7 @@ export class MetadataPublisher implements MetadataLogListener, PublishedMetadata
     else this.#passControlBatches()
   }
 
-  /** Publishes the offset of the last control batch if no earlier batch is waiting. */
+  /** Control batches change no metadata, so advance the published offset past them once no earlier batch is queued. */
   #passControlBatches(): void {
     if (this.#waiting.length > 0 || this.#controlOffset <= this.#publishedOffset) return
     this.#publishedOffset = this.#controlOffset

@@ -16,7 +16,7 @@ export interface VoterLink {
   readonly address: string
   /** Why `to` is not reachable at `address`; null if it is. */
   readonly problem: string | null
-  /** An alternative address at which `from` reaches `to` although `address` fails; null if there is none. */
+  /** Another address at which voter `from` can reach voter `to` when `address` fails; null if there is none. */
   readonly detour: string | null
 }
 

@@ -160,7 +160,7 @@ export interface QuorumChange {
  * The voter sets and kraft versions in the log. A set applies as soon as its record is appended, even if it is not
  * committed. If the log is truncated below the record, the previous set applies again.
  *
- *   static [1 2 3] | offset -1 (snapshot 0-0) [1] | offset 17 [1 2] | offset 40 [1 2 3]
+ * The voters of the bootstrap snapshot count as a record at offset -1. Without any record, the static voters apply.
  */
 export class QuorumHistory {
   readonly #staticVoters: VoterSet

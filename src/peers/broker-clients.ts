@@ -44,7 +44,7 @@ export interface ConnectedBrokersParts {
   readonly callsMax: number
 }
 
-/** Close idle connections after this fraction of the idle timeout, so the peer cannot close one mid-request. */
+/** We close an idle connection after this fraction of the idle timeout, before the peer can close it mid-request. */
 const IDLE_SHARE = 0.9
 
 /**

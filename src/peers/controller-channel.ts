@@ -26,7 +26,6 @@ export interface ControllerChannel {
   ): Promise<DecodedFields<R>>
 }
 
-/** Where the active controller is. */
 export type ControllerPlace =
   /** The active controller runs in this process. */
   | { readonly kind: 'local' }
@@ -56,7 +55,6 @@ const BACK_OFF = doubling(10, 200)
 /** How long the connection to a former controller stays open for responses in flight. */
 const LAST_RESPONSES_MS: Millis = 100
 
-/** The connection to a controller. */
 interface Link {
   readonly place: ControllerPlace & { readonly kind: 'remote' }
   readonly peer: Promise<VersionedPeer>

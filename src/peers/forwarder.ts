@@ -80,7 +80,7 @@ export class Forwarder {
     return response
   }
 
-  /** Waits for this node to catch up on committed metadata. Errors are only logged, as the request has succeeded. */
+  /** Waits until this node has all committed metadata. A failure is just logged: the request itself has succeeded. */
   async catchUp(deadline: Millis): Promise<void> {
     try {
       await this.confirm(deadline)

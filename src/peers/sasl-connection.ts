@@ -198,7 +198,8 @@ export class SaslConnection implements Connection {
 
   #onClose(error: Error | null): void {
     this.#isClosed = true
-    // Abort the login only if it awaits a response. Otherwise a refusal that just arrived gives a better error.
+    // Abort the login only if it is waiting for a response. If the peer sent a refusal just before closing, the login
+    // is about to fail with that refusal, which says more than "connection closed".
     if (this.#onLoginResponse !== null) this.#abortLogin?.(error ?? new Error(CLOSED))
     for (const { done } of this.#held.splice(0)) done?.()
     this.#handler?.onClose(this.#failure ?? error)

@@ -83,7 +83,7 @@ export class VersionedPeer {
     const version = Math.min(range?.max ?? -1, api.versions.to)
     if (range === undefined || version < Math.max(range.min, minVersion, api.versions.from)) {
       const message = `${this.address} does not support ${api.name} version ${minVersion} or later`
-      // A peer without this API counts as unreachable, because the address may be that of the wrong kind of listener.
+      // Report a peer without this API as unreachable: we may have reached the wrong kind of listener.
       if (range === undefined) network.reachability?.failed(options, message, beganAt)
       throw new UnsupportedVersionError(message, range === undefined)
     }

@@ -87,7 +87,7 @@ export class RaftDriver implements MetadataLog {
   #queue: RaftEvent[] = []
   #isStepping = false
   #nextTicket: Ticket = 1
-  /** Counts truncations and installed snapshots. */
+  /** Counts truncations and installed snapshots, so that a pending read can tell that its records were replaced. */
   #cuts = 0
   #lastHeardLeader: { readonly nodeId: number; readonly at: Millis } | null = null
   #timer: Timer | null = null
@@ -145,7 +145,7 @@ export class RaftDriver implements MetadataLog {
     if (this.#state === 'faulty') return
     if (this.#state !== 'new') throw new Error('the raft driver was already started')
     this.#state = 'running'
-    // Hold back all messages until the files that the recovery repaired are written.
+    // Startup may have repaired files on disk. Send no messages until those repairs are written.
     this.#guarded(() => this.#holdUntilWritten())
     this.guard.announceRecovery()
     this.#post({ type: 'start' })
@@ -264,7 +264,7 @@ export class RaftDriver implements MetadataLog {
     return result
   }
 
-  /** Returns `ask` as a standalone function with `onGone` bound. */
+  /** Returns a function that calls `ask`. Each call uses `onGone` to cancel itself if its requester goes away. */
   asker(onGone?: (giveUp: () => void) => void): Ask {
     return call => this.ask(call, onGone)
   }
@@ -426,7 +426,7 @@ export class RaftDriver implements MetadataLog {
     })
   }
 
-  /** Runs `work`, and stops the node if it throws, because the log and the machine may then disagree. */
+  /** Runs `work`. If it throws, stops the node, because the raft state machine may no longer match the log on disk. */
   #guarded(work: () => void): void {
     try {
       work()
@@ -514,7 +514,8 @@ export class RaftDriver implements MetadataLog {
   #call(effect: Extract<RaftEffect, { type: 'call' }>): void {
     const { call, correlationId } = effect
     const send = (): void => this.#send(effect)
-    // Send anonymous and broker fetches without waiting for the disk, because they cannot advance the high watermark.
+    // A voter's fetch acknowledges records, so it must wait for pending disk writes. A fetch from a broker, or one
+    // without a replica id, does not count towards the high watermark and is sent at once.
     const isFetch = call.api === 'fetch' || call.api === 'fetchSnapshot'
     if (isFetch && (call.replica.id < 0 || !this.#options.config.isController)) send()
     else this.#outbox.add(send, () => this.#raft.awaits(correlationId))
@@ -558,7 +559,8 @@ export class RaftDriver implements MetadataLog {
 
   #sync(token: number): void {
     const synced = this.#options.log.sync()
-    // Report the sync through the outbox, so that a sole voter commits nothing before its election is on disk.
+    // Report the sync through the outbox, which waits for `quorum-state` to be written. Otherwise a sole voter could
+    // commit records before its own election is on disk.
     const report = (): void => this.#post({ type: 'synced', token })
     synced.then(() => this.#outbox.add(report, () => true), this.#fail)
     this.#watch.watch(synced)

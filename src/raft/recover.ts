@@ -58,7 +58,7 @@ export function recoverMetadata(log: RaftLog, logger: Logger): Recovered {
       `the metadata log ends before the newest snapshot: continuing at offset ${endOffset}`,
     )
     log.truncateFullyAndStartAt(endOffset)
-    // Remove the older snapshots, because they would imply a wrong log start offset.
+    // Remove the older snapshots, because the log no longer has the records that follow them.
     dropCovered(snapshots, log)
   }
   const election = readQuorumState(log.io.disk, directory)

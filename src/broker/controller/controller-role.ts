@@ -107,7 +107,8 @@ export class ControllerRole {
     this.#registrar?.controllerChanged()
     this.deadBrokers?.controllerChanged(leads)
     const last = quorum.lastHeardLeader
-    // Report the previous leader's last contact time only once, because its broker may re-register afterwards.
+    // As the new leader, tell the controller when we last heard from the old leader, so that its broker is fenced
+    // sooner. Report each contact only once, because that broker may have restarted and registered since.
     if (!leads || last === null || last.nodeId === leaderId || last === this.#lastHeard) return
     this.#lastHeard = last
     this.driver.run(brokerSilentSince(last.nodeId, last.at)).catch((error: unknown) => {

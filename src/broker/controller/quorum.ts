@@ -56,7 +56,7 @@ export function openQuorum(
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
     }),
-    // Default to 0, because Kafka's default delays each commit. Appends in one event loop turn still share a sync.
+    // Default to 0, as Kafka's default delays each commit. Appends in one event loop turn are still synced together.
     lingerMs: config.staticConfig.has(LINGER) ? config.get(LINGER) : 0,
     snapshotLimits: {
       recordBytesBetween: config.get('metadata.log.max.record.bytes.between.snapshots'),

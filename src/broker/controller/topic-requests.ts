@@ -62,7 +62,7 @@ export class TopicRequests {
       while (publisher.image.topics.byName(name) === undefined && clock.now() < deadline) {
         await this.#nextMetadata(deadline)
       }
-      // The image changes before the replicas are created, so wait until the subscribers have processed it.
+      // A new topic appears in the image before the metadata subscribers create its replicas, so wait for them too.
       if (publisher.publishedOffset < publisher.image.offset) await this.#nextMetadata(deadline)
     }
     return response

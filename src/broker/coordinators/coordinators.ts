@@ -27,7 +27,6 @@ const MINUTE_MS = 60_000
 
 export type Groups = GroupCoordinator & GroupCoordinatorControl
 
-/** Creates the group coordinator. */
 export function openGroups(
   config: () => BrokerConfig,
   image: () => MetadataImage,

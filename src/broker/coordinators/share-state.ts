@@ -188,7 +188,7 @@ export class ShareDelivery {
 
   readonly leader = (): ShareLeader => (this.#leader ??= new ShareLeader(this.#options()))
 
-  /** Whether the share partition is loaded on this broker, so that its start offset is fixed. */
+  /** Whether this broker has loaded the share partition, which means that its start offset has been chosen. */
   hasStartOffset(key: ShareKey): boolean {
     return this.#leader?.hasStartOffset(key) ?? false
   }

@@ -120,7 +120,8 @@ function formatIfNew(config: BrokerConfig, ports: BrokerPorts, paths: readonly s
     const { clusterId } = properties
     if (clusterId === null) throw noClusterId(path)
     if (path === metadataLogDir) return clusterId
-    // Do not format the metadata directory if the node has data. With empty metadata, it would drop its partitions.
+    // Another directory is formatted, so this node is not new. Do not format its metadata directory: with empty
+    // metadata, the node would drop its partitions as unknown.
     throw unformatted(metadataLogDir, clusterId)
   }
   expectNeverRan(ports.disk, paths)

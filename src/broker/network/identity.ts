@@ -3,7 +3,6 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import type { Endpoint, SecurityProtocol } from '../../config/listeners.js'
 import type { RegisteredEndpoint } from '../../metadata/image.js'
 
-/** An open listener. */
 export interface BoundListener {
   readonly name: string
   readonly kind: ListenerKind

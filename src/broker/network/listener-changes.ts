@@ -4,8 +4,8 @@ import { type Endpoint, readEndpoints, readMap } from '../../config/listeners.js
 const PROTOCOL_MAP = 'listener.security.protocol.map'
 
 /**
- * Returns an error message if the dynamic options in `next` would change the node's listeners; otherwise null. Such
- * changes are rejected because an open listener keeps its address and protocol: a plaintext listener could look secure.
+ * Returns an error message if the dynamic options in `next` would change the node's listeners; otherwise null. An open
+ * listener keeps its address and protocol, so after such a change the options could show TLS for a plaintext listener.
  */
 export function listenersProblem(next: BrokerConfig): string | null {
   const { listeners, securityProtocols } = next.node

@@ -56,8 +56,8 @@ export class OwnChannel implements Channel, Responses, Response {
   }
 
   /**
-   * Resolves `frame` with a copy of the response. The copy is deferred until the current turn ends, because a failed
-   * log write may still change the response bytes.
+   * Resolves `frame` with a copy of the response. The copy is made in a microtask, because log writes are flushed after
+   * the handler returns, and a failed write still changes the response bytes.
    */
   send(chunks: readonly Uint8Array[], release?: () => void): void {
     this.#resolve(

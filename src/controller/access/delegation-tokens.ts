@@ -1,8 +1,6 @@
 /**
- * The life of a delegation token (KIP-48). All times are wall times.
- *
- *   issued ------------ expires ----------------- latest expiry
- *                          <--> renew, expire     (fixed at creation)
+ * Creates, renews and expires delegation tokens (KIP-48). Renewing or expiring a token moves its expiry time, but never
+ * beyond the maximum that was fixed at its creation. All times are wall-clock times.
  */
 import { timingSafeEqual } from 'node:crypto'
 import { ApiError, ErrorCode } from '#protocol/errors.js'

@@ -42,8 +42,8 @@ interface Queue extends BalancerTask {
  * Automatic balancing for one epoch of the active controller: see README.md. It runs one round at a time. The metadata
  * can change between the steps of a round, so `writeMoves` checks each move again before it starts.
  *
- *   each check interval    summary -> free space -> anything to do? -> must it wait? -> sizes -> plan -> queue
- *   each round             review the running moves -> cancel some, start some of the queue, adjust throttles
+ * Once per check interval, it looks for lost nodes, full disks and new nodes, plans moves for them and queues the plan.
+ * In every round, it reviews the running moves, cancels unwanted ones, starts queued ones and adjusts the throttles.
  */
 export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   readonly journal: Journal
@@ -58,7 +58,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   #round: Round | null = null
   #checkAt: Millis
   #pollAt: Millis
-  /** The nodes that are not new and so need no filling. Null before the first check and while balancing is off. */
+  /** The established nodes; all others are new and get replicas. Null before the first check or if balancing is off. */
   #settled: Set<number> | null
   #summary: ReplicaSummary | null = null
   #areOthersSilent = false
@@ -87,7 +87,8 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     this.#now = this.#checkAt = this.#pollAt = this.#claimAt = now
     this.#claim = claimOf(image.configs.of(ResourceType.BROKER, ''))
     const stored = storedState(image)
-    // Treat an empty list of settled nodes as unknown. Such a list is stored while balancing is being switched off.
+    // Ignore an empty list of established nodes, which would make every node look new. An empty list is stored when
+    // balancing is switched off while moves are still running.
     this.#settled = stored?.settled.length && this.#settings.isEnabled ? new Set(stored.settled) : null
     this.#running = new RunningMoves(image)
     this.#running.replace(stored?.moves ?? [])
@@ -110,7 +111,8 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (event.type === 'replayed') this.#observe(event.delta, event.config)
     else if (event.type === 'done') return this.#resume(event.result)
     else if (now >= this.deadline) {
-      // After a process pause, reset all nodes' downtime, because their heartbeats have not been read yet.
+      // A very late timer means that this process was paused. Nodes may look down only because their heartbeats are
+      // still unread, so count their downtime from zero again.
       if (now - this.deadline > this.#settings.quietMs) this.#nodes = new NodeWatch(this.#image.cluster, now)
       this.#round = this.#work()
       return this.#resume(undefined)
@@ -130,7 +132,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (offset === this.#ownOffset) return
     for (const id of delta.brokers.keys()) if (this.#nodes.update(id, this.#now)) this.#invalidatePlans()
     if (delta.brokers.size > 0 && topics.partitionCount === 0 && this.#settings.isEnabled) {
-      // The cluster is empty. Treat no node as new, so that the balancer keeps manual placements of the first topics.
+      // There are no topics yet. Treat no node as new, or the balancer might undo the first topics' manual placement.
       this.#settled = new Set(cluster.brokers.keys())
       this.#pollAt = this.#now
     }
@@ -143,7 +145,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     for (const { key, losers } of othersMovesIn(delta, this.#running.byKey)) {
       const move = this.#running.byKey.get(key)
       if (move !== undefined) this.journal.ended(move, 'someone else has reassigned it')
-      // Stop moving replicas onto a node from which an administrator removes replicas, so as not to undo that work.
+      // An administrator is taking replicas off these nodes. Stop treating them as new, or we would fill them again.
       for (const id of losers) this.#settled?.add(id)
       this.#running.release(key)
       this.#yieldToOthers()
@@ -183,7 +185,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
       this.#checkAt = this.#settings.isEnabled ? this.#now + this.#settings.checkIntervalMs : Number.POSITIVE_INFINITY
       const due = this.#checkAt
       yield* this.#check()
-      // After a long check, pause before the next check.
+      // If the check took longer than its interval, delay the next one, so that checks do not run back to back.
       if (this.#checkAt === due) this.#checkAt = Math.max(due, this.#nextPoll)
     }
     const isWritten = yield* this.#advance()
@@ -203,7 +205,8 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (!this.#settings.isEnabled) return this.journal.waits(null)
     this.#updateSettled(summary)
     const { reports, failures } = yield* describe(this.#upNodes, [])
-    // Abort if balancing was toggled meanwhile. Toggling resets `#settled`, which a repair needs to update.
+    // Stop if balancing was switched on or off during the request. That clears `#settled`, so a repair could not record
+    // which nodes it takes replicas from.
     if (this.#settled === null) return
     this.#areOthersSilent = failures.size > 0 && [...reports.keys()].every(id => id === this.#nodeId)
     this.journal.unanswered(failures, this.#areOthersSilent)
@@ -230,7 +233,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     this.#settled ??= new Set(holders)
     if (this.#image.topics.partitionCount === 0) this.#settled = new Set(cluster.brokers.keys())
     for (const id of this.#settled) {
-      // Treat a removed or drained node as new, so that it is filled when it accepts replicas again.
+      // Treat a removed or drained node as new, so that it gets replicas again if it returns or is uncordoned.
       if (!cluster.brokers.has(id) || (isCordoned(cluster, id) && !replicas.has(id))) this.#settled.delete(id)
     }
   }
@@ -250,7 +253,10 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     return { reason, nodes: ascending(chosen.map(({ id }) => id)) }
   }
 
-  /** Counts replicas that are leaving a full disk as free space, so that delayed deletion causes no extra moves. */
+  /**
+   * Adds the size of the replicas that are leaving a full disk to its free space. Their files are deleted only after a
+   * delay, during which the disk would still look full and cause needless moves.
+   */
   #creditLeavingBytes(nodes: readonly NodeLayout[]): NodeLayout[] {
     const { fullPercent } = this.#settings
     const leaving = this.#running.leavingBytes(this.#settings, this.#now)
@@ -266,7 +272,8 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
 
   get #wait(): Wait | null {
     const { quietMs, waitMsMax } = this.#settings
-    // Wait while a CLI command has claimed the cluster. The wait is limited, as a killed command leaves its claim set.
+    // A CLI command that moves replicas announces this in a cluster option (its claim). Wait for that command, but not
+    // forever, because a killed command never removes its claim.
     if (this.#claim !== null && this.#now - Math.max(this.#claimAt, this.#othersAt) < waitMsMax) {
       return { cause: 'administrator', text: 'a command is moving replicas' }
     }
@@ -298,7 +305,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (plan.moves.length > 0) this.#queue = { ...task, moves: plan.moves, plannedAt: this.#now }
     else if (this.runningMoves > 0) return true
     else if (reason === 'fill') {
-      // Do not mark the new nodes as filled while any node is unresponsive, as it may have replicas to give them.
+      // The plan is empty, but an unresponsive node may still have replicas to give away. Keep the new nodes as new.
       if (silent.length > 0) return true
       for (const id of task.nodes) this.#settled?.add(id)
     }

@@ -6,7 +6,7 @@ import type { Reports } from './layout.js'
 
 /** A request from the balancer to its driver. The driver returns the result in a `done` event. */
 export type BalancerRequest =
-  /** Runs work in slices. */
+  /** Runs a long computation in short time slices, so that it does not block the event loop. */
   | { readonly type: 'compute'; readonly work: Steps<unknown> }
   /** Sends DescribeLogDirs to nodes. */
   | { readonly type: 'describe'; readonly nodes: readonly number[]; readonly topics: DescribeLogDirsRequest['topics'] }

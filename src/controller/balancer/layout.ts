@@ -17,7 +17,7 @@ export interface LayoutInput {
   readonly image: MetadataImage
   readonly config: BrokerConfig
   readonly reports: Reports
-  /** Whether all other nodes failed to respond. If so, nodes without a report are assumed to have free space. */
+  /** Whether no other node answered DescribeLogDirs. The balancer then assumes that they all have free space. */
   readonly areOthersSilent: boolean
 }
 

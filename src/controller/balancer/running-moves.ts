@@ -112,7 +112,10 @@ export class RunningMoves {
     return reviewed
   }
 
-  /** If a failed move reached its target nodes but not its directories, returns the node-level part; else null. */
+  /**
+   * Handles a move that put a replica on its new node, but failed to put it in the planned log directory. Returns the
+   * move without its target directories, since that much has succeeded. Returns null for any other failed move.
+   */
   #arrivalAtNodes(move: OwnMove): OwnMove | null {
     const { from, to } = move
     const isThere = this.#image.topics.partitionById(move.topicId, move.partition)?.replicas.join() === to.join()

@@ -13,7 +13,7 @@ export interface BalanceSettings {
   readonly quietMs: Millis
   /** How long to wait before planning again if no move of the last plan has completed. */
   readonly retryMs: Millis
-  /** The maximum wait for a node to return or catch up, or for a command to release its claim on the cluster. */
+  /** The maximum wait for a node to return or catch up, or for a CLI command that has announced replica moves. */
   readonly waitMsMax: Millis
   /** The cooldown after a partition's move, during which it is not moved again to relieve a full disk. */
   readonly restMs: Millis

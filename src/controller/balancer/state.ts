@@ -18,7 +18,7 @@ export interface OwnMove extends Move {
 }
 
 export interface BalanceState {
-  /** The nodes that need not be filled with replicas. All other nodes count as new. */
+  /** The established nodes. Every other node counts as new, and the balancer moves replicas onto it. */
   readonly settled: readonly number[]
   readonly moves: readonly OwnMove[]
 }
@@ -67,7 +67,7 @@ export function partitionKey({ topic, partition }: Pick<Move, 'topic' | 'partiti
   return `${topic}-${partition}`
 }
 
-/** The replicas that a partition has when its reassignment has ended. */
+/** Returns the replicas that the partition will have once its reassignment completes. */
 export function targetOf({ replicas, removingReplicas }: PartitionImage): readonly number[] {
   return removingReplicas.length === 0 ? replicas : replicas.filter(id => !removingReplicas.includes(id))
 }

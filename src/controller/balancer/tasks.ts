@@ -17,7 +17,7 @@ export interface BalancerInput {
   readonly fullPercent: number
   /** The number of replicas by node. */
   readonly counts: ReadonlyMap<number, number>
-  /** The nodes that are up, but get no replicas because they have not answered. */
+  /** The nodes that are up but did not answer DescribeLogDirs. No replicas are moved onto them. */
   readonly silent: readonly number[]
 }
 
@@ -37,7 +37,8 @@ export function* planTask({ reason, nodes }: BalancerTask, input: BalancerInput)
   for (const [at, planned] of plan.moves.entries()) {
     if (isPause(at)) yield
     const move = reduceToOneSwap(planned, racks)
-    // Skip a move that worsens the rack spread while a node in an unused rack has not responded.
+    // Skip a move that puts more replicas into one rack if the partition could use another rack instead, whose node is
+    // up but has not responded. A later plan may be able to use that node.
     const isCrowding = scoreRackSharing(move.to, racks) > scoreRackSharing(move.from, racks)
     if (isCrowding && silentRacks.some(rack => !move.to.some(id => racks.get(id) === rack))) continue
     if (reason !== 'fill' || evensCounts(move, nodes, counts)) moves.push(move)
@@ -59,8 +60,8 @@ function scoreRackSharing(replicas: readonly number[], racks: Racks): number {
 }
 
 /**
- * Reduces a move to the replacement of one replica; later plans replace the rest. Such a reassignment ends as soon as
- * its new replica is in sync, so cancelling it never removes a replica from the ISR.
+ * Reduces a move so that it replaces only one replica; later plans replace the rest. This makes the move safe to
+ * cancel: it completes as soon as its only new replica joins the ISR, so a cancellation never shrinks the ISR.
  */
 function reduceToOneSwap(move: Move, racks: Racks): Move {
   const { from, to } = move

@@ -25,7 +25,7 @@ const FREE_SPACE_TOLERANCE = 0.001
 export interface MoveChanges {
   readonly input: LayoutInput
   readonly settings: BalanceSettings
-  /** The nodes that are not new and so need no filling. Null before the first check and while balancing is off. */
+  /** The established nodes; all others are new and get replicas. Null before the first check or if balancing is off. */
   readonly settled: readonly number[] | null
   readonly running: readonly OwnMove[]
   /** Running moves to cancel. */
@@ -57,7 +57,7 @@ export function writeMoves(context: ControllerContext, changes: MoveChanges): Co
   const kept = changes.running.filter(move => !cancelled.includes(move))
   const { started, used } = start(context, { ...changes, running: kept }, records)
   const running = [...kept, ...started.filter(move => kindOfMove(move) !== 'instant')]
-  // Treat a node as new once a repair takes replicas from it, so that it gets replicas again if it returns.
+  // A repair moves replicas off a lost node. Mark that node as new, so that it gets replicas again if it returns.
   const emptied = started.flatMap(({ reason, from, to }) => (reason === 'repair' ? without(from, to) : []))
   const settled = changes.settled && without(changes.settled, emptied)
   const text = settled === null && running.length === 0 ? null : stateText({ settled: settled ?? [], moves: running })
@@ -193,7 +193,8 @@ function optionRecords(
   const values = new Map<string, string | null>()
   for (let operations = changesOf(options); operations.length > 0; operations = changesOf(options)) {
     const altered = applyIncremental(type === ResourceType.TOPIC ? 'topic' : 'broker', options, operations)
-    // Stop if nothing changes. SUBTRACT cannot remove list entries that a user wrote in another notation.
+    // Stop if nothing changed. SUBTRACT cannot remove a list entry that a user wrote in another notation, so the loop
+    // would never end.
     if (!altered.ok || altered.changes.length === 0) break
     options = altered.config
     for (const { name, value } of altered.changes) values.set(name, value)

@@ -50,8 +50,8 @@ export interface AlterResult {
 }
 
 /**
- * The kind of listener that received the request. A broker accepts only its own options and the cluster-wide ones. A
- * controller accepts the options of any broker, because that broker has already validated them.
+ * The kind of listener that received the request. A broker accepts changes only to its own options and the cluster-wide
+ * ones. A controller accepts changes for any broker, which has validated them before forwarding them.
  */
 export type AskedNode = 'broker' | 'controller'
 
@@ -77,8 +77,8 @@ export function legacyAlterConfigs(
 
 /**
  * Whether this AlterConfigs deletes all options of a cordoned, fenced or unregistered broker. Any node accepts such a
- * request, so that the options can be deleted after the broker has left. Kafka requires the broker to be still
- * registered, where deleting its `cordoned.log.dirs` could give it new replicas.
+ * request, so that the options can be deleted after the broker has left. Kafka allows it only while the broker is
+ * registered. That is too early: without its `cordoned.log.dirs`, the broker could get new replicas.
  */
 export function clearsLeavingBroker(
   { cluster, configs }: MetadataImage,

@@ -9,7 +9,6 @@ import { featureSupport, KRAFT_VERSION } from '../../metadata/supported-features
 import { ELR_FEATURE, isElrEnabled } from '../cluster-view.js'
 import type { Command, ControllerContext } from '../command.js'
 
-/** The upgrade types of UpdateFeatures. */
 const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const
 
 const minIsrOption = 'min.insync.replicas'

@@ -12,7 +12,7 @@ export interface BrokerEvent {
   readonly removed?: number
   /** This broker may become a leader, although the image does not show it as active yet. */
   readonly added?: number
-  /** Selects the partitions in which the removed broker may lack committed records, and so also leaves the ELR. */
+  /** Selects the partitions where the removed broker may lack committed records. It must also leave their ELRs. */
   readonly mayLackRecords?: PartitionFilter
   /** Selects which of the `mayLackRecords` partitions may end up with an empty ISR, even without the ELR feature. */
   readonly mayEmptyIsr?: PartitionFilter
@@ -27,7 +27,6 @@ function inIsr(brokerId: number): PartitionFilter {
 
 const isLeaderless: PartitionFilter = partition => partition.leader === NO_LEADER
 
-/** Whether a broker leads any partition. */
 export function hasLeaderships({ image }: ControllerContext, brokerId: number): boolean {
   for (const topic of image.topics.all()) {
     for (const partition of topic.partitions) if (partition.leader === brokerId) return true
@@ -93,7 +92,8 @@ export function enterControlledShutdown(
 
 /**
  * Removes a restarted broker from its ISRs, and from the ELR of each partition in which it may lack committed records.
- * If `hasAllWrites` is true, only partitions whose directory is gone may lack records. Otherwise all of them may.
+ * `hasAllWrites` means that the restart lost no writes. The broker then lacks records only where a log directory is
+ * gone. Otherwise it may lack them in any partition.
  */
 export function brokerStopped(
   context: ControllerContext,

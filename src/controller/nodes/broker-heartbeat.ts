@@ -50,10 +50,11 @@ export function processHeartbeat(
     const transition = staysFenced
       ? distrustDamaged(context, brokerId, damaged)
       : transitionRecords(context, broker, state, next)
-    // After a transition, skip the ISR changes for failed directories: either none has failed, or the broker has just
-    // left all its ISRs.
+    // If `transition` has records, failed directories need no ISR changes. Either the broker is fenced or stopping, and
+    // so has left its ISRs, or it is being unfenced, which `nextState` postpones after a directory failure.
     const changes = [...transition, ...directoryRecords(context, broker, request, transition.length > 0)]
-    // Postpone elections if there are other changes, as they need an up-to-date image. The broker resends its log ends.
+    // Elect leaders only if this heartbeat changes nothing else, because the image does not show those changes yet. A
+    // skipped election can run at a later heartbeat, which repeats the broker's report.
     const elections = changes.length === 0 && ends.length > 0 ? electByLogEnds(context, broker, ends) : null
     const records = elections?.records ?? changes
     if (next === 'SHUTDOWN_NOW') session.lastContact = Number.NEGATIVE_INFINITY

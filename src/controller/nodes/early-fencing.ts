@@ -23,9 +23,9 @@ export function brokerLooksDead(brokerId: number, brokerEpoch: number, silentSin
 }
 
 /**
- * Backdates a broker's last contact to `since`, unless it has already sent a heartbeat to this controller. This is used
- * for the broker on the previous quorum leader. Otherwise the new controller would grant it a full session, so a frozen
- * leader would be fenced later than any other frozen broker.
+ * Backdates the last contact of the broker that runs on the previous quorum leader, unless it has sent a heartbeat to
+ * this controller. A new controller gives every broker a full session. If the old leader froze, its broker would thus
+ * be fenced only after the election plus a whole session timeout.
  */
 export function brokerSilentSince(brokerId: number, since: Millis): Command<void> {
   return ({ sessions }) => {

@@ -25,8 +25,9 @@ export function registerBroker(
     check(context, request, isThisProcess)
     const existing = image.cluster.broker(brokerId)
     const isSameProcess = existing?.incarnationId === incarnationId
-    // The previous process counts as killed only if there is no clean shutdown marker at all. A marker with an outdated
-    // epoch means that the disk was restored from a copy.
+    // "Killed" means that the previous process died but the machine kept running, so no write was lost. It requires
+    // that there is no clean shutdown marker at all: one with an outdated epoch means that the disk was restored from a
+    // copy.
     const isKilled = isSameProcess
       ? wasKilled(existing)
       : request.previousBrokerEpoch === -1 && sharePageCache(existing, request)

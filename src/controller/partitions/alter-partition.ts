@@ -12,7 +12,7 @@ import { type SequentialChanges, sequentialChanges } from './partition-changer.j
 type Topics = NonNullable<AlterPartitionResponse['topics']>
 type PartitionResponse = Topics[number]['partitions'][number]
 
-/** The proposed ISR in one shape for all versions. An epoch is -1 if the version or the leader does not provide it. */
+/** A leader's proposed ISR, in the same form for all request versions. `brokerEpoch` is -1 if the request has none. */
 interface Proposal {
   readonly partitionIndex: number
   readonly leaderEpoch: number

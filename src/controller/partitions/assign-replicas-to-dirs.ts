@@ -83,9 +83,10 @@ class Assigner {
   }
 
   /**
-   * Refuses a directory assignment while the metadata must keep the id of the replica's lost directory. The broker has
-   * re-created the replica empty, so the old id is the only evidence that another disk may hold committed records. The
-   * id may change once the partition's leader has proved to be alive by replaying the broker's new registration.
+   * Refuses to overwrite the id of a replica's lost directory too early. After losing a disk, the broker re-creates the
+   * replica empty in another directory. The old id is then the only evidence that the lost disk may hold committed
+   * records, which matters if the partition needs a new leader. So the id may change only once the current leader is
+   * known to be alive: it must have replayed the broker's new registration.
    */
   #keepOldDirectory(topicId: string, partitionId: number, directoryId: string): ErrorCode {
     const { image, sessions, reports, now } = this.#context
@@ -102,7 +103,8 @@ class Assigner {
       return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
     }
     const isLeaderAlive = (sessions.get(leader)?.metadataOffset ?? -1) >= broker.epoch
-    // Refuse only if the broker reports log ends. A Kafka broker would log an error for each refused replica.
+    // Until the leader proves to be alive, refuse the assignment. Make an exception for brokers without unclean
+    // recovery, such as Kafka's, which would log an error for each refused replica.
     return isLeaderAlive || !isReporting ? ErrorCode.NONE : ErrorCode.LEADER_NOT_AVAILABLE
   }
 

@@ -18,7 +18,7 @@ import {
  */
 export type ElectionType = 'preferred' | 'online' | 'unclean' | 'forced'
 
-/** Elects a leader by comparing the log ends that the replicas have reported. See `unclean-recovery.ts`. */
+/** Elects a leader by comparing where the replicas' logs end. `unclean-recovery.ts` implements it. */
 export interface LogBasedElection {
   /** Whether the log of this replica can be compared with others. */
   isCompared(replica: number): boolean
@@ -97,7 +97,8 @@ export function changePartition(input: PartitionChangeInput): MetadataRecord | n
     elr: partition.elr,
     directories: target.directories,
   }
-  // Complete a reassignment only if the partition has or gets a leader. Otherwise any replica may still be needed.
+  // Complete a reassignment only if the partition has a leader or is about to get one. Completion drops the old
+  // replicas, and in a leaderless partition one of them may hold the only copy of committed records.
   if (partition.leader !== NO_LEADER || draft.isr.some(replica => isCleanLeader(input, draft, replica)))
     completeReassignment(draft)
   if (input.elrEnabled) draft.elr = targetElr(input, draft)
@@ -106,7 +107,7 @@ export function changePartition(input: PartitionChangeInput): MetadataRecord | n
   if (change.leader === NO_LEADER_CHANGE && !containsAll(draft.replicas, partition.replicas)) {
     change.leader = partition.leader
   }
-  // Clear the ELR after an unclean election, which is the only step so far that sets `change.isr`.
+  // Clear the ELR after an unclean election. At this point, `change.isr` is set only if there was such an election.
   const elr = change.isr !== null || !input.elrEnabled ? [] : draft.elr
   if (!equal(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr]
   const isIsrAllowed = draft.isr.length > 0 || input.elrEnabled || input.mayEmptyIsr === true
@@ -172,7 +173,8 @@ function elect(input: PartitionChangeInput, draft: Draft, change: Change): void 
   if (leader === partition.leader) return
   if (directory !== undefined) draft.directories = new Map(draft.directories).set(leader, directory)
   if (leader !== NO_LEADER && !draft.isr.includes(leader)) {
-    // Clear the ELR if the new leader can commit alone, because ELR members would then miss committed records.
+    // With a minimum ISR of 1, the new leader commits records alone, and the ELR members will lack them. So clear the
+    // ELR if such a leader comes from outside it.
     const commitsAlone = input.minIsr <= 1 && !draft.elr.includes(leader)
     draft.isr = [leader]
     draft.elr = commitsAlone ? [] : draft.elr.filter(replica => replica !== leader)
@@ -189,7 +191,8 @@ function elect(input: PartitionChangeInput, draft: Draft, change: Change): void 
 function isCleanLeader(input: PartitionChangeInput, { isr, elr }: Draft, replica: number): boolean {
   const isInSync = isr.includes(replica)
   if (!(isInSync || (isr.length === 0 && elr.includes(replica))) || !input.isAcceptableLeader(replica)) return false
-  // Without the ELR feature, the last member stays in the ISR while its broker restarts.
+  // A replica whose broker was killed must have its log checked first. That applies to ELR members. Without the ELR
+  // feature, it applies to the last ISR member of a leaderless partition, which stays in the ISR across a restart.
   const mayHaveRestarted = !isInSync || (!input.elrEnabled && input.partition.leader === NO_LEADER)
   return !(mayHaveRestarted && input.recovery.isInDoubt(replica))
 }
@@ -203,7 +206,8 @@ function electLeader(input: PartitionChangeInput, draft: Draft): Elected {
   if (isClean(partition.leader)) return { leader: partition.leader, unclean: false }
   const online = draft.replicas.find(isClean)
   if (online !== undefined) return { leader: online, unclean: false }
-  // Elect the last known leader, as Kafka does, only if its log cannot be compared with those of other replicas.
+  // With an empty ISR and ELR, Kafka elects the last known leader. Do that only if this replica's log cannot be
+  // compared with the others. Otherwise `recovery` chooses a leader by comparing the logs.
   const [lastLeader] = partition.lastKnownElr
   if (
     elrEnabled &&

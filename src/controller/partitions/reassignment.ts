@@ -25,10 +25,8 @@ import { checkManualAssignment } from '../topics/replica-assignment.js'
 import { type SequentialChanges, sequentialChanges } from './partition-changer.js'
 
 /**
- * Starts, changes or cancels the reassignment of partitions:
- *
- *   replicas 1 2, target 2 3   ->  replicas 2 3 1, adding 3, removing 1   -- 3 in sync -->  replicas 2 3
- *                                          cancelled  ->  replicas 2 1
+ * Starts, changes or cancels the reassignment of partitions. For example, while a partition moves from brokers [1, 2]
+ * to [2, 3], its replicas are [2, 3, 1]. They become [2, 3] once broker 3 is in sync, or [2, 1] after a cancellation.
  */
 export function alterPartitionReassignments(
   request: AlterPartitionReassignmentsRequest,

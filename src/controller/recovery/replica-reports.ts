@@ -7,7 +7,7 @@ export interface ReplicaReport {
   readonly brokerEpoch: number
   /** The directory that holds the replica now. The metadata may still name another directory. */
   readonly directoryId: string
-  /** The end of the replica's log. Null if the broker does not report log ends. */
+  /** Where the replica's log ends. Null if the broker cannot report this, as with Apache Kafka. */
   readonly log: LogEnd | null
 }
 

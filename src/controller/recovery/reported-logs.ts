@@ -1,4 +1,4 @@
-/** Processes the log ends and the damaged replicas that a broker reports in its heartbeat. */
+/** Processes a heartbeat's report on the broker's replicas: where their logs end, and which of them are damaged. */
 import type { BrokerRegistration } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import type { LogEnd, LogEnds } from '../../metadata/registration/log-ends-tag.js'

@@ -83,7 +83,7 @@ export class UncleanRecovery implements LogBasedElection {
     const witnesses = originalLogs.filter(log => eligible.includes(log.replica) && !lacksCommitted(log))
     const witness = mostComplete(witnesses)
     if (witness === undefined) return null
-    // List the witnesses first, so that an ISR or ELR member wins among equal logs.
+    // List the ISR and ELR members first, so that they win a tie between equal logs.
     const best = mostComplete(
       [...witnesses, ...originalLogs].filter(log => this.#canLead(log.replica) && contains(log, witness)),
     )
@@ -92,10 +92,11 @@ export class UncleanRecovery implements LogBasedElection {
 
   /**
    * Elects the most complete log when all replicas have reported. The latest epoch alone is not enough, because a
-   * leader can commit older records without writing one of its own:
+   * leader can commit older records without writing one of its own. Here, node 2 has the later epoch but lacks
+   * committed records (the ranges are offsets):
    *
    *   node 1   epoch 1: 0-9                  led again in epoch 3, and committed 5-9
-   *   node 2   epoch 1: 0-4   epoch 2: 5     led for a moment
+   *   node 2   epoch 1: 0-4   epoch 2: 5     led briefly in epoch 2, and committed nothing
    *
    * So the winner must also contain the last leader's log, and every record that any replica knows to be committed.
    */
@@ -118,7 +119,8 @@ export class UncleanRecovery implements LogBasedElection {
       const best = mostComplete(logs.filter(log => counts(log.replica)))
       leader = best && logs.find(log => running.includes(log.replica) && contains(log, best))?.replica
     } else {
-      // Some brokers report no logs, so use the replica order. `elect-leaders --unclean` puts the best replica first.
+      // Some brokers cannot report their logs, so go by replica order. Before it forces an election, the command
+      // `elect-leaders --unclean` puts the best replica first.
       leader = election === 'forced' ? running[0] : (running.find(replica => this.#canLead(replica)) ?? running[0])
     }
     if (leader === undefined) return null

@@ -22,7 +22,7 @@ interface Rack {
  * Places replicas so that leaders and replicas are spread over racks and brokers (KIP-631). The starting rack, and the
  * starting broker within each rack, advance round-robin with each partition.
  *
- * racks a(1 2) b(3 4), factor 2:   1 3 | 4 2 | 2 4 | 3 1
+ * With brokers 1 and 2 in one rack and 3 and 4 in another, four partitions may get [1, 3], [4, 2], [2, 4] and [3, 1].
  *
  * The first replica is always on an unfenced broker. Fenced brokers are used only if there are too few unfenced ones.
  * With N unfenced brokers, the order is reshuffled after every N partitions.

@@ -11,7 +11,7 @@ export type AclLookup = Omit<AclIndex, 'add' | 'remove' | 'clear'>
 
 interface Patterns {
   readonly byName: Map<string, Map<string, AclEntry[]>>
-  /** The number of ACLs by resource name length. */
+  /** How many ACLs have a resource name of each length. A prefix lookup needs to try only these lengths. */
   readonly lengths: Map<number, number>
 }
 

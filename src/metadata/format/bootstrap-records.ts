@@ -53,8 +53,8 @@ function defaultBootstrapRecords(): MetadataRecord[] {
 }
 
 /**
- * Reads the bootstrap records from snapshot 0-0 (Kafka 4.4 and Ottla), or from `bootstrap.checkpoint` in the log
- * directory (older versions). `partitionDirectory` is the metadata log's folder. Throws SnapshotDamagedError.
+ * Reads the bootstrap records from the snapshot at offset 0 (Kafka 4.4, Ottla), or from `bootstrap.checkpoint` in the
+ * log directory (older Kafka). `partitionDirectory` is the metadata log's folder. Throws SnapshotDamagedError.
  */
 export function readBootstrapRecords(disk: Disk, partitionDirectory: string): MetadataRecord[] {
   const id = { endOffset: 0, epoch: 0 }

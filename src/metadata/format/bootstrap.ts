@@ -1,6 +1,6 @@
 /**
  * Formats log directories like `kafka-storage format` of Kafka 4.4. Each gets a `meta.properties`. A controller also
- * gets the snapshot 0-0 with the first records of the metadata log (KIP-1170).
+ * gets the bootstrap snapshot (offset 0, epoch 0) with the first records of the metadata log (KIP-1170).
  */
 
 import { makeDurableDirectory } from '#storage/directory/durable-directory.js'
@@ -55,7 +55,7 @@ export interface StorageFormatOptions {
   readonly addScram: readonly string[]
   /** Skip formatted directories instead of throwing an error. */
   readonly ignoreFormatted: boolean
-  /** Metadata to restore. The records follow the feature levels in snapshot `id`, which replaces snapshot 0-0. */
+  /** Metadata to restore. It is written, after the feature levels, to snapshot `id` instead of a bootstrap snapshot. */
   readonly restored?: { readonly id: SnapshotId; readonly records: readonly MetadataRecord[] }
 }
 

@@ -12,9 +12,9 @@ export interface BrokerToController {
   heartbeat(request: BrokerHeartbeatRequest): Promise<BrokerHeartbeatResponse>
 }
 
-/** Supplies the log ends and damaged replicas that heartbeats report. */
+/** Supplies the heartbeat's report on local replicas: where their logs end, and which of them are damaged. */
 interface LogEndSource {
-  /** Whether there are new log ends that warrant an early heartbeat. */
+  /** Whether there is something new to report, so that the next heartbeat should be sent early. */
   readonly hasNews: boolean
   take(isUnfenced: boolean): LogEnds
   confirm(taken: LogEnds): void
@@ -62,7 +62,7 @@ export class BrokerLifecycle {
   readonly #parts: BrokerLifecycleParts
   #state: LifecycleState = 'idle'
   #epoch = -1
-  /** The newest epoch in which another process registered with this broker's id; -1 if none is known. */
+  /** The newest broker epoch of another process that registered with this broker's id; -1 if none is known. */
   #otherEpoch = -1
   #isReady = false
   #wantsStop = false
@@ -137,7 +137,7 @@ export class BrokerLifecycle {
     if (this.#state === 'fenced' || this.#state === 'running') this.#sendSoon()
   }
 
-  /** Notes that the metadata shows another process registered with this broker's id, in `epoch`. */
+  /** Records that another process has registered with this broker's id. `epoch` is that process's broker epoch. */
   seenOther(epoch: number): void {
     this.#otherEpoch = epoch
     if (this.#isReplaced()) this.#sendSoon()
@@ -160,7 +160,7 @@ export class BrokerLifecycle {
     if (this.#state === 'running') this.#sendSoon()
   }
 
-  /** Sends a heartbeat early, because there are new log ends to report. */
+  /** Sends a heartbeat early, to tell the controller where the logs of leaderless partitions end. */
   logEndsChanged(): void {
     if (this.#state === 'running') this.#sendSoon()
   }

@@ -1,6 +1,7 @@
 /**
- * A private tagged field of BrokerHeartbeat, in which a broker reports its logs. Kafka's controllers ignore it. As part
- * of the heartbeat, the report needs no connection or permission of its own, and carries the broker epoch.
+ * A private tagged field of BrokerHeartbeat, in which a broker tells where its logs end and which are damaged. Kafka's
+ * controllers ignore it. As part of the heartbeat, the report needs no connection or permission of its own, and carries
+ * the broker epoch.
  */
 
 import { ApiError, ErrorCode } from '#protocol/errors.js'
@@ -12,7 +13,7 @@ const LogEndsMessage = message({
   versions: '0',
   flexible: '0+',
   fields: {
-    /** The log ends of this broker's replicas of leaderless partitions. */
+    /** Where the local log ends, for each of this broker's partitions that has no leader. */
     ends: array(
       struct({
         topicId: uuid,
@@ -22,7 +23,7 @@ const LogEndsMessage = message({
         directoryId: uuid,
         endOffset: int64,
         highWatermark: int64,
-        /** The last leader epochs that have records, in ascending order. */
+        /** The newest leader epochs that have records in this log, oldest first. */
         epochs: array(struct({ epoch: int32, startOffset: int64 })),
       }),
     ),

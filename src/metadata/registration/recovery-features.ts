@@ -4,7 +4,11 @@
  */
 import type { SupportedFeature } from '../image.js'
 
-/** A feature with this prefix says that the broker reports log ends. The suffix is its page cache id, if any. */
+/**
+ * A broker registers a feature with this prefix if it can report where its logs end. The rest of the name identifies
+ * the operating system's page cache, if possible. An unchanged id after a restart means that no unsynced write was
+ * lost.
+ */
 const REPORTING_PREFIX = 'ottla.log.ends:'
 
 /** The controller adds this to the registration of a broker whose previous process was killed. */
@@ -16,7 +20,7 @@ export function reportingFeature(pageCacheId: string | null): SupportedFeature {
   return { name: REPORTING_PREFIX + (pageCacheId ?? ''), minSupportedVersion: 0, maxSupportedVersion: 0 }
 }
 
-/** Whether a broker reports its log ends. Kafka's brokers and Ottla versions without unclean recovery do not. */
+/** Whether a broker can report where its logs end. Kafka's brokers and older Ottla versions cannot. */
 export function reportsLogEnds(broker: Registered): boolean {
   return findPageCacheId(broker) !== undefined
 }

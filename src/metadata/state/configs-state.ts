@@ -5,7 +5,7 @@ import type { MetadataRecordValues } from '../record.js'
 const noConfig: ReadonlyMap<string, string> = new Map()
 const resourceTypes: readonly number[] = Object.values(ResourceType)
 
-/** Dynamic configurations, built by replaying records. A changed map replaces the old one. */
+/** Dynamic configurations, built by replaying records. A resource's option map is copied before it is changed. */
 export class ConfigsState implements ConfigsImage {
   readonly #byType = new Map<number, Map<string, ReadonlyMap<string, string>>>()
   /** The resources changed since the last `takeChanges`, with their new configs, keyed by type and name. */

@@ -50,7 +50,6 @@ export class MetadataState implements MetadataImage {
     return this.#changeNumber
   }
 
-  /** Whether a metadata transaction is open. */
   get inTransaction(): boolean {
     return this.#transaction !== null
   }

@@ -10,12 +10,12 @@ import type { Ask, ResultWithBytes } from '../network/wire-requests.js'
 import type { LinkSurvey } from './link-survey.js'
 import type { RouteParts } from './voter-routes.js'
 
-/** The error for a rejected voter address. A Kafka voter retries after it, but would stop on INVALID_REQUEST. */
+/** The error for a rejected voter address. A Kafka voter retries on this error, but would exit on INVALID_REQUEST. */
 export const ADDRESS_REFUSED = ErrorCode.NETWORK_EXCEPTION
 
 /** The shortest time between two warnings about one address. */
 const REPEAT_MS: Millis = 60_000
-/** How many fetch timeouts an address check's result is cached. A voter retries after two fetch timeouts. */
+/** How long an address check's result is cached, in fetch timeouts. It must last until the voter retries, after two. */
 const KEPT_FETCH_TIMEOUTS = 3
 
 export interface CheckParts extends RouteParts {
@@ -67,7 +67,8 @@ export class AddressChecks {
     await pauseUntil(clock, clock.now() + config.fetchTimeoutMs / 4, check.running)
     const result = this.#currentResult(check)
     if (result?.problem === null || !raft.isLeaderOf(call.epoch)) return ask(call)
-    // With static voters, apply the update but keep the old address, as a kraft.version upgrade needs the directory id.
+    // The new address is not verified. With static voters, still apply the update, but with the old address: a later
+    // kraft.version upgrade needs the directory id that the update carries.
     if (raft.kraftVersion === 0) await ask({ ...call, endpoints: endpointsOf(voters(), call.voter.id) })
     const error = result === null ? ErrorCode.REQUEST_TIMED_OUT : ADDRESS_REFUSED
     const hint = { epoch: call.epoch, leaderId: config.nodeId, leaderEndpoints: config.localEndpoints }
@@ -110,8 +111,8 @@ export class AddressChecks {
 
   async #run({ voter }: UpdateVoterCall, check: Check): Promise<void> {
     const { config, clock, survey, probe } = this.#parts
-    // Let the followers test the leader's address. A self-probe is only the fallback if no follower reports, because it
-    // would pass for "localhost" and may fail behind a NAT.
+    // If the address is the leader's own, ask the followers to test it. The leader probes itself only if none of them
+    // reports, because that test is unreliable: "localhost" would pass, and a valid address behind a NAT may fail.
     const links = voter.id === config.nodeId ? await survey.run('all') : []
     const reports = links.filter(({ to, address }) => to === voter.id && address === addressText(check.address))
     const { problem } = reports.find(link => link.problem === null) ?? reports[0] ?? (await probe(voter, check.address))

@@ -41,7 +41,10 @@ export class LinkSurvey {
     return (await Promise.all(surveys)).flat()
   }
 
-  /** Probes a voter at `named`, then at its other addresses. Returns any error at `named` and a working address. */
+  /**
+   * Probes a voter at its listed address (`named`), and tries its other addresses if that fails or is slow. Returns the
+   * error at the listed address, if any, and the address that worked.
+   */
   async #reach(voter: ReplicaKey, named: Address): Promise<{ problem: string | null; found: Address | null }> {
     const { config, clock, routes, probe } = this.#parts
     // Use only part of the request timeout for probing, because the leader is waiting for this node's report.

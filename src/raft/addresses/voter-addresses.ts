@@ -45,7 +45,7 @@ export class VoterAddresses {
     this.checks = new AddressChecks({ ...shared, survey: this.#survey })
   }
 
-  /** Sends a raft request to a node's current address, which differs from `named` if the node has moved. */
+  /** Sends a raft request to a node at its listed address (`named`), or at its new address if it has moved. */
   send(nodeId: number, named: Address, call: OutboundCall, isAwaited: () => boolean): Promise<InboundResult> {
     if (nodeId < 0) return this.#sendTo(nodeId, named, call, isAwaited)
     if (call.api === 'apiVersions') return this.#examineNewVoter(call.voter, named)
@@ -70,7 +70,7 @@ export class VoterAddresses {
     return sending
   }
 
-  /** Probes the links between voters and reports them. For the scope 'all', only the leader reports anything. */
+  /** Tests and reports which voters can reach each other. Only the leader can report on all voters (scope 'all'). */
   async report(scope: LinkScope): Promise<LinkReport> {
     if (scope === 'all' && this.#parts.raft.role !== 'leader') return { links: [], refused: [] }
     return { links: await this.#survey.run(scope), refused: this.checks.refused }

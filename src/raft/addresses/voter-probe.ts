@@ -19,7 +19,7 @@ const PROBLEM_LENGTH_MAX = 200
 export interface ProbeResult {
   /** Why the node is not reachable at the address; null if it is. */
   readonly problem: string | null
-  /** Whether the node has confirmed its identity. Kafka 3.9 cannot, because it has no pre-votes. */
+  /** Whether the node has confirmed that it is the expected voter. This takes a pre-vote, which Kafka 3.9 lacks. */
   readonly isConfirmed: boolean
 }
 

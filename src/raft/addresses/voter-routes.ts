@@ -19,7 +19,7 @@ export interface RouteParts {
 
 interface Route {
   detour: Address | null
-  /** Whether the node has answered at its voter set or leader-supplied address since the last search began. */
+  /** Whether the node has answered at its listed address (`named`) since the last search for it began. */
   isDirect: boolean
   /** The earliest time of the next search for the voter's address; Infinity during a search. */
   searchAt: Millis
@@ -27,12 +27,12 @@ interface Route {
 }
 
 /**
- * Finds voters whose address has changed. The raft machine calls a node at its *named* address, which comes from the
+ * Finds voters whose address has changed. The raft machine calls a node at its listed address (`named`), from the
  * voter set or from the leader. Only a leader can correct the voter set, so elections must work with stale addresses.
  *
  * When a call fails, this class probes the voter's other configured addresses. An address at which the voter confirms
  * its identity becomes a *detour*. The detour ends when the machine names another address, or when the voter answers at
- * the named one again. Routes do not affect safety, because each vote request names its receiver.
+ * the listed one again. Routes do not affect safety, because each vote request names its receiver.
  */
 export class VoterRoutes {
   readonly #parts: RouteParts
@@ -43,12 +43,12 @@ export class VoterRoutes {
     this.#parts = parts
   }
 
-  /** Returns the address at which the node was found, or `named` if it has not moved. */
+  /** Returns the address to connect to: the node's listed address (`named`), unless the node was found elsewhere. */
   resolve(nodeId: number, named: Address): Address {
     return this.#routes.size === 0 ? named : (this.#routes.get(routeKey(nodeId, named))?.detour ?? named)
   }
 
-  /** Lists the addresses other than `named` at which the node might be reachable. */
+  /** Lists where else the node might be reachable, besides its listed address (`named`). */
   alternatives(nodeId: number, named: Address): Address[] {
     const { staticVoters, bootstrapServers, listenerName } = this.#parts.config
     const withId = staticVoters.flatMap(voter => voter.endpoints)
@@ -59,7 +59,7 @@ export class VoterRoutes {
     return all.filter((one, at) => !sameAddress(one, named) && all.findIndex(two => sameAddress(one, two)) === at)
   }
 
-  /** Records that the node has answered at `named`, and stops using an alternative address. */
+  /** Records that the node has answered at its listed address (`named`), and stops using an alternative one. */
   confirm(nodeId: number, named: Address): void {
     const route = this.#routes.get(routeKey(nodeId, named))
     if (route === undefined) return

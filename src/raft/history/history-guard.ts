@@ -61,7 +61,7 @@ const ANNOUNCE_MS: Millis = 5000
 /** A peer's reported history is trusted for this many fetch timeouts. */
 const VALID_FETCH_TIMEOUTS = 5
 
-/** The template for a log comparison fetch. It has no replica id, so it changes no state on the leader. */
+/** The template for a fetch that only compares logs. It has no replica id, so the leader does not record it. */
 const PROBE: FetchCall = {
   api: 'fetch',
   replica: replicaKey(-1),
@@ -76,7 +76,7 @@ const PROBE: FetchCall = {
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions
   readonly #peers: PeerHistories
-  /** The time of each voter's last response with a conflicting history. Only configured addresses count. */
+  /** When each voter last responded with a conflicting history, from an address in this node's configuration. */
   readonly #foreignAt = new Map<number, Millis>()
   readonly #errors: OnceLog
   readonly #notes: OnceLog
@@ -123,7 +123,10 @@ export class HistoryGuard {
     return peer === null || this.#compareHistory(peer) === null
   }
 
-  /** Whether the sender's log has different records for one of our epochs. If so, its fetch must not count. */
+  /**
+   * Whether the sender's log uses one of our epoch numbers for different records. Its fetch offset then says nothing
+   * about our records, so it must not count towards the high watermark.
+   */
   hasReusedEpoch(request: Tagged): boolean {
     return findReusedEpoch(this.#own.history.spans, HISTORY_TAG.read(request)?.spans ?? []) !== undefined
   }
@@ -201,7 +204,8 @@ export class HistoryGuard {
   #stopIfExcluded(peer: NodeHistory, address: Address, conflict: Conflict): void {
     const { config, clock, raft, fail } = this.#options
     if (conflict === 'leftOut') fail(leftOutError(this.#own.history, peer))
-    // Count only configured addresses. An address from the log may belong to another cluster by now.
+    // Only a conflict at a configured address counts as a reason to stop. An address that we know only from the
+    // metadata log may belong to another cluster by now.
     const listed = [...config.bootstrapServers, ...config.staticVoters.flatMap(({ endpoints }) => endpoints)]
     const isListed = listed.some(other => sameAddress(other, address))
     if (!isListed || !this.#otherVoters.includes(peer.nodeId)) return
@@ -218,7 +222,8 @@ export class HistoryGuard {
     const probe = { ...PROBE, epoch, fetchOffset: last.startOffset, lastFetchedEpoch: last.epoch }
     const { error, batches, handle } = (await sendCall(sender, this.#options.context, probe)) as FetchedResult
     if (error !== ErrorCode.NONE) throw new Error(`cannot compare the logs: error ${error}`)
-    // Our batch at this offset starts an epoch. Mark the leader's batch likewise, so that any difference is a conflict.
+    // Our batch at this offset is the first of its epoch. Treat the leader's batch as a first batch too, because
+    // `contradict` compares timestamps only between first batches.
     const spans = batches
       .slice(0, 1)
       .map(() => ({ ...spanOfBatch((handle as FetchedRecords).buffer, 0), isFromStart: true }))
@@ -237,8 +242,8 @@ export class HistoryGuard {
       this.#options.fail(error)
       throw error
     }
-    // If the leader reused an epoch number, truncate our uncommitted records of that epoch. The leader cannot detect
-    // this divergence itself.
+    // If the leader has different records under one of our epoch numbers, truncate our uncommitted records of that
+    // epoch. The leader cannot detect this divergence, because it compares only epochs and offsets.
     const reused = cut === null ? findReusedEpoch(history.spans, leaderSpans) : undefined
     if (reused === undefined) return response
     return { ...response, batches: [], diverging: { epoch: reused.epoch - 1, endOffset: reused.startOffset } }

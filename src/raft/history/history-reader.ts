@@ -30,7 +30,10 @@ export class HistoryReader {
   readonly #snapshot: EpochSpan | null
   readonly #beforeSnapshot: EpochSpan[] = []
   readonly #afterSnapshot: EpochSpan[] = []
-  /** A lower bound of the committed offset: a data batch proves that the first record of its epoch was committed. */
+  /**
+   * The records below this offset are known to be committed. A leader appends data only after the first record of its
+   * epoch is committed, so any data batch in the log proves that commit.
+   */
   #provenOffset = 0
 
   constructor(disk: Disk, folder: string, newest: SnapshotContent | null) {

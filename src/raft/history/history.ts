@@ -3,7 +3,8 @@
  * the cluster again, or elect a leader that lacks committed records. So nodes also compare histories.
  *
  * A history outlines a metadata log, with one span for each epoch. The timestamp of the leader's first record tells two
- * epochs with the same number apart. Kafka writes that record too, so every log has a history.
+ * epochs with the same number apart. Kafka writes that record too, so every log has a history. Below, each
+ * span is shown as {epoch, timestamp: offsets}, and nodes 2 to 4 are compared with node 1:
  *
  *   node 1   {epoch 1, 09:00: 0..40}{epoch 2, 09:30: 40..70}
  *   node 2   {epoch 1, 09:00: 0..25}                            is only behind
@@ -33,7 +34,7 @@ export interface LogHistory {
   readonly spans: readonly EpochSpan[]
   /** The offsets below this one are committed. The node may truncate later ones. */
   readonly committedOffset: number
-  /** Whether the operator has agreed, with `recover-quorum --follow`, that a recovered history replaces this one. */
+  /** Whether the operator ran `recover-quorum --follow`, which lets a recovered quorum's log replace this one. */
   readonly followsRecovery: boolean
 }
 
@@ -125,7 +126,10 @@ function isOtherFounding(own: readonly EpochSpan[], other: readonly EpochSpan[])
   return isFoundedLater(own, other) || isFoundedLater(other, own)
 }
 
-/** Returns the recoveries in `other` that `own` has missed. Empty if `other` lacks the last recovery of `own`. */
+/**
+ * Returns the spans of the `recover-quorum` runs that the history `other` has and the history `own` has missed. The
+ * result is empty if `other` lacks the last recovery of `own`, because then it is no continuation of `own`.
+ */
 export function missedRecoveries(own: LogHistory, other: LogHistory): EpochSpan[] {
   const recoveries = recoveriesIn(other.spans)
   const last = recoveriesIn(own.spans).at(-1)

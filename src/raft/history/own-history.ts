@@ -51,7 +51,10 @@ export class OwnHistory {
     this.#current = { ...this.#current, spans: spansBelow(spans, endOffset) }
   }
 
-  /** Advances the committed offset. Ignores batches of NoOpRecords, because losing them must not stop a node. */
+  /**
+   * Advances the history's committed offset. A node stops if its leader lacks records below that offset. Losing
+   * NoOpRecords is harmless, so they do not advance it.
+   */
   committed({ lastOffset, epoch, records }: CommittedBatch): void {
     if (lastOffset < this.#current.committedOffset || records.every(({ type }) => type === 'NoOpRecord')) return
     this.#current = { ...this.#current, committedOffset: lastOffset + 1 }
@@ -83,8 +86,9 @@ export class OwnHistory {
 }
 
 /**
- * Returns why the log must be set aside before a snapshot from the leader replaces it. Returns null if the log has no
- * committed records or shares the leader's history. `leader` is null if the leader sends no history.
+ * Decides whether to keep a copy of the log before a snapshot from the leader replaces it. Returns the reason to keep
+ * one, or null if the log has no committed records or shares the leader's history. `leader` is the leader's history, or
+ * null if the leader did not send it.
  */
 export function causeToKeepLog(own: LogHistory, leader: LogHistory | null): Omit<SetAsideCause, 'timeMs'> | null {
   const committed = committedSpans(own)

@@ -23,7 +23,6 @@ export class AppendBuffer {
   #openBytes = 0
   #recordCount = 0
 
-  /** Number of buffered records. */
   get recordCount(): number {
     return this.#recordCount
   }

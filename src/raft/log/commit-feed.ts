@@ -10,9 +10,9 @@ import type { RaftLog } from './raft-log.js'
 const READ_BYTES = 1024 * 1024
 
 export interface FeedEvents {
-  /** Called once per batch, after the listeners. */
+  /** Called once for each committed batch, after the listeners have received it. */
   onBatch(batch: CommittedBatch): void
-  /** Called after an asynchronous log read. The callback must call `resume`, which throws if delivery fails. */
+  /** Called when records have been read from disk. It must call `resume` to deliver them, and catch its errors. */
   onLoaded(resume: () => void): void
 }
 
@@ -24,9 +24,8 @@ interface Reading {
 }
 
 /**
- * Hands committed records to the listeners. Each batch is decoded once:
- *
- *   snapshot (at start, or when the log starts after the listener's position) -> batches -> leader
+ * Hands committed records to the listeners. Each batch is decoded once. A listener first gets a snapshot, if it is new
+ * or its next records were deleted from the log. Then it gets the batches, and finally the current leader.
  *
  * Batches that this node appended are kept in memory until they are delivered; others are read from the log. While
  * uncached records are read from disk, the listeners stay behind the high watermark.

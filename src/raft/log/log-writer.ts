@@ -82,7 +82,10 @@ export class RaftLogWriter {
     )
   }
 
-  /** Truncates the log. With `isUnsure` (no high watermark is known yet), the removed records are set aside. */
+  /**
+   * Truncates the log. `isUnsure` means that no high watermark is known yet, so this node cannot check that the removed
+   * records are uncommitted. A copy of them is then kept as a precaution.
+   */
   truncate({ endOffset }: Effect<'truncate'>, isUnsure: boolean): void {
     const reason = 'the leader of the quorum does not have them'
     this.#history.truncating(endOffset)

@@ -1,7 +1,6 @@
 import type { Millis } from '../../runtime/ports.js'
 import type { OutboundCall } from './raft-calls.js'
 
-/** A request in flight. */
 export interface CallUnderWay {
   readonly correlationId: number
   readonly nodeId: number
@@ -53,7 +52,7 @@ export class QuorumConnections {
     return correlationId
   }
 
-  /** The request with this correlation id; undefined if it was forgotten. */
+  /** Finds the pending request with this correlation id; undefined if this node no longer waits for its response. */
   find(correlationId: number): CallUnderWay | undefined {
     for (const call of this.#underWay.values()) if (call.correlationId === correlationId) return call
     return undefined
@@ -72,12 +71,12 @@ export class QuorumConnections {
     if (call !== undefined) this.end(call, false, now)
   }
 
-  /** Sets a backoff that is longer than the usual one. */
+  /** Blocks requests to a node until the given time, for failures that need more than the usual backoff. */
   backOff(nodeId: number, until: Millis): void {
     this.#backoffUntil.set(nodeId, until)
   }
 
-  /** Forgets all requests. Backoffs stay. */
+  /** Forgets all pending requests, but keeps the retry backoffs. */
   reset(): void {
     this.#underWay.clear()
   }

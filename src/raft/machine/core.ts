@@ -179,7 +179,7 @@ export class RaftCore {
     this.#effects.push(effect)
   }
 
-  /** Removes this step's previous `persistElection` effect if no message or write has followed it. */
+  /** Saves a disk write by dropping the previous `persistElection` effect, unless a message or write came after it. */
   #dropSupersededElection(): void {
     const index = this.#effects.findLastIndex(effect => effect.type !== 'leaderChanged')
     if (this.#effects[index]?.type === 'persistElection') this.#effects.splice(index, 1)
@@ -315,7 +315,7 @@ export class RaftCore {
     return { name: 'candidate', election, electionDeadline: this.randomElectionDeadline() }
   }
 
-  /** Checks whether the election is decided. */
+  /** Acts on the votes so far: a won pre-vote starts the real election, and a won election makes this node leader. */
   afterVote(): void {
     const role = this.#role
     if (role.name === 'prospective') {
@@ -328,7 +328,7 @@ export class RaftCore {
     }
   }
 
-  /** Handles a lost pre-vote. The node follows the previous leader again if that leader's address is known. */
+  /** Handles a failed pre-vote round: the node follows its previous leader again, if it knows that leader's address. */
   loseProspective(role: ProspectiveRole): void {
     if (role.leaderId !== -1 && role.leaderId !== this.config.nodeId && role.leaderEndpoints.length > 0) {
       const follower = this.#followerRole(role.leaderId, role.leaderEndpoints, role.voted)

@@ -52,7 +52,6 @@ export class Election {
   }
 }
 
-/** A request for a vote. */
 export interface VoteQuestion {
   readonly preVote: boolean
   readonly candidate: ReplicaKey

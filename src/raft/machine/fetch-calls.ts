@@ -43,7 +43,7 @@ export function handleFetch(core: RaftCore, ticket: Ticket, call: FetchCall): Fe
   return null
 }
 
-/** Builds a fetch response. A valid fetch that has just arrived also updates the replica's progress. */
+/** Builds a fetch response. Also records the replica's progress, unless the fetch is invalid or was parked earlier. */
 function completeFetch(core: RaftCore, call: FetchCall, isArrival: boolean): FetchResult {
   const error = core.leaderOnly(call.epoch)
   const role = core.role
@@ -78,7 +78,7 @@ function validate(
   epoch: number,
 ): { readonly diverging: EpochEnd | null; readonly snapshotId: SnapshotId | null } {
   const { earliestSnapshot, latestSnapshot, startOffset } = core.log
-  // A follower with an empty log catches up faster with a snapshot, even if the log is complete.
+  // A follower with an empty log catches up faster from a snapshot, even if our log still starts at offset 0.
   if (offset === 0 && latestSnapshot !== null && latestSnapshot.endOffset > bootstrapSnapshotId.endOffset) {
     return { diverging: null, snapshotId: latestSnapshot }
   }
@@ -196,8 +196,8 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
     }
     follower.snapshot = { id, position: 0, size: -1 }
   } else {
-    // A voter with a stalled disk appends only committed records. If commits depend on this voter, its log therefore
-    // stops growing. That lets its syncs catch up, so that it can acknowledge records again.
+    // While our disk is stalled, we fetch without a replica id and append only committed records. If the quorum
+    // cannot commit without us, our log then stops growing. The disk can catch up, and we can acknowledge again.
     const isCommitted = (batch: FetchedBatch): boolean => batch.lastOffset < response.highWatermark
     const batches = call.replica.id < 0 ? response.batches.filter(isCommitted) : response.batches
     if (!appendFetched(core, follower, { ...response, batches })) return false
@@ -209,10 +209,11 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
 }
 
 /**
- * Truncates the log to the last offset at which it may match the leader's log:
+ * Truncates the log to the last offset at which it may match the leader's log. For example, if epoch 2 ends at offset
+ * 30 on the leader:
  *
- *   own {epoch 1: 0..20}{epoch 2: 20..35}, leader's end of epoch 2 is 30 -> 30
- *   own {epoch 1: 0..20}{epoch 3: 20..35}, leader's end of epoch 2 is 30 -> 20
+ *   a log with epoch 1 at offsets 0..20 and epoch 2 at 20..35 is truncated to 30
+ *   a log with epoch 1 at offsets 0..20 and epoch 3 at 20..35 is truncated to 20
  */
 function truncateTo(core: RaftCore, leaderEnd: EpochEnd): void {
   const own = core.positions.endOffsetForEpoch(leaderEnd.epoch)

@@ -51,7 +51,7 @@ function pollRole(core: RaftCore): Millis {
         core.becomeProspective()
         return Infinity
       }
-      // After a vote, wait: the winner sends BeginQuorumEpoch.
+      // A node that has voted need not search for the leader, because the winner will send it BeginQuorumEpoch.
       const isWaiting = role.voted !== null && role.leaderId === -1 && core.mayLead
       const next = isWaiting ? Infinity : fetchFromAnybody(core)
       return core.mayLead ? Math.min(role.electionDeadline, next) : next
@@ -93,7 +93,8 @@ function pollLeader(core: RaftCore, leader: LeaderRole): Millis {
 /** When a node that is busy or in backoff can be called again. */
 function retryAt(core: RaftCore, nodeId: number): Millis {
   const at = core.connections.readyAt(nodeId)
-  // Do not retry a ready node that was not called: it has no address on our listener until the voters change.
+  // A node that is ready but was not called has no address on our listener. Only a change of the voters can fix that,
+  // so schedule no retry.
   return at > core.now ? at : Infinity
 }
 
@@ -105,7 +106,8 @@ function pollResigned(core: RaftCore, role: ResignedRole): Millis {
     core.becomeCandidate()
     return Infinity
   }
-  // Other nodes do not tell a removed voter who wins the election, so it must ask.
+  // A leader that was removed from the voters is not told who succeeds it. Once all voters know of its resignation, it
+  // becomes unattached and starts asking for the new leader.
   const isOut = config.quickElections && !core.mayLead && role.unacknowledged.size === 0
   if (!isStopping && (isOut || role.electionDeadline <= core.now)) {
     core.becomeUnattached(epoch + 1)
@@ -126,8 +128,8 @@ function pollResigned(core: RaftCore, role: ResignedRole): Millis {
 }
 
 /**
- * Requests votes, but only once the log is synced. Votes stay valid across the candidate's restart, so a power failure
- * must not shorten the log for which they were granted.
+ * Requests votes, but only once the log is synced. Voters judge a candidate by the length of its log, and their votes
+ * stay valid if it restarts. Without the sync, it could lose records in a power failure and still win.
  */
 function sendVotes(core: RaftCore, missing: readonly number[], preVote: boolean): Millis {
   let next = Infinity
@@ -177,15 +179,15 @@ function pollFollower(core: RaftCore, follower: FollowerRole): Millis {
     if (call !== null) core.call(leaderId, address, call)
   }
   core.call(leaderId, address, nextFetch(core, follower))
-  // If UpdateRaftVoter is due but the leader is busy, it is sent after the pending response.
+  // An overdue UpdateRaftVoter needs no timer: it is sent as soon as the leader can be called again.
   const updateAt = follower.updateVoterDeadline > core.now ? follower.updateVoterDeadline : Infinity
   const next = Math.min(retryAt(core, leaderId), updateAt)
   return core.mayLead ? Math.min(next, follower.fetchDeadline) : next
 }
 
 /**
- * Sends a fetch without a replica id, and returns the time of the next one. These fetches do not long-poll, because
- * that would delay the first acknowledgement after the disk recovers.
+ * Fetches without a replica id while the disk is stalled, and returns when to fetch again. These fetches do not
+ * long-poll: once the disk recovers, a pending one would delay the normal fetch that acknowledges our records.
  */
 function fetchAnonymously(core: RaftCore, follower: FollowerRole, address: Address | null): Millis {
   if (follower.anonymousFetchAt > core.now) return follower.anonymousFetchAt
@@ -213,8 +215,8 @@ function knownPlaces(core: RaftCore) {
 }
 
 /**
- * Asks the bootstrap servers for the leader during a pre-vote, because all voters in this node's log may have left the
- * quorum. The fetch is anonymous: the leader must not count this node as a follower.
+ * Asks the bootstrap servers for the leader during a pre-vote, because all the voters that this node knows may have
+ * left the quorum. The fetch has no replica id, so that the leader does not count this node as a follower.
  */
 function askBootstrapServers(core: RaftCore): void {
   if (core.disk.isFull) return

@@ -35,7 +35,7 @@ interface Replica {
  * The leader's view of the replicas in its epoch: their log end offsets, the high watermark, and whether a
  * majority still follows.
  *
- *   voters 1 (leader) 2 3, ends {1:50}{2:40}{3:30}, sorted 50 40 30, index floor(3 / 2) -> 40
+ * The high watermark is the offset that a majority has reached: 40, if three voters' logs end at 50, 40 and 30.
  *
  * The high watermark must be after the start of the leader's epoch. Records of earlier epochs alone may still be
  * replaced by another leader, even if a majority has them.
@@ -74,7 +74,7 @@ export class LeaderProgress {
   /** Applies a new voter set, as soon as its record is appended. */
   setVoters(voters: VoterSet, now: Millis): void {
     const old = this.#voters
-    // Restart the deadline if the leader was the only voter until now, because no fetch has renewed it.
+    // A sole voter gets no fetches that renew its deadline. Renew it now, or it would resign when a voter is added.
     if (this.checkQuorumDeadline === Infinity)
       this.#checkQuorumDeadline = now + this.#fetchTimeoutMs * CHECK_QUORUM_FACTOR
     this.#voters = new Map()
@@ -128,7 +128,8 @@ export class LeaderProgress {
     replica.beginDueAt = now + this.#fetchTimeoutMs / 2
     this.#fetchedVoters.add(key.id)
     const majority = Math.floor(this.#voters.size / 2) + 1
-    // A leader with a stalled disk does not count towards the majority, unless every majority must include it.
+    // A leader with a stalled disk does not count itself, so it resigns unless the other voters form a majority. With
+    // only two voters it still counts, because there is no majority without it.
     const countsItself = this.#isVoter(this.#local) && (!this.isStalled || this.#voters.size === majority)
     if (this.#fetchedVoters.size >= (countsItself ? majority - 1 : majority)) {
       this.#fetchedVoters.clear()
@@ -179,7 +180,7 @@ export class LeaderProgress {
     return observer !== undefined && observer.lastCaughtUpTime >= 0 && observer.lastFetchTime > now - 3_600_000
   }
 
-  /** Replicas for DescribeQuorum. The leader shows its current time and log end offset for itself. */
+  /** Lists the replicas for DescribeQuorum. The leader's own entry always shows it as caught up right now. */
   view(
     leaderEnd: number,
     now: Millis,

@@ -54,7 +54,7 @@ export interface FetchCall {
   readonly epoch: number
   readonly fetchOffset: number
   readonly lastFetchedEpoch: number
-  /** The high watermark that the sender knows; Infinity in versions without this field. */
+  /** The sender's high watermark; Infinity if the request version does not have this field. */
   readonly highWatermark: number
   readonly waitMsMax: Millis
   readonly bytesMax: number
@@ -264,7 +264,6 @@ export type InboundResult =
   | UpdateVoterResult
   | ApiVersionsResult
 
-/** Why a request failed. */
 export type CallFailure =
   /** No response in time, or the connection broke. */
   | 'disconnected'

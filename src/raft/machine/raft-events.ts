@@ -6,7 +6,6 @@ import type { Ticket } from '../../runtime/machine.js'
 import type { ElectionState } from './log-queries.js'
 import type { CallFailure, InboundCall, InboundResult, OutboundCall, OutboundResult } from './raft-calls.js'
 
-/** A control record to append. */
 export type RaftControlRecord =
   | { readonly type: 'leaderChange'; readonly leaderId: number; readonly voters: number[]; readonly granting: number[] }
   | { readonly type: 'kraftVersion'; readonly kraftVersion: number }

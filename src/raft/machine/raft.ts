@@ -98,7 +98,6 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     return role.name === 'follower' ? role.leaderHighWatermark : -1
   }
 
-  /** Whether this node is the leader of this epoch. */
   isLeaderOf(epoch: number): boolean {
     return this.#core.role.name === 'leader' && this.#core.epoch === epoch
   }
@@ -225,7 +224,8 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
       // Resign if the write queue is stalled and full, because further appends would fill the memory.
       if (state.isStalled && state.isFull) core.becomeResigned()
     }
-    // The last fetch may be held back until the disk recovers, so do not wait for its response.
+    // The disk has just stalled, and the pending fetch may be stuck in the outbox behind a write. Forget that fetch, so
+    // that the follower can send one without its replica id, which need not wait for the disk.
     if (role.name === 'follower' && core.isAnonymous && !wasAnonymous) core.connections.reset()
     advanceFollower(core)
   }

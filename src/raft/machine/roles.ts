@@ -8,7 +8,7 @@ import type { Election } from './election.js'
 import type { LeaderProgress } from './progress.js'
 import type { FetchCall, UpdateVoterCall } from './raft-calls.js'
 
-/** No leader is known, or its address is unknown. */
+/** The role of a node that knows no leader, or does not know the leader's address. */
 export interface UnattachedRole {
   readonly name: 'unattached'
   readonly leaderId: number
@@ -33,7 +33,6 @@ export interface CandidateRole {
   electionDeadline: Millis
 }
 
-/** A fetch that waits for new records. */
 export interface ParkedFetch {
   readonly ticket: Ticket
   readonly call: FetchCall
@@ -51,7 +50,7 @@ export interface PendingChange {
     readonly endpoints: readonly RaftEndpoint[]
     readonly ack: boolean
   } | null
-  /** The offset of the record; -1 until it is appended. */
+  /** The offset of this change's VotersRecord; -1 until it is appended. */
   readonly offset: number
 }
 
@@ -96,7 +95,7 @@ export interface ResignedRole {
 
 export type RaftRole = UnattachedRole | ProspectiveRole | CandidateRole | LeaderRole | FollowerRole | ResignedRole
 
-/** The leader that a node in this role knows; -1 if unknown. */
+/** Returns the id of the current leader, as far as the node knows; -1 if unknown. */
 export function leaderOf(role: RaftRole, nodeId: number): number {
   switch (role.name) {
     case 'leader':
@@ -110,7 +109,7 @@ export function leaderOf(role: RaftRole, nodeId: number): number {
   }
 }
 
-/** Returns the leader's endpoints as known in `role`. If this node is the leader, returns `own`. */
+/** Returns the current leader's endpoints, or an empty list if they are unknown. `own` has this node's endpoints. */
 export function leaderEndpointsOf(role: RaftRole, own: readonly RaftEndpoint[]): readonly RaftEndpoint[] {
   if (role.name === 'leader') return own
   return role.name === 'follower' || role.name === 'prospective' ? role.leaderEndpoints : []

@@ -90,7 +90,7 @@ export function handleEndQuorumEpoch(core: RaftCore, call: EndQuorumEpochCall): 
   const role = core.role
   if (role.name === 'follower' && role.leaderId === call.leaderId) {
     role.fetchDeadline = core.now + successionDelay(core, call.preferredCandidates)
-    // The leader resigned, so this node may grant pre-votes.
+    // A follower rejects pre-votes while `hasFetched` is set. Clear it, because the leader has resigned.
     role.hasFetched = false
     role.leaderHasResigned = core.config.quickElections
   }

@@ -6,9 +6,8 @@ interface Held {
 }
 
 /**
- * Holds back outgoing messages, in order, until the changes that preceded them are on disk:
- *
- *   persist vote | response | persist epoch | request        the response waits for one write, the request for both
+ * Holds back outgoing messages, in order, until the changes that preceded them are on disk. For example, a
+ * response that grants a vote waits until that vote is stored, but not for writes that began later.
  */
 export class Outbox {
   #held: Held[] = []
@@ -19,7 +18,7 @@ export class Outbox {
     return this.#completed < this.#begun
   }
 
-  /** Holds back later messages until a write completes. Call the result once it and all earlier writes are done. */
+  /** Makes later messages wait for a write. Call the returned function once it and all earlier writes are done. */
   hold(): () => void {
     const writes = ++this.#begun
     return () => {
@@ -31,7 +30,7 @@ export class Outbox {
     }
   }
 
-  /** Sends a message once the earlier writes are complete. Held messages that are no longer needed are dropped. */
+  /** Sends a message after all earlier disk writes. If it has to wait, it is dropped once `isNeeded` returns false. */
   add(send: () => void, isNeeded: () => boolean): void {
     if (!this.isHolding && this.#held.length === 0) {
       send()

@@ -19,7 +19,7 @@ import { decodeControlRecords } from '../../metadata/snapshot-file.js'
 import { type QuorumChange, type RaftEndpoint, votersFromRecord } from '../../metadata/voters.js'
 import type { FetchedBatch, InboundResult, OutboundCall, QuorumHint } from '../machine/raft-calls.js'
 
-/** A response for another partition, or with damaged records. It is treated like a missing response. */
+/** Thrown if a response names the wrong partition or has damaged records. The request then counts as unanswered. */
 class UnusableResponseError extends Error {
   override readonly name = 'UnusableResponseError'
 }

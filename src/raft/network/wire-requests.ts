@@ -33,7 +33,6 @@ export interface ResultWithBytes {
 /** Passes a request to the machine and resolves with the result. */
 export type Ask = (call: InboundCall) => Promise<ResultWithBytes>
 
-/** Where a request came from. */
 export interface RequestSource {
   /** The listener that received the request. Endpoints in the response belong to the same listener. */
   readonly listenerName: string

@@ -12,7 +12,6 @@ import {
   snapshotFileName,
 } from '../../metadata/snapshot-file.js'
 
-/** A snapshot file. */
 export interface StoredSnapshot {
   readonly id: SnapshotId
   readonly sizeInBytes: number
