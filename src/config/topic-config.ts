@@ -16,7 +16,6 @@ export interface TopicConfig extends LogConfig {
   readonly maxDecompressedMessageBytes: number
   readonly leaderReplicationThrottledReplicas: readonly string[]
   readonly followerReplicationThrottledReplicas: readonly string[]
-  readonly remoteStorageEnable: boolean
   readonly remoteLogDeleteOnDisable: boolean
   /** The local retention and copy settings; null unless the topic is tiered and this node has an object store. */
   readonly tiering: LogTiering | null
@@ -149,7 +148,6 @@ function configOf(broker: BrokerConfig, values: TopicValues): TopicConfig {
     maxDecompressedMessageBytes: values['max.decompressed.message.bytes'],
     leaderReplicationThrottledReplicas: values['leader.replication.throttled.replicas'],
     followerReplicationThrottledReplicas: values['follower.replication.throttled.replicas'],
-    remoteStorageEnable: values['remote.storage.enable'],
     remoteLogDeleteOnDisable: values['remote.log.delete.on.disable'],
     tiering: isTiered ? logTieringOf(values) : null,
     errorsDeadletterqueueGroupEnable: values['errors.deadletterqueue.group.enable'],

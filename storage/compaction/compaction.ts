@@ -26,7 +26,6 @@ export interface CompactionPlan {
   readonly firstDirtyOffset: number
   /** The offset at which the compaction round ends. It is a segment boundary. */
   readonly firstUncleanableOffset: number
-  readonly cleanBytes: number
   readonly cleanableBytes: number
   /** The share of the bytes that is not compacted yet, from 0 to 1. */
   readonly dirtyRatio: number
@@ -94,7 +93,6 @@ export function planCompaction(
   return {
     firstDirtyOffset,
     firstUncleanableOffset,
-    cleanBytes,
     cleanableBytes,
     dirtyRatio: cleanableBytes === 0 ? 0 : cleanableBytes / (cleanBytes + cleanableBytes),
     isOverdue: oldest < nowMs - config.maxCompactionLagMs,
