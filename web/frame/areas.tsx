@@ -4,7 +4,7 @@ import type { IconName } from '../ui/icon.js'
 import { ErrorNotice, Loading, Page } from '../ui/index.js'
 
 export interface Area {
-  /** src/services/console/assets.ts serves the page at each of these paths. */
+  /** The URL path. It must also be listed in PAGE_PATHS in src/services/console/assets.ts. */
   readonly path: string
   readonly title: string
   readonly icon: IconName

@@ -16,7 +16,7 @@ export interface Resource<T> {
 
 interface DataOptions {
   readonly pollMs?: number
-  /** Keep the data of the previous path until that of the new path arrives. */
+  /** When `path` changes, keep returning the old data until the new response arrives. */
   readonly keepsPrevious?: boolean
 }
 

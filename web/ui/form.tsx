@@ -4,7 +4,7 @@ import { Icon, type IconName } from './icon.js'
 import { ErrorNotice, notify } from './notice.js'
 import { useSession } from './session.js'
 
-/** Browsers become slow with thousands of suggestions. */
+/** Limits the suggestions shown, because browsers become slow with thousands of them. */
 const SUGGESTIONS_MAX = 50
 
 export interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement>, 'role'> {
@@ -47,13 +47,13 @@ interface FieldProps<T> {
   value: T
   onChange(value: T): void
   hint?: ComponentChildren
-  /** Only screen readers get the label. */
+  /** Hides the label, except from screen readers. */
   hidesLabel?: boolean
   required?: boolean
   disabled?: boolean
 }
 
-/** Splits the properties of a field into the attributes of its control, and a function that adds label and hint. */
+/** Returns the attributes for a field's input element, and a function that wraps it with the label and hint. */
 function useField<Props extends FieldProps<string>>({ label, hint, hidesLabel, onChange, ...rest }: Props) {
   const id = useId()
   const onInput = (event: Event) => onChange((event.currentTarget as HTMLInputElement).value)
@@ -145,7 +145,7 @@ export function Checkbox({ label, hidesLabel, value, onChange, ...rest }: Omit<F
 
 export interface FormProps {
   submitLabel: string
-  /** The form is busy until the promise settles, and shows its error. */
+  /** Called on submit. The form is busy until the returned promise settles, and shows the error if it rejects. */
   onSubmit(): unknown
   canSubmit?: boolean
   isDestructive?: boolean

@@ -18,7 +18,7 @@ interface PlotOptions {
 }
 
 export function createPlot(box: HTMLElement, { lines, signal, format, onPoint }: PlotOptions): Plot {
-  // A canvas knows no CSS variables, so let the browser resolve them.
+  // A canvas cannot use CSS variables, so resolve each color through the element's computed style.
   const color = (name: string) => {
     box.style.color = `var(--${name})`
     return getComputedStyle(box).color

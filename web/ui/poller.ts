@@ -4,7 +4,7 @@ const RETRY_MS_MIN = 500
 const RETRY_MS_MAX = 5000
 /** The timeout of a request. It is longer than the time that the server waits for a broker. */
 const TIMEOUT_MS = 60_000
-/** After a slow response, pause this many times as long as it took, so that an open page cannot keep a node busy. */
+/** After a slow response, pause for its duration times this factor, so that polling cannot keep a node busy. */
 const PAUSE_FACTOR = 3
 const PAUSE_MS_MAX = 15_000
 

@@ -1,10 +1,10 @@
 /**
- * The path names the area, and the query holds everything else. Names are never part of the path: a group or a subject
- * may be called "..", which browsers remove from paths.
+ * Client-side routing. The URL path selects a view, such as /topics, and the query holds everything else. Resource
+ * names stay out of the path, because a group or subject may be called "..", which browsers remove from paths.
  */
 import { SharedState, useStore } from './store.js'
 
-/** Null, undefined and false leave a parameter out. */
+/** URL query parameters. A parameter whose value is null, undefined or false is omitted. */
 export type Params = Readonly<Record<string, string | number | boolean | null | undefined>>
 
 const current = new SharedState(new URL(location.href))

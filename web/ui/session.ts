@@ -7,7 +7,7 @@ export interface SessionInfo {
   readonly isLoggedIn: boolean
   readonly user: string | null
   readonly hasRegistry: boolean
-  /** Null under `ottla console`. */
+  /** The id of the node that serves the console. Null for the standalone `ottla console`. */
   readonly nodeId: number | null
   readonly isReadOnly: boolean
 }
@@ -26,7 +26,7 @@ export function setKey(key: string | null, { hasExpired = false } = {}): void {
   credentials.set({ key, hasExpired })
 }
 
-/** A login or logout in one tab applies to all tabs. */
+/** Applies a login or logout in another browser tab to this tab. */
 export function watchOtherTabs(): void {
   addEventListener('storage', () => {
     const key = recall('key')

@@ -14,13 +14,13 @@ export interface Column<Row> {
   value?(row: Row): Value
   /** Renders the cell. By default, the cell shows the result of `value`. */
   cell?(row: Row): ComponentChildren
-  /** Aligned right, with separators, and sorted in descending order first. */
+  /** Right-aligns the column and adds thousands separators. The first click on its title sorts descending. */
   readonly isNumeric?: boolean
-  /** Long names break anywhere, so that they do not push the other columns out of view. */
+  /** Lets long names wrap at any character, so that they do not push the other columns out of view. */
   readonly hasNames?: boolean
-  /** Left out on phones. */
+  /** Hides the column on phones. */
   readonly isOptional?: boolean
-  /** A column of buttons: aligned right, and only screen readers get its title. */
+  /** Marks a column of buttons. It is right-aligned, and its title is hidden except from screen readers. */
   readonly isActions?: boolean
 }
 
@@ -37,7 +37,7 @@ interface TableProps<Row> {
   pageSize?: number
   /** A prefix for the URL parameters filter, sort and page. Needed if a page has several tables. */
   prefix?: string
-  /** Controls next to the filter. */
+  /** Extra controls, shown next to the filter field. */
   toolbar?: ComponentChildren
   /** Shown if there are no rows. */
   empty?: ComponentChildren

@@ -26,7 +26,7 @@ const SECURITY_HEADERS = {
     "base-uri 'none'",
     "form-action 'none'",
     "frame-ancestors 'none'",
-    // The browser refuses to turn any text into HTML or code.
+    // Make the browser reject strings passed to DOM APIs such as innerHTML, which guards against XSS.
     "require-trusted-types-for 'script'",
     "trusted-types 'none'",
   ].join('; '),

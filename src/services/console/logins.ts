@@ -20,7 +20,7 @@ export interface SharedLogin {
 /** Each person logs in as a user of the cluster. */
 export interface PersonalLogin {
   takesPasswords(): boolean
-  /** Null if the credentials are wrong. */
+  /** Returns the user's identity, or null if the credentials are wrong. */
   logIn(credentials: Credentials, clientAddress: string): Promise<ConsoleIdentity | null>
 }
 

@@ -42,7 +42,7 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
   const personal: PersonalLogin = {
     takesPasswords: () => logins.takesPasswords,
     logIn: async (credentials, clientAddress) => {
-      // Refuse a token that has just expired. `logIn` tolerates it, but brokers would end its session at once.
+      // Refuse a token that has just expired. `logins.logIn` accepts it, but brokers would end the session at once.
       const current = async () => {
         const login = await logins.logIn(credentials, clientAddress)
         return login !== null && login.validUntil > wallTime() ? login : null
@@ -86,7 +86,7 @@ function expectProtection(host: string, { name, hasSasl, tls }: LoginListener, t
   }
 }
 
-/** Builds the client settings. They use the node's bound address: a container may not reach its advertised one. */
+/** Builds client settings that reach this node at its bound address, as the advertised one may be unreachable. */
 async function buildClientSettings(
   node: Broker,
   listener: LoginListener,
@@ -111,7 +111,7 @@ async function createClientTls(node: Broker, { name, hasSasl }: LoginListener, n
   const context = (): TlsContext => {
     const settings = node.parts!.security.tls!.settings(name, 'client')
     const trusted = [...(settings.trusted ?? rootCertificates), ...settings.identities.map(({ chain }) => chain)]
-    // Without SASL, the console sends no certificate: the node's certificate would give its permissions to everybody.
+    // Without SASL, send no client certificate. Otherwise every console user would be authenticated as the node.
     return engine.createContext({ ...settings, trusted, identities: hasSasl ? settings.identities : [] })
   }
   return { accept: plain => context().accept(plain), connect: async (...args) => context().connect(...args) }

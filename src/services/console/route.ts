@@ -10,7 +10,7 @@ import type { History } from './history/history.js'
 
 export interface ConsoleRoute {
   readonly method: Method
-  /** Begins with /api/. */
+  /** The URL path, which begins with /api/. */
   readonly path: string
   /** The route changes nothing although its method is not GET, so a read-only console serves it. */
   readonly isReading?: boolean
@@ -37,14 +37,13 @@ export interface ConsoleContext {
   /** A client with the user's permissions. Avoid long polls, which would block the user's other requests. */
   readonly client: Client
   readonly settings: ClientSettings
-  /** Null if the console has no personal logins. */
+  /** The name of the logged-in user. Null if all users share one Kafka identity. */
   readonly userName: string | null
-  /** Null without a schema registry. */
   readonly registry: RegistryAccess | null
   /** The node that serves the console; null for `ottla console`. Using it bypasses the user's permissions. */
   readonly node: Broker | null
   /** The node's rates and lags; absent for `ottla console`. They are not filtered by the user's permissions. */
   readonly history?: Pick<History, 'snapshots'>
-  /** Aborted when the context ends. */
+  /** Aborted when this context is discarded, as after a logout or a node restart. */
   readonly signal: AbortSignal
 }

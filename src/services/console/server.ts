@@ -20,7 +20,7 @@ export interface ConsoleOptions extends HttpAddress {
   readonly login: SharedLogin | PersonalLogin
   readonly tls: ServerTls | null
   readonly hasRegistry: boolean
-  /** Null for `ottla console`. */
+  /** The id of the node that serves the console. Null for the standalone `ottla console`. */
   readonly nodeId: number | null
   readonly isReadOnly: boolean
   readonly logger: Logger
@@ -35,7 +35,8 @@ export async function startConsole(options: ConsoleOptions): Promise<HttpServer>
     'takesTicket' in route ? route : forUsers(route, logins, options),
   )
   const routes = [...assetRoutes(), ...sessionRoutes(logins, options), ...views]
-  // Check the origin only if there is no login. With a login, other sites lack the session key, which is no cookie.
+  // Without a login, check the origin to block cross-site requests. With a login, such requests fail anyway: the
+  // session key is not a cookie, so browsers do not send it automatically.
   const guard = (request: HttpRequest): void => {
     if (!logins.isRequired) checkOrigin(request, host, 'give the console a token')
   }

@@ -8,7 +8,7 @@ export interface EditorProps<Row> {
   onClose(): void
 }
 
-/** The parts in which the tables of users, ACLs and quotas differ. */
+/** Configures an EditableTable for one kind of row: users, ACLs or quotas. */
 export interface Kind<Row> {
   readonly noun: string
   readonly label: string

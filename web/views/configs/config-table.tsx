@@ -18,7 +18,7 @@ import {
 import { EditDialog, OptionFacts, ResetDialog } from './option-dialogs.js'
 import { sourceText, Value } from './setting.js'
 
-/** The open dialog. `edit: null` adds an option that the broker does not list, such as a listener's option. */
+/** Which dialog is open. `edit: null` is the Add dialog, for unlisted options such as per-listener ones. */
 type Action = { readonly edit: ConfigOption | null } | { readonly reset: ConfigOption }
 
 export function ConfigTable(resource: { type: ConfigType; name: string }) {
@@ -90,7 +90,7 @@ function columnsOf(type: ConfigType, start: (action: Action) => void): Column<Co
       )}
     </div>
   )
-  // An option that is set on this resource is always editable: brokers report listener options as read-only.
+  // Ignore `isReadOnly` for options set on this resource: brokers report even editable listener options as read-only.
   const actionsCell = (row: ConfigOption) =>
     row.isReadOnly && row.source !== type ? (
       <span class="hint">read-only</span>

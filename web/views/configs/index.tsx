@@ -59,7 +59,7 @@ function Resources({ type, label }: { type: ConfigType; label: string }) {
           rows={rows.filter(name => name !== '')}
           rowKey={name => name}
           columns={[{ title: 'Name', value: name => name, cell }]}
-          // Options such as share.auto.offset.reset must be set before the group exists.
+          // Allow configuring a group before it exists, which options such as share.auto.offset.reset require.
           toolbar={
             type === 'group' &&
             filter !== '' &&

@@ -15,7 +15,7 @@ import {
 } from '../../ui/index.js'
 import { shortList } from '../shared/lists.js'
 
-/** Old clients may commit offsets with an empty group id. */
+/** The label for the empty group id, with which old clients may commit offsets. */
 export const NO_NAME = '(no name)'
 
 /** The badge colours of group states. Unlisted states, which indicate a rebalance, are shown as warnings. */

@@ -18,7 +18,7 @@ import { QUOTED } from './conditions.js'
 const COLUMNS_MAX = 12
 const TOPICS_MAX = 100
 const TOO_MANY = `The list can show ${COLUMNS_MAX} fields at most.`
-/** Commas separate the paths, except in a quoted name. */
+/** Matches one path in a comma-separated list. A comma inside quotes is part of the path. */
 const PATH = new RegExp(`(?:${QUOTED.source}|[^,])+`, 'g')
 
 export interface ChosenColumns {

@@ -57,7 +57,7 @@ function toFilterLiteral(json: string): string | undefined {
 export function narrowed(filter: string, condition: string): string {
   if (filter === '' || filter === condition) return condition
   if (/\|\||\?|\bor\b/i.test(outermost(filter))) return `(${filter}) && ${condition}`
-  // Mark each occurrence of the condition. Only one outside of brackets and strings makes it redundant.
+  // Skip the condition if the filter already has it at the top level, outside brackets and strings. \0 marks it.
   const marked = ` && ${filter} && `.replaceAll(` && ${condition} && `, '\0')
   return outermost(marked).includes('\0') ? filter : `${filter} && ${condition}`
 }

@@ -46,7 +46,7 @@ const PLACEHOLDERS: Readonly<Partial<Record<ContentDraft['format'], string>>> = 
   uuid: '123e4567-e89b-12d3-a456-426614174000',
 }
 const ROWS_MAX = 16
-/** Short objects and lists stay on one line. */
+/** JSON objects and lists of up to this many characters stay on one line. */
 const LINE_WIDTH = 50
 
 /** Converts the decoded content of a message to a draft that encodes to the same value. */
@@ -63,7 +63,7 @@ export function inputOf({ format, ...rest }: ContentDraft): ContentInput | null 
   return format === 'null' ? null : { format, ...rest }
 }
 
-/** Returns the props of a draft's text field. Typing into a null draft changes its format to `typed`. */
+/** Returns the props of a draft's text field. `typed` is the format that a null draft gets when the user types. */
 function textProps(
   draft: ContentDraft,
   onChange: (changes: Partial<ContentDraft>) => void,
@@ -103,7 +103,7 @@ export function ContentEditor(props: EditorProps) {
     const isNewSchema = changes.format === 'schema' && draft.subject === undefined && draft.schemaId === undefined
     onChange(isNewSchema ? { ...usualSchema(props), ...changes } : changes)
   }
-  // While the topic's formats load, typing changes only the text, so that the loaded format still applies.
+  // While the topic's format is loading, typing must not set a format, which would override the loaded one.
   const type = (changes: Partial<ContentDraft>) =>
     props.isLoading ? onChange({ text: changes.text! }) : choose(changes)
   const lines = draft.text.split('\n', ROWS_MAX).length
@@ -132,7 +132,7 @@ function SchemaChoice({ part, topic, draft, onChange }: EditorProps) {
   const { subject, schemaId, message } = draft
   const usual = `${topic}-${part}`
   const names = useData<string[]>(url('/api/schemas/names', { search: subject ?? '' }), { keepsPrevious: true })
-  // A name that is still being typed is not looked up.
+  // Skip the schema lookup while the text is only part of a known subject name: the user is probably still typing.
   const isComplete = subject === '' || subject === usual || !names.data?.some(name => isLonger(name, subject ?? ''))
   const isNamed = schemaId !== undefined || (subject !== undefined && (isComplete || names.data?.includes(subject)))
   const query = { subject: subject || usual, schemaId: schemaId?.toString(), message }
@@ -178,7 +178,7 @@ function isLonger(name: string, start: string): boolean {
   return name.length > start.length && name.includes(start)
 }
 
-/** Whether the topic has a schema that the draft does not use. Hex and Base64 pass: they may contain a schema id. */
+/** Whether the draft ignores the topic's schema. Hex and Base64 are exempt, as they may contain a schema id. */
 export function ignoresSchema(draft: ContentDraft, usual: InputChoice | undefined): boolean {
   return usual?.format === 'schema' && !['schema', 'null', 'hex', 'base64'].includes(draft.format)
 }

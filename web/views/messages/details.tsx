@@ -36,7 +36,7 @@ function formatName(format: string): string {
 interface DetailsProps {
   topic: string
   id: string
-  /** The messages of the list. */
+  /** The rows of the message list, used to find the previous and the next message. */
   rows: readonly MessageRow[]
   columns: ChosenColumns
   onResend(message: MessageDetails): void

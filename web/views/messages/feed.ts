@@ -42,7 +42,7 @@ export class Feed {
     this.stop()
   }
 
-  /** Keeps the newest messages on the page. Polls, because a waiting Fetch would delay the user's other requests. */
+  /** Runs the live tail. It polls, because a long-polling Fetch would delay the user's other requests. */
   async follow(): Promise<void> {
     const signal = this.#begin('live')
     while (!signal.aborted) {
@@ -127,7 +127,7 @@ function mergeRemarks(first: ScanStep, second: ScanStep): Pick<ScanStep, 'search
   }
 }
 
-/** Puts fresh messages on top of the page. Moves `to` past the messages that drop off, so that "Older" shows them. */
+/** Prepends new messages to the page. Adjusts the `to` cursor so that "Older" shows those pushed off the end. */
 function prependFresh(old: ScanStep, fresh: ScanStep): ScanStep {
   // An unavailable partition keeps its old cursor, so that a later poll reads the messages missed now.
   const failed = new Set(fresh.unavailable.map(({ partition }) => partition))

@@ -8,7 +8,7 @@ import { FIRST_PAGE } from './query.js'
 interface FieldActionsProps {
   root: 'key' | 'value' | 'headers'
   steps: JsonPath
-  /** The value as JSON, unless it is an object or a list. */
+  /** The JSON text of the field's value. Undefined for an object or a list. */
   json: string | undefined
   columns: ChosenColumns
   /** Extra buttons, shown before the filter button. */

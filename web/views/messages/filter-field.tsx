@@ -78,7 +78,7 @@ export function FilterField(props: FilterFieldProps) {
   const id = useId()
   const { offers, active, accept, control } = useOffers(props)
   const choose = (event: Event, path: string) => {
-    // The input keeps the focus.
+    // Prevent the click on a suggestion from taking the focus away from the input.
     event.preventDefault()
     accept(path)
   }

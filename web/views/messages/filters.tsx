@@ -29,7 +29,7 @@ export function optionsOf<T extends string>(labels: Readonly<Record<T, string>>)
   return Object.entries<string>(labels).map(([value, label]) => ({ value: value as T, label }))
 }
 
-/** Text that goes into the URL only when the form is submitted. */
+/** Holds an input's unsubmitted text. Resets it whenever `applied`, the value in the URL, changes. */
 function useDraft(applied: string) {
   const [value, onChange] = useState(applied)
   useLayoutEffect(() => onChange(applied), [applied])
@@ -59,7 +59,7 @@ interface FiltersProps {
   /** The server's error message if the current filter is invalid. */
   filterProblem: string | undefined
   onSubmit(): void
-  /** The status and the buttons of the list, which share a line with the settings. */
+  /** The message list's status and buttons. They are rendered on the same line as the settings. */
   children: ComponentChildren
 }
 
@@ -103,7 +103,7 @@ export function Filters({ partitionCount, paths, filterProblem, onSubmit, childr
   )
 }
 
-/** Hides a setting until "Options" is pressed, unless it is set. With `isMain`, it is hidden only on phones. */
+/** Hides an unset setting until the user presses "Options". With `isMain`, it is hidden only on phones. */
 function Setting({ isSet, isMain, children }: { isSet: boolean; isMain?: boolean; children: ComponentChildren }) {
   return <div class={`message-setting ${isSet ? 'set' : isMain ? 'main' : ''}`}>{children}</div>
 }

@@ -38,8 +38,8 @@ function TopicList() {
 }
 
 /**
- * Creates and runs the Feed of a query. Pausing the live tail keeps the feed and its rows. Changing the columns creates
- * a new feed; until that has loaded, `shown` is the old feed, so the list keeps its scroll position.
+ * Creates and runs the Feed that loads a query's messages. Pausing the live tail keeps the feed. Changing the columns
+ * replaces it, but the old feed is returned as `shown` until the new one has loaded, to keep the scroll position.
  */
 function useFeed(query: Query, isLive: boolean) {
   const [, render] = useState({})

@@ -1,5 +1,5 @@
 /**
- * Formats JSON as text, because JSON.parse would round large numbers, drop repeated names and reorder numeric names.
+ * Formats JSON token by token. JSON.parse would round large numbers, drop duplicate keys and reorder numeric keys.
  * Unlike the server's `JsonScanner`, these functions also accept truncated and invalid JSON.
  */
 
@@ -48,7 +48,7 @@ export interface Line {
   readonly text: string
   /** The path of the value that begins in this line, if any. */
   readonly steps?: JsonPath
-  /** The value as JSON, unless it is an object or a list. */
+  /** The JSON text of a scalar value. Undefined for an object or a list. */
   readonly literal?: string | undefined
 }
 
@@ -86,7 +86,7 @@ function spaced(token: string): string {
   return token === ',' || token === ':' ? `${token} ` : token
 }
 
-/** The index of the closing bracket, if the value is short and has no object in it. */
+/** Finds the bracket that closes `tokens[start]`. Null if the value exceeds `width` or has a nested object. */
 function endWithin(tokens: readonly string[], start: number, width: number): number | null {
   for (let at = start, depth = 0; at < tokens.length; at++) {
     width -= tokens[at]!.length

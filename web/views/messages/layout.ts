@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 /** A message takes one line, two lines (the value in the second), or a card of labelled cells. */
 export type RowLayout = 'line' | 'two-lines' | 'cards'
 
-/** From this width on, each message takes one line, and the list scrolls sideways if needed. */
+/** In a list at least this wide, each message takes one line, and the list scrolls sideways if needed. */
 const WIDE_PX = 900
 const PHONE_PX = 460
 /** The total width of the time, partition and offset columns. */

@@ -11,7 +11,7 @@ import { links } from '../../ui/index.js'
 
 export const PAGE_SIZE = 50
 
-/** Parameters that lead back to the first page. */
+/** The URL parameter changes that clear the cursor, and so return to the first page. */
 export const FIRST_PAGE = { before: null, after: null }
 
 type Start = Pick<ScanRequest, 'direction' | 'cursor' | 'timeMs' | 'offset'>
@@ -51,7 +51,7 @@ export function isSearch({ selection }: Query): boolean {
   return selection.search !== undefined || selection.filter !== undefined
 }
 
-/** Returns the request for the whole search from its first page, regardless of the page that is shown. */
+/** Returns the scan request for the first page of results, regardless of which page is shown. */
 export function requestOf({ selection, origin }: Query): ScanRequest {
   return { ...selection, ...origin }
 }

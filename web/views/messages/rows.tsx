@@ -153,7 +153,7 @@ function lineOf({ format, text }: Content): string {
   return format === 'text' ? text.replace(/[\t\n\r]/g, found => JSON.stringify(found).slice(1, -1)) : text
 }
 
-/** Cuts off the JSON before about `start`. A cut string keeps its opening quote, so that highlighting still works. */
+/** Returns the JSON from about index `start` on. A cut string keeps its opening quote, for syntax highlighting. */
 function jsonFrom(text: string, start: number): string {
   let at = 0
   for (const token of tokenize(text)) {

@@ -22,7 +22,7 @@ export const useBrokers = () => useData<BrokerListing>('/api/nodes/brokers', { p
 
 export const sizeOf = ({ disks }: BrokerRow) => disks?.reduce((sum, { bytes }) => sum + bytes, 0)
 
-/** The free space of the fullest disk. A sum would count a disk twice if it has two log directories. */
+/** Returns the least free space of any log directory. A sum would be wrong if directories share a disk. */
 function freeOf({ disks }: BrokerRow): number | null {
   const known = disks?.flatMap(({ freeBytes }) => freeBytes ?? []) ?? []
   return known.length > 0 ? Math.min(...known) : null

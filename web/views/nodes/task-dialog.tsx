@@ -19,7 +19,7 @@ interface TaskButtonProps {
   /** The throttle and parallelism of an earlier run, used as defaults when continuing it. */
   pace?: MoveLimits
   isSmall?: boolean
-  /** For screen readers, if the text does not name the task. */
+  /** The button's name for screen readers. Needed if its visible text does not name the task. */
   label?: string
   children: ComponentChildren
 }

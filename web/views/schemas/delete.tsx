@@ -5,9 +5,9 @@ interface DeleteProps {
   subject: string
   /** The version to delete. If undefined, the whole subject is deleted. */
   version?: number
-  /** True if it is already soft-deleted, so that this deletion is permanent. */
+  /** True if the version or subject is already soft-deleted. Deleting it again is permanent. */
   isDeleted: boolean
-  /** No other version remains. */
+  /** True if the subject has no versions left after this deletion. */
   isLast: boolean
 }
 

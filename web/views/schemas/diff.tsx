@@ -61,7 +61,7 @@ export function Diff({ before, after }: { before: Version; after: Version }) {
   )
 }
 
-/** Shows a run of diff lines. `counterpart` is the other half of a replacement, used to highlight changed words. */
+/** Shows consecutive diff lines of one kind. Words that differ from the `counterpart` lines are highlighted. */
 function Lines({ run: { kind, lines }, counterpart }: { run: Run; counterpart?: Run }) {
   const [head, setHead] = useState(kind === 'same' ? CONTEXT_LINES : SHOWN_LINES)
   const hidden = lines.length - head - CONTEXT_LINES
@@ -85,7 +85,7 @@ function Lines({ run: { kind, lines }, counterpart }: { run: Run; counterpart?: 
   )
 }
 
-/** Marks the words between the common start and the common end of two lines. */
+/** Highlights the part of `line` that differs from `other`: all words between their common prefix and suffix. */
 function marked(line: string, other: string | undefined) {
   if (other === undefined) return line
   const wordsOf = (text: string) => text.match(/\w+|\W/gu) ?? []

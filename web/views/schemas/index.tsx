@@ -54,7 +54,7 @@ export function View() {
   return params.has('id') ? <SchemaId id={params.get('id')!} near={params.get('near')} /> : <Subjects />
 }
 
-/** The server filters and pages, because there may be 100,000 subjects. */
+/** The list of subjects. Filtering and paging happen on the server, because there may be 100,000 subjects. */
 function Subjects() {
   const params = useParams()
   const filter = params.get('filter') ?? ''
@@ -126,7 +126,7 @@ function Subjects() {
   )
 }
 
-/** Lists the versions with a schema id. Redirects if there is only one, or if one belongs to the subject `near`. */
+/** Lists the subject versions that use a schema id. Redirects to the only match, or to one in subject `near`. */
 function SchemaId({ id, near }: { id: string; near: string | null }) {
   const versions = useData<SubjectVersion[]>(url('/api/schemas/id', { id, near }))
   const found = versions.data?.find(({ subject }, _, all) => subject === near || all.length === 1)

@@ -1,7 +1,7 @@
 import type { Version } from '#src/serde/registry/types.js'
 import { indented } from '../messages/json-text.js'
 
-/** At this width, most fields of a schema fit on one line. */
+/** The line width for formatting schemas, chosen so that most field definitions fit on one line. */
 const WIDTH = 90
 
 export function schemaText({ type, schema }: Version): string {

@@ -8,7 +8,7 @@ export function parseNumbers(text: string, label: string): number[] | undefined 
   return words.map(Number)
 }
 
-/** "a, b and 3 more". `count` is the length of the whole list, if `items` is only its beginning. */
+/** Formats a list as "a, b and 3 more". If `items` is already truncated, pass the full length as `count`. */
 export function shortList(items: readonly (string | number)[], shownMax: number, count = items.length): string {
   const shown = items.slice(0, shownMax)
   if (count === 0) return NONE

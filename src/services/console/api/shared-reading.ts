@@ -2,7 +2,7 @@ import type { Millis } from '../../../runtime/ports.js'
 
 const FRESH_MS_MIN: Millis = 500
 const FRESH_MS_MAX: Millis = 10_000
-/** A result stays fresh this many times as long as it took to read. */
+/** A result is cached for the duration of its read times this factor, within the limits above. */
 const FRESH_FACTOR = 3
 
 /** Caches the result of an expensive read briefly, so that several open pages of a user cause no extra load. */

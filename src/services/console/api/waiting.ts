@@ -1,4 +1,4 @@
-/** Bounds how long requests wait for the cluster, and how many wait for each other. */
+/** Timeouts and concurrency limits for the console's HTTP requests. */
 
 import { Limiter } from '#storage/queue/limiter.js'
 import { HttpError } from '../../../base/http.js'

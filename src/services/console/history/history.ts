@@ -9,7 +9,7 @@ import { type ActivitySnapshot, HISTORY_MS } from './snapshot.js'
 /** The pauses between measurements. They start short, so that a new node soon has data for its charts. */
 const PAUSES = doubling(1000, 10_000)
 const PAUSE_MS_MAX: Millis = 40_000
-/** A pause is at least this many times as long as the measurement before it, up to PAUSE_MS_MAX. */
+/** After a slow measurement, pause for its duration times this factor, but at most for PAUSE_MS_MAX. */
 const PAUSE_FACTOR = 100
 /** The limit on stored rate and lag values, at about 30 bytes each. Above it, the oldest measurements are dropped. */
 const ENTRIES_MAX = 300_000
@@ -74,7 +74,7 @@ export class History {
     for (const [topicId, partitions] of ends) {
       const total = sum(partitions)
       totals.set(topicId, total)
-      // A new topic counts from 0. Clamp at 0, because an unclean election can move the log end back.
+      // A new topic's previous total is 0. Ignore a decrease, which an unclean leader election can cause.
       const added = Math.max(0, total - (last?.totals.get(topicId) ?? 0))
       if (last !== null && added !== 0) {
         rates.topicIds.push(topicId)
@@ -120,7 +120,7 @@ export class History {
     const { clock, logger } = this.#options
     this.#timer = clock.at(clock.now() + pauseMs, async () => {
       const since = clock.now()
-      // The node may stop during the measurement.
+      // Log failures only at debug level: they are expected if the node stops during a measurement.
       await this.measure().catch(error => logger.debug({ err: error }, 'cannot measure rates and lags for the console'))
       if (this.#end.signal.aborted) return
       const usualMs = backOffMs(PAUSES, this.#rounds)

@@ -16,14 +16,14 @@ import { NO_LEADER } from '../../../metadata/image.js'
 import type { Millis } from '../../../runtime/ports.js'
 
 const WAIT_MS: Millis = 2000
-/** Larger requests would hold up the event loop of the broker that serves them. */
+/** Requests are kept small, so that they do not block the event loop of the broker that serves them. */
 const PARTITIONS_PER_REQUEST = 1000
 const GROUPS_PER_REQUEST = 50
 
 /** The end offset of each partition, by topic id. NaN if it is unknown. */
 export type Ends = ReadonlyMap<string, readonly number[]>
 
-/** Receives the lag of a group in a topic, which is NaN if it is unknown. */
+/** Receives a group's lag in one topic. An unknown lag is NaN. */
 export type LagReport = (group: string, topicId: string, lag: number) => void
 
 export class Measurement {
@@ -37,7 +37,7 @@ export class Measurement {
     this.#pace = pace
   }
 
-  /** Reads all end offsets. Uses the high watermark of a local in-sync replica if possible, or else asks the leader. */
+  /** Reads all end offsets: from the local high watermark if this node is in the ISR, otherwise from the leader. */
   async ends(): Promise<Ends> {
     const { nodeId, parts } = this.#node
     const ends = new Map<string, number[]>()

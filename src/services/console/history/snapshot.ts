@@ -17,7 +17,7 @@ export interface ActivitySnapshot {
     readonly topicIds: readonly string[]
     readonly values: readonly number[]
   }
-  /** All coordinators have responded. */
+  /** True if all group coordinators responded, so that `lags` covers every group. */
   readonly hasAllGroups: boolean
 }
 

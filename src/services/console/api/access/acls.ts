@@ -22,7 +22,7 @@ import type { AclListing } from './types.js'
 
 const CREATED_MAX = 100
 
-/** Validates one ACL. Wildcards ('any', 'match') are refused, so the result is a filter for exactly that ACL. */
+/** Validates an ACL. Refuses the wildcards 'any' and 'match', so deleting the result cannot delete other ACLs. */
 const exactAcl: Check<Acl> = (value, place) => {
   const { name, pattern, permission, ...rest } = object({
     principal: nonEmpty,

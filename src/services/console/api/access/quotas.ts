@@ -35,7 +35,7 @@ export async function saveQuota(request: HttpRequest, { client }: ConsoleContext
   })
   const owner = Object.fromEntries(parts)
   const find = async () => (await allQuotas(client)).find(quota => isDeepStrictEqual(quota.entity, owner))
-  // Host names are refused for new quotas, because Apache Kafka would look them up.
+  // A new IP quota needs an IP address. Refuse host names, because Apache Kafka would resolve them through DNS.
   if (owner.ip && addressBits(owner.ip) === null && (await find()) === undefined) {
     throw new HttpError(400, 'entity.ip: expected an IP address')
   }

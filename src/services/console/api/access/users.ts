@@ -30,7 +30,7 @@ export async function saveUser(request: HttpRequest, context: ConsoleContext): P
   for (const mechanism of SCRAM_MECHANISMS) {
     if (mechanisms.includes(mechanism.name)) await setPassword(context.client, user, password, mechanism, iterations)
   }
-  // The old password must not stay valid with another mechanism.
+  // Delete the credentials of the other SCRAM mechanisms, which would still accept the old password.
   for (const old of before) {
     if (!mechanisms.some(name => name === old.mechanism)) await deleteCredential(context.client, old)
   }

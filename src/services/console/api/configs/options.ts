@@ -47,8 +47,8 @@ async function optionsOfAnyBroker(survey: Survey): Promise<readonly ConfigOption
 }
 
 /**
- * Adds the options that are not set for the cluster. Kafka describes only the cluster-wide defaults that are set, so
- * the other options and the overridden values come from the description of a broker.
+ * Completes the cluster's config list. DescribeConfigs returns only the cluster-wide defaults that have been set, so
+ * the unset options and the overridden values are taken from one broker's configs.
  */
 function withUnset(set: readonly ConfigOption[], ofBroker: readonly ConfigOption[]): ConfigOption[] {
   const options = new Map(set.map(option => [option.name, option]))

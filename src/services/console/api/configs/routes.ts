@@ -60,7 +60,7 @@ async function change(request: HttpRequest, { client }: ConsoleContext): Promise
   await untilVisible(async () => {
     const own = (await resource.read()).find(one => one.name === option && one.source === type)
     if (value === null) return own === undefined
-    // The broker may spell the value differently, so any value other than the previous one counts.
+    // The broker may normalize the value, so treat any change from the previous value as success.
     return own !== undefined && (own.sensitive || own.value === value || own.value !== previous)
   })
   return { isChanged: true }

@@ -23,8 +23,8 @@ export interface ConfigListing {
 }
 
 export interface ConfigOutcome {
-  /** False if the change may delete records, and the request lacked `mayDeleteRecords`. */
+  /** False if the change was refused because it may delete records. Set `mayDeleteRecords` to confirm it. */
   readonly isChanged: boolean
-  /** Describes what the refused change would destroy besides records. */
+  /** An extra warning for the confirmation dialog, if the change would destroy more than this topic's records. */
   readonly warning?: string
 }

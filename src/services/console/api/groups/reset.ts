@@ -41,7 +41,7 @@ function targetOf({ to, value }: ResetRequest): ResetTarget {
   return to === 'time' ? { timeMs: value } : { offset: value }
 }
 
-/** Writes the offsets of a preview as they are, unless the preview is out of date. */
+/** Commits exactly the previewed offsets. Fails with 409 if the preview is out of date. */
 export async function applyReset(client: Client, { group, offsets }: ResetPlan): Promise<void> {
   const found = await getGroup(client, group)
   expectNoMembers(found)

@@ -32,7 +32,7 @@ async function runDoctor({ settings, signal }: ConsoleContext): Promise<Report> 
     ...settings,
     signal,
     options: new Map(),
-    // Leave host names unresolved: the network resolves them, and recognizes the node's own address by its name.
+    // Skip DNS here. `settings.network` needs the host name to recognize connections to this node.
     resolve: async (host: string) => [host],
     wallTime,
   }

@@ -38,7 +38,7 @@ export interface Bounds {
   /** The last stable offset. */
   readonly stable: number
   readonly end: number
-  /** The first offset at or after the time that was asked for. */
+  /** The first offset whose timestamp is at or after the requested `timeMs`. */
   readonly atTime: number
 }
 
@@ -100,13 +100,14 @@ export class BrowsedTopic {
 
   /**
    * Fetches at least one batch from `offset`, which must be below the log end. Returns null if the partition is
-   * unavailable. Each request has one partition, because brokers return an oversized batch only for the first.
+   * unavailable, and 'deleted' if the offset is out of range. Partitions are fetched one per request, because brokers
+   * return a batch larger than `maxBytes` only for the first partition with data.
    */
   async fetch({ partition, stable }: Bounds, offset: number, maxBytes: number): Promise<Batch[] | 'deleted' | null> {
     let result: Batch[] | 'deleted' | null = null
     const name = this.#nameOf(partition)
     await this.#withLeaders([partition], async ([led]) => {
-      // Only read_committed lists the aborted transactions.
+      // Use read_committed below the last stable offset, because only then does the broker list aborted transactions.
       const limits = { isCommitted: offset < stable, waitMs: FETCH_WAIT_MS, partitionBytes: maxBytes }
       const fetched = await this.#fetchAwaitingRemote({ ...led!, topicId: this.#topic.id, offset }, limits)
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
@@ -134,7 +135,7 @@ export class BrowsedTopic {
     return result
   }
 
-  /** Fetches, and repeats the request while the leader returns nothing because it waits for its object store. */
+  /** Fetches, and retries on empty responses while the leader is loading the offset from tiered storage. */
   async #fetchAwaitingRemote(position: FetchPosition, limits: FetchLimits): Promise<LeaderFetch> {
     const deadline = new Deadline(REMOTE_MS_MAX)
     for (;;) {

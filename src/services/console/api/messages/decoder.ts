@@ -13,7 +13,7 @@ const FIELD_LENGTH = 200
 const DETAIL_LENGTH = 2 * 1024 * 1024
 const HEADERS_SHOWN_MAX = 500
 const HEADERS_LENGTH = 1024 * 1024
-/** Each scan request collects field paths, for the column chooser, from this many bytes of messages. */
+/** How many bytes of messages a scan request inspects to find field paths for the column chooser. */
 const SAMPLED_BYTES = 256 * 1024
 const PATHS_MAX = 300
 
@@ -85,6 +85,6 @@ export class Decoder {
 
 function shortened(json: string | null): string | null {
   if (json === null || json.length <= FIELD_LENGTH) return json
-  // A copy, because a slice would keep the whole text in memory.
+  // Copy the string through a Buffer, because a V8 string slice would keep the whole text in memory.
   return `${Buffer.from(json.slice(0, FIELD_LENGTH).replace(/[\ud800-\udbff]$/, ''))}…`
 }

@@ -61,7 +61,10 @@ function guidPrefixOf(bytes: Uint8Array | null): Uint8Array | undefined {
   return bytes !== null && typeof readSchemaId(bytes) === 'string' ? bytes : undefined
 }
 
-/** Encodes `input` with the schema whose id starts `prefix`. Prepends that id, unless `header` carries it. */
+/**
+ * Encodes `input` with the schema whose id is at the start of `prefix`. If the record has a schema id header, pass it
+ * as `header`. Otherwise the id is prepended to the result.
+ */
 async function withId(prefix: Uint8Array, input: ContentInput, part: Part, codec: RecordCodec, header?: Uint8Array) {
   const id = readSchemaId(prefix)!
   const schema = await codec.schemaById(id, part)

@@ -55,7 +55,7 @@ export async function planExport(
 /** Writes the planned ranges to the download. Rejects rather than silently omitting a message. */
 export async function writeExport(plan: ExportPlan, tools: TaskContext & { lookup: SchemaLookup }): Promise<void> {
   const { request } = plan
-  // A fetch by topic name would also read a recreated topic, so compare the topic id before and after.
+  // Check the topic id before and after the export, because a fetch by name would not notice a recreated topic.
   const expectSameTopic = () => sameTopic(tools.client, request.topic, plan.topicId)
   const topic = await expectSameTopic()
   const { codec } = new Decoder(request, tools.lookup)
@@ -95,7 +95,7 @@ function expectAvailable({ unavailable }: BrowsedTopic): void {
   }
 }
 
-/** Selects and formats records, and passes the text on in pieces. */
+/** Filters records, formats them as CSV or JSON Lines, and sends the text to the download in chunks. */
 class ExportFile {
   readonly counts: { -readonly [Name in keyof ExportCounts]: ExportCounts[Name] } = {
     scanned: 0,

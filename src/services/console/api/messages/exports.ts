@@ -1,6 +1,6 @@
 /**
- * An export is a download that the browser saves while it arrives. A link cannot carry the key of the session, so the
- * page first gets a ticket, which is valid for one download. With the same ticket it asks for the progress.
+ * Streams exports to the browser as downloads. A download link cannot send the session key, so the page first requests
+ * a ticket that authorizes one download. The page also uses the ticket to poll the export's progress.
  */
 import { randomBytes } from 'node:crypto'
 import { HttpError } from '../../../../base/http.js'
@@ -22,7 +22,7 @@ const CONTENT_TYPES = { csv: 'text/csv; charset=utf-8', jsonl: 'application/json
 interface Export {
   readonly context: ConsoleContext
   readonly end: AbortController
-  /** Null after the start of the download. */
+  /** What to export. Set to null when the download starts, so that the ticket works only once. */
   plan: ExportPlan | null
   progress: ExportProgress
   cancelTimer(): void

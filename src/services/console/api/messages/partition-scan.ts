@@ -21,7 +21,7 @@ export interface ScanTools {
   readonly limit: number
 }
 
-/** All batches that have offsets in [from, to). */
+/** An offset range [from, to) to scan, with the fetched batches that overlap it. */
 interface Window {
   readonly batches: readonly Batch[]
   readonly from: number
@@ -29,7 +29,9 @@ interface Window {
 }
 
 /**
- * Finds the messages of one partition in one direction. It keeps previews of a few, and no fetched bytes.
+ * Scans one partition for matching messages, forward or backward. It buffers previews of a few matches until the caller
+ * takes them, and keeps no fetched bytes. The scan runs from offset `origin` to `goal`, and has read up to `frontier`.
+ * The next scan request resumes at `position`. In scan order:
  *
  *   origin ... taken or not matching ... position ... found, not yet taken ... frontier ... unread ... goal
  */
@@ -38,16 +40,16 @@ export class PartitionScan {
   readonly origin: number
   readonly #bounds: Bounds
   readonly #tools: ScanTools
-  /** The matches not yet taken. A later scan that starts at `position` finds that message again. */
+  /** The matches that `take` has yet to return, each with the position from which a new scan would find it first. */
   readonly #found: { readonly message: MessageRow; readonly position: number }[] = []
-  /** Maps the offset of each record on which the filter failed to the reason. */
+  /** The error message for each record on which the filter could not be evaluated, by offset. */
   readonly #undecided = new Map<number, string>()
   #goal: number
   #frontier: number
   #frontierTimeMs: number
   #foundMax: number
   #fetchBytes = FETCH_BYTES_MIN
-  /** How many offsets to go back for the next window. */
+  /** How many offsets below the frontier the next backward fetch starts. */
   #span: number
 
   /** `share` is the number of matches after which the first read stops. */
@@ -93,9 +95,12 @@ export class PartitionScan {
     return batches && windowOf(batches, this.#frontier, Math.min(endOf(batches), this.#goal))
   }
 
-  /** Fetches the batches just below the frontier. Fetch reads only forward, so the start offset is found by trial. */
+  /**
+   * Fetches the batches just below the frontier. Kafka fetches only forward, so this guesses a start offset. If the
+   * response ends before the frontier, it retries from a higher offset.
+   */
   async #fetchBackward(): Promise<Window | null> {
-    /** The end of the last response that did not reach the frontier. A compaction gap cannot start below it. */
+    /** Where the last too-short response ended. Batches exist just below it, so a jump over a gap stops here. */
     let shortEnd = this.#goal
     while (this.#frontier > this.#goal) {
       const frontier = this.#frontier
@@ -107,7 +112,8 @@ export class PartitionScan {
         shortEnd = endOf(batches)
         this.#span = Math.min(frontier - shortEnd, Math.ceil((frontier - offset) / 2))
       } else if (baseOffset >= frontier) {
-        // The range is a compaction gap. Keep widening the span now, because the next request would reset it.
+        // Compaction removed all of [offset, frontier), so look further back with a larger span. Cross the whole gap in
+        // this loop, because the next scan request would start with a small span again.
         this.#frontier = offset
         this.#span = Math.max(1, Math.min(this.#span * SPAN_GROWTH_MAX, offset - shortEnd))
       } else {
@@ -130,7 +136,7 @@ export class PartitionScan {
     return null
   }
 
-  /** Scans a window until there are enough matches or the time is up. Always advances the frontier. */
+  /** Scans fetched batches until enough records match or time runs out. Scans at least one, to ensure progress. */
   async read(window: Window | null): Promise<void> {
     if (window === null) return
     const { isBackward, uncommitted, step, limit } = this.#tools

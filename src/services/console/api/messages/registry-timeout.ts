@@ -7,8 +7,8 @@ import type { RegistryAccess } from '../../../../serde/registry/registry-calls.j
 const WAIT_MS: Millis = 5000
 
 /**
- * Adds a short timeout to registry requests. A view is useful without schemas, and a waiting view blocks one of the few
- * slots for reads. Exports and writes need their schemas, so they do not use this timeout.
+ * Adds a short timeout to schema registry requests. Messages can be shown without schemas, and only a few reads may run
+ * at once, so a hanging read blocks others. Exporting and producing need schemas, so they do not use this timeout.
  */
 export function withShortTimeout(registry: RegistryAccess): RegistryAccess {
   const clock = createNodeClock()

@@ -29,9 +29,9 @@ import { MessageThread } from './thread/message-thread.js'
 const REQUESTS_AT_ONCE = 6
 const LIMIT_MAX = 200
 const PARTITIONS_MAX = 100_000
-/** Higher than the page's limit of 12 columns, because a CSV export adds partition, offset, time and key. */
+/** The API's column limit. It exceeds the page's 12, because a CSV export adds partition, offset, time and key. */
 const COLUMNS_MAX = 20
-/** Up to this length, V8 finds a substring in linear time. */
+/** The longest search text. Up to this length, V8 finds a substring in linear time. */
 const SEARCH_LENGTH_MAX = 250
 
 const offset = integer(0)
@@ -83,7 +83,7 @@ const PRODUCE = {
 }
 const TEMPLATE = { subject: nonEmpty, schemaId: optional(literal(index)), message: optional(nonEmpty) }
 
-/** All consoles of the process share the thread. */
+/** The worker thread that decodes and encodes messages, shared by all consoles in this process. */
 let thread: MessageThread | undefined
 
 function run<Name extends TaskName>(name: Name, input: TaskInput<Name>, request: HttpRequest, context: ConsoleContext) {
@@ -91,7 +91,7 @@ function run<Name extends TaskName>(name: Name, input: TaskInput<Name>, request:
   return thread!.run(name, input, { client, registry, signal: request.signal, emit: async () => {} })
 }
 
-/** Adds a short timeout to an external registry, which may hang. A node's own registry needs none. */
+/** Adds a short timeout to requests to an external schema registry, which may hang. */
 function forViews(context: ConsoleContext): ConsoleContext {
   return context.node === null && context.registry
     ? { ...context, registry: withShortTimeout(context.registry) }
@@ -128,7 +128,7 @@ export function messageRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)
   return [...routes, ...formatRoutes(read), ...exportRoutes(new Exports(thread, closed), read)]
 }
 
-/** The routes from which the Produce dialog gets the formats of a topic and the templates of schemas. */
+/** The routes that give the Produce dialog a topic's key and value formats, and example JSON for a schema. */
 function formatRoutes(read: typeof run): ConsoleRoute[] {
   const template = (request: HttpRequest, context: ConsoleContext) =>
     read('template', parseQuery(request, TEMPLATE), request, context)

@@ -44,7 +44,7 @@ export class Search {
     return this.#isIn(`${name}=${text}`) || this.#isInBinary(value, text, 'auto')
   }
 
-  /** Searches for the hexadecimal bytes, but only in content that the page shows as hexadecimal. */
+  /** Matches a hex search text against the raw bytes. Applies only to content that the page shows as hex. */
   #isInBinary(content: Uint8Array, text: string, decoding: Decoding): boolean {
     if (this.#bytes === null || decoding === 'text') return false
     const bytes = bufferOf(content)

@@ -20,7 +20,10 @@ export class StepTime {
     return now() >= this.#end
   }
 
-  /** Moves the deadline so that at least as much time remains as was used. A slow start then cannot stall a scan. */
+  /**
+   * Extends the deadline so that the remaining time is at least the time used so far. A scan calls this after reading
+   * each partition once. Otherwise those first reads could use up the budget of every request.
+   */
   extend(): void {
     const usedMs = now() - (this.#end - this.#stepMs)
     if (this.#stepMs > 0) this.#end = Math.max(this.#end, now() + usedMs)

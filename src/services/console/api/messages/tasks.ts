@@ -27,7 +27,7 @@ export interface TaskContext {
   readonly client: Transport
   readonly registry: RegistryAccess | null
   readonly signal: AbortSignal
-  /** Takes the next part of an export. It resolves when the receiver has room for more. */
+  /** Sends the next chunk of an export to the download. Resolves when the receiver has room for more. */
   emit(piece: ExportPiece): Promise<void>
 }
 
@@ -68,7 +68,7 @@ export type TaskName = keyof typeof TASKS
 export type TaskInput<Name extends TaskName> = Parameters<(typeof TASKS)[Name]>[0]
 export type TaskResult<Name extends TaskName> = Awaited<ReturnType<(typeof TASKS)[Name]>>
 
-/** Runs tasks on the calling thread, and keeps the parsed schemas that were used last. */
+/** Runs tasks on the calling thread, with a shared cache of recently used schemas. */
 export class MessageTasks {
   readonly #parsed = new SchemaCache()
 

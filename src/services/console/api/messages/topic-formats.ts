@@ -18,7 +18,7 @@ const RECORD_SUBJECTS_MAX = 20
 interface Subject {
   readonly name: string
   readonly schema: ParsedSchema
-  /** What follows the topic in the name: `key`, `value`, or the name of the record. */
+  /** The part of the subject name after "TOPIC-": `key`, `value`, or a record name. */
   readonly suffix: string
 }
 
@@ -73,10 +73,10 @@ async function findSubjects(topic: string, lookup: SchemaLookup): Promise<Subjec
   return subjects
 }
 
-/** Chooses the format of a new key or value. `recordName` is the record name in the schema of `newest`. */
+/** Chooses the format of a new key or value. `newest` is the topic's latest one, and `recordName` its type name. */
 function choiceFor(part: Part, subjects: readonly Subject[], newest: Content | null, recordName?: string): InputChoice {
   const withSuffix = (suffix: string | undefined) => subjects.find(one => one.suffix === suffix)
-  // With no message to go by, assume that record names ending in "key" are for keys, and all others for values.
+  // If no message shows which subject to use, guess: record names ending in "key" are for keys, others for values.
   const isLikely = ({ suffix }: Subject) => !/^(key|value)$/.test(suffix) && /key$/i.test(suffix) === (part === 'key')
   const isUndecided = newest === null || (part === 'value' && newest.schemaId === undefined)
   const subject = withSuffix(part) ?? withSuffix(recordName) ?? (isUndecided ? subjects.find(isLikely) : undefined)

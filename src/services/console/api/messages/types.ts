@@ -6,7 +6,7 @@ export type { Content, ContentInput, Decoding, Part }
 export type Direction = 'older' | 'newer'
 export type SearchScope = 'all' | Part | 'headers'
 
-/** A position in a topic: one offset per partition, or null if unknown. It lies just before those offsets. */
+/** A position between messages: for each partition, the first offset above that position, or null if unknown. */
 export type Cursor = readonly (number | null)[]
 
 export interface Decodings {
@@ -20,7 +20,7 @@ export interface ScanRequest extends Decodings {
   readonly cursor?: Cursor | undefined
   readonly timeMs?: number | undefined
   readonly offset?: number | undefined
-  /** Leaves out the messages before this boundary. */
+  /** The lowest offset to read in each partition. */
   readonly since?: Cursor | undefined
   readonly partitions?: readonly number[] | undefined
   readonly limit?: number | undefined
@@ -40,14 +40,14 @@ export interface ScanStep {
   readonly messages: readonly MessageRow[]
   readonly from: Cursor
   readonly to: Cursor
-  /** Counts of offsets in scan order: `behind` before `from`, `scanned` from `from` to `to`, `ahead` after `to`. */
+  /** This request covered `scanned` offsets. In scan order, `behind` offsets precede them and `ahead` follow. */
   readonly behind: number
   readonly scanned: number
   readonly ahead: number
-  /** The number of offsets that open transactions hide. */
+  /** The number of offsets that were excluded because they are at or above the last stable offset. */
   readonly heldBack: number
   readonly unavailable: readonly { readonly partition: number; readonly reason: string }[]
-  /** Why the search had to use the raw bytes of a message that seems to have a schema. */
+  /** The error that prevented decoding a message with its schema. Its raw bytes were searched instead. */
   readonly searchProblem?: string
   /** The number of messages omitted because the filter could not be evaluated, and the first error. */
   readonly undecided?: { readonly count: number; readonly reason: string }
@@ -65,11 +65,11 @@ export interface MessageRow extends Position {
   readonly key: Content | null
   readonly value: Content | null
   readonly headerCount: number
-  /** For each of the `columns`, the beginning of the field as JSON. Null if the message has no such field. */
+  /** The value of each requested column as JSON, truncated if long. Null if the message lacks that field. */
   readonly fields?: readonly (string | null)[]
-  /** The state of the message's transaction. 'pending' means unknown: it is at or above the last stable offset. */
+  /** The outcome of the message's transaction. 'pending' if the message is at or above the last stable offset. */
   readonly transaction?: 'committed' | 'aborted' | 'pending'
-  /** Set if this entry stands for a whole batch that cannot be read. */
+  /** Why a batch cannot be read. If set, this row is a placeholder for that whole batch. */
   readonly problem?: string
 }
 
@@ -81,9 +81,9 @@ export interface MessageDetails extends MessageRow {
   readonly timestampType: string
 }
 
-/** A message to produce. An omitted key, value or header list is copied from `source`, or else is null or empty. */
+/** A message to produce. When resending, an omitted key, value or header list is copied from `source`. */
 export interface ProduceRequest {
-  /** The message to resend. Its `timestamp` is compared, because a recreated topic reuses offsets. */
+  /** The message to resend. `timestamp` must match the stored record's, because a recreated topic reuses offsets. */
   readonly source?: (Position & { readonly topic: string; readonly timestamp?: number | undefined }) | undefined
   readonly partition?: number | undefined
   readonly key?: ContentInput | null | undefined
@@ -126,13 +126,13 @@ export interface ExportProgress extends ExportCounts {
 export type InputChoice = Omit<ContentInput, 'text'>
 
 export interface TopicFormats extends Readonly<Record<Part, InputChoice>> {
-  /** The error that prevented finding out whether the topic has schemas. */
+  /** Why the console could not determine whether the topic has schemas. */
   readonly problem?: string | undefined
 }
 
 export interface TemplateRequest {
   readonly subject: string
-  /** Defaults to the latest version of the subject. */
+  /** The schema to generate an example for. Defaults to the subject's latest version. */
   readonly schemaId?: number | undefined
   readonly message?: string | undefined
 }
@@ -140,7 +140,7 @@ export interface TemplateRequest {
 export interface SchemaTemplate {
   readonly type: 'AVRO' | 'JSON' | 'PROTOBUF'
   readonly schemaId: number
-  /** The Protobuf messages from which a producer can choose. */
+  /** The names of the message types in a Protobuf schema. The user picks one when producing. */
   readonly messages: readonly string[]
   /** JSON with an example value in each field. Null if no example can be generated for the schema. */
   readonly template: string | null

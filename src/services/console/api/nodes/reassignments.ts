@@ -13,7 +13,7 @@ import { awaitBriefly } from '../waiting.js'
 import { readPartitions } from './brokers.js'
 import type { MoveListing, MovePlan } from './types.js'
 
-/** The most partitions that a controller changes in one request. */
+/** The maximum number of partitions that the controller reassigns in one request. */
 export const MOVES_MAX = 10_000
 export const NO_CONTROLLER = 'No active controller responds. More than half of the voters must run.'
 
@@ -21,7 +21,7 @@ interface MoveRequest {
   readonly topic: string
   readonly partitions: readonly number[] | undefined
   readonly brokers: readonly number[]
-  /** By default the highest replication factor among the partitions. */
+  /** The new replication factor. Defaults to the highest one among the chosen partitions. */
   readonly replicationFactor: number | undefined
 }
 
@@ -31,7 +31,7 @@ export async function moveListing(client: Client): Promise<MoveListing> {
   return { moves: await withCopiedBytes(survey, rows), gaps: survey.gaps }
 }
 
-/** Plans an even spread of the chosen partitions over the chosen brokers, ignoring their other partitions. */
+/** Plans an even spread of the chosen partitions over the chosen brokers, ignoring the brokers' other load. */
 export async function previewMoves(client: Client, question: MoveRequest, signal: AbortSignal): Promise<MovePlan> {
   const { topic, brokers } = question
   const chosen = await getPartitions(client, [topic], question.partitions)

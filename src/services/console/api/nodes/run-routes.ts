@@ -43,7 +43,7 @@ const RUN = {
   previewedBytes: integer(0),
 }
 
-/** `closed` is aborted when the console closes. */
+/** The routes for balancing, draining and uncordoning. `closed` is aborted when the console closes. */
 export function runRoutes(closed: AbortSignal): ConsoleRoute[] {
   const runs = new Runs(closed)
   return [

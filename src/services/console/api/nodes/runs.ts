@@ -81,7 +81,7 @@ export class Runs {
     await expectOnCluster(client, 'Cancelling a run', 'Alter')
     await this.#changing(async () => {
       this.#stop.abort(new Error('It was cancelled, but not all of its moves have ended.'))
-      // Wait for the run to stop first, so that a move that it is just starting is cancelled too.
+      // Wait for the run to stop first. Otherwise it could start another move after we have cancelled all moves.
       await this.#ended
       const failed = (await cancelAll(client)).filter(({ error }) => error !== null)
       if (failed.length > 0)

@@ -17,8 +17,8 @@ export interface LogDirRow {
 export interface BrokerRow {
   readonly broker: number
   /**
-   * An unreachable broker is not fenced, but does not respond. A broker that is down is known only because partitions
-   * list it as a replica.
+   * 'unreachable': the broker is not fenced, but does not respond. 'down': the cluster does not list the broker, but
+   * partitions still have replicas on it.
    */
   readonly state: 'up' | 'unreachable' | 'fenced' | 'down'
   readonly address: string | null
@@ -59,9 +59,9 @@ export interface MoveRow {
   readonly replicas: readonly number[]
   readonly adding: readonly number[]
   readonly removing: readonly number[]
-  /** The replicas of the target that are not in sync. */
+  /** The replicas in the new assignment that are not in the ISR yet. */
   readonly waitingFor: readonly number[]
-  /** This size and `totalBytes` are sums over the added replicas. */
+  /** The bytes copied so far, out of `totalBytes`. Both are summed over the replicas being added. */
   readonly copiedBytes: number | null
   readonly totalBytes: number | null
 }
@@ -90,7 +90,7 @@ export type BalanceTask =
 
 export interface Load {
   readonly replicas: number
-  /** Preferred leaders; null for a directory. */
+  /** The number of partitions whose preferred leader is this broker. Null for a log directory. */
   readonly leaders: number | null
   readonly bytes: number
 }
@@ -104,9 +104,9 @@ export interface LoadChange {
 }
 
 export interface MoveLimits {
-  /** Bytes per second for each broker; null for none. */
+  /** The replication throttle per broker, in bytes per second. Null means unthrottled. */
   readonly throttle: number | null
-  /** The most partitions that move at a time. */
+  /** The maximum number of partitions that move at the same time. */
   readonly parallel: number
 }
 
@@ -127,7 +127,7 @@ export interface TaskPreview {
   readonly shortfalls: readonly string[]
   /** Whether another run has set throttles in the cluster. Starting this task stops that run. */
   readonly takesOver: boolean
-  /** The largest number of bytes that any one throttle must let through. The page estimates the duration from it. */
+  /** The bytes that must pass through the busiest replication throttle, used to estimate the run's duration. */
   readonly busiestBytes: number
   readonly defaults: MoveLimits
 }
@@ -140,12 +140,12 @@ export interface RunRequest extends MoveLimits {
 
 export interface BalanceRun extends MoveLimits {
   readonly task: BalanceTask
-  /** The user who started the run. Null if the console has no personal logins. */
+  /** The user who started the run. Null if all console users share one Kafka identity. */
   readonly user: string | null
   readonly state: 'running' | 'done' | 'cancelled' | 'stopped'
   /** Why the run has stopped. */
   readonly reason: string | null
-  /** Null until the first plan is made. */
+  /** The progress of the moves. Null until the first plan is made. */
   readonly progress: MoveProgress | null
   /** The latest notices and warnings for the user. */
   readonly notes: readonly string[]
@@ -154,6 +154,6 @@ export interface BalanceRun extends MoveLimits {
 export interface RunStatus {
   /** The latest run of this console. */
   readonly run: BalanceRun | null
-  /** True if the cluster has throttles from an interrupted run, or from a run of another console or command. */
+  /** True if throttles are set by a balance or drain that was interrupted, or that runs outside this console. */
   readonly hasOtherRun: boolean
 }

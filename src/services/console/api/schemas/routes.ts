@@ -1,4 +1,7 @@
-/** The schema routes. Version, subject and registry have separate paths, so a lost parameter cannot widen a change. */
+/**
+ * The schema routes. Versions, subjects and the whole registry have separate paths. Otherwise a request to delete one
+ * version would delete the whole subject if its `version` parameter were missing.
+ */
 
 import { HttpError, type Method } from '../../../../base/http.js'
 import { SCHEMA_TYPES } from '../../../../serde/formats/format.js'

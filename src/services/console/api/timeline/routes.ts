@@ -1,4 +1,4 @@
-/** The clients of this node and their requests. Kafka's protocol has no API for that, so these routes use the node. */
+/** The routes that show this node's clients and their requests. No Kafka API does that, so they read node state. */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { HttpError } from '../../../../base/http.js'
 import { entryOf } from '../../../../base/lists.js'
@@ -46,8 +46,8 @@ export function timelineRoutes(): ConsoleRoute[] {
 }
 
 /**
- * Requires Alter on the cluster, because a timeline names the topics and groups of all users. Users with that
- * permission could grant themselves access to those anyway.
+ * Returns the node if the user has Alter on the cluster. A timeline reveals the topic and group names of all users, but
+ * a user with Alter could create the ACLs to see those names anyway.
  */
 async function permittedNode({ node, client }: ConsoleContext): Promise<{ parts: NodeParts; nodeId: number }> {
   if (node === null) throw new HttpError(501, 'Only the console of an Ottla node can show the requests of clients.')

@@ -2,7 +2,7 @@ import type { TimelineSnapshot } from '../../../trace/timeline-types.js'
 
 export type { Names, TimelineEntry } from '../../../trace/timeline-types.js'
 
-/** The connections with one client id. The lists have the first few distinct values. */
+/** A summary of the connections that share a client id. Each list holds only the first few distinct values. */
 export interface ConnectedClient {
   readonly clientId: string
   readonly connections: number

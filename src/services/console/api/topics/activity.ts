@@ -11,9 +11,9 @@ import { type ActivitySnapshot, HISTORY_MS, ratesAt, roundedRate, summarizeVisib
 import type { Sample, SampledTopic } from './sample.js'
 import type { HistoryPoint, TopicRow } from './types.js'
 
-/** Samples that are further apart than this give no rate, because their average is not the current rate. */
+/** No rate is computed from samples further apart than this: such a long average is not the current rate. */
 const RATE_MS_MAX: Millis = 60_000
-/** A longer gap between two samples means that no page was open. */
+/** If samples are at least this far apart, no page was open, so background measurements fill the gap. */
 const GAP_MS_MIN: Millis = 15_000
 
 export interface Activity extends Sample {
@@ -23,7 +23,7 @@ export interface Activity extends Sample {
   readonly history: readonly HistoryPoint[]
 }
 
-/** What the node has measured while the user had no page open. */
+/** The node's background measurements from the time when the user had no page open. */
 export interface Missed {
   readonly points: readonly HistoryPoint[]
   readonly latest: ActivitySnapshot | undefined
@@ -52,7 +52,7 @@ export async function missedBefore(
   return { points, latest: missed.at(-1) }
 }
 
-/** Computes rates from two samples, and extends the history. With `countsInternal`, it includes internal topics. */
+/** Computes rates since the previous sample, and adds a history point. `countsInternal` includes internal topics. */
 export function computeActivity(
   sample: Sample,
   previous: Activity | null,
@@ -108,7 +108,7 @@ function total(parts: readonly (number | null)[]): number | null {
   return parts.includes(null) ? null : knownTotal(parts)
 }
 
-/** The sum of the known parts. Null if there are parts, and all are unknown. */
+/** Sums the values that are not null. Returns null if all are null, but 0 for an empty list. */
 export function knownTotal(parts: readonly (number | null)[]): number | null {
   const known = parts.filter(part => part !== null)
   return known.length === 0 && parts.length > 0 ? null : sum(known)

@@ -17,7 +17,7 @@ import { wallTime } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
 import type { PartitionRow, TopicGroup } from './types.js'
 
-/** Above this many topics, their configs are read only if the cluster appears to use tiered storage. */
+/** With more topics than this, skip looking up which are tiered, unless there are signs of tiered storage. */
 const FEW_TOPICS = 500
 
 export interface SampledTopic extends Omit<Topic, 'partitions'> {
@@ -54,7 +54,7 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
     logs,
   )
   const listed = await groupLags(survey, ends)
-  // Omit the groups of backups: their lag grows between runs, and would hide consumers that are really behind.
+  // Omit the groups that record backup progress. Their lag grows between backups, and would mask real consumer lag.
   const groups = listed.filter(({ group }) => backupNameOf(group) === null)
   const backups = await recordedBackups(survey, listed, time)
   const weakened = topics.filter(({ partitions }) => partitions.some(one => one.isr.length < one.replicas.length))

@@ -18,7 +18,7 @@ export interface TopicRow {
   readonly bytes: number | null
   /** Messages per second since the previous sample. */
   readonly rate: number | null
-  /** The lag of the slowest group. It is also null if no group has offsets. */
+  /** The highest lag of any group. Null if it is unknown, or if no group has committed offsets. */
   readonly lag: number | null
   /** The totals of tiered storage. Absent unless the topic is tiered. */
   readonly tiers?: TierTotals
@@ -44,7 +44,7 @@ export interface TopicGroup {
 }
 
 export interface HistoryPoint {
-  /** Milliseconds since 1970. */
+  /** The time of this point, in Unix milliseconds. */
   readonly time: number
   readonly rate: number | null
   readonly lag: number | null
@@ -52,7 +52,7 @@ export interface HistoryPoint {
 
 export interface TopicList {
   readonly topics: readonly TopicRow[]
-  /** Sentences that say why numbers are unknown. */
+  /** Explanations for the user of why some numbers could not be read. */
   readonly gaps: readonly string[]
 }
 
@@ -66,7 +66,7 @@ export interface TopicDetail {
 }
 
 export interface TopicChange {
-  /** Set if the change succeeded but clients cannot use it yet. */
+  /** A warning for the user if the change succeeded, but some partitions have no ready leader yet. */
   readonly warning: string | null
 }
 
@@ -85,7 +85,7 @@ export interface EmptyingPreview {
 }
 
 export interface TopicRetention {
-  /** The two parts of cleanup.policy. The limits apply only if `isDeleted` is set. */
+  /** Whether cleanup.policy includes `compact` and `delete`. The retention limits apply only with `delete`. */
   readonly isCompacted: boolean
   readonly isDeleted: boolean
   /** retention.ms and retention.bytes (per partition). Null means no limit. */

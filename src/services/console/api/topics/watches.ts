@@ -34,7 +34,7 @@ export async function topicsNamed({ client, node }: ConsoleContext, name: string
 
 class Watches {
   readonly #context: ConsoleContext
-  /** The cached readings by topic name (null for all topics), least recently used first. */
+  /** The cached activity by topic name, least recently used first. The key null stands for all topics. */
   readonly #watches = new Map<string | null, Watch>()
 
   constructor(context: ConsoleContext) {

@@ -13,13 +13,13 @@ export interface TaskSettings {
 }
 
 export type ThreadCalls = {
-  /** Returns once the script has loaded. */
+  /** Does nothing. The reply tells the main thread that the worker has started. */
   ping(): void
   run(task: number, name: TaskName, input: unknown, settings: TaskSettings): Promise<unknown>
   abort(task: number): void
 }
 
-/** The worker sends its requests through the main thread, which has the connections of the task's user. */
+/** The calls from the worker to the main thread, which owns the users' Kafka and registry connections. */
 export type LoopCalls = {
   topics(task: number, names: readonly string[] | null): Promise<Topic[]>
   toAny(task: number, apiKey: number, request: unknown): Promise<unknown>

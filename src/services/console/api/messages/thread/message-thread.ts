@@ -16,19 +16,19 @@ const LIMITS = { maxOldGenerationSizeMb: 512, maxYoungGenerationSizeMb: 16 }
 interface Started {
   readonly worker: Worker
   readonly channel: CallChannel<ThreadCalls>
-  /** False if the runtime has no threads, or does not permit them. */
+  /** Resolves to true once the worker responds, or to false if it fails to start. */
   readonly isReady: Promise<boolean>
 }
 
 /**
- * Runs the tasks of the message views on a worker thread, which starts with the first task. They would block the event
- * loop for too long: one batch may inflate to 32 MiB, and one record may take a second to decode.
+ * Runs the tasks of the message views on a worker thread, started on first use. On the main thread, the tasks would
+ * block the event loop too long: a batch may inflate to 32 MiB, and a record may take a second to decode.
  */
 export class MessageThread {
   readonly #script: URL
   readonly #contexts = new Map<number, TaskContext>()
   #started: Started | null = null
-  /** Runs the tasks on the event loop, if a thread has failed to start. */
+  /** The fallback that runs tasks on the main thread if the worker thread fails to start. */
   #inline: Promise<MessageTasks> | null = null
   /** When to try starting a thread again after a failure, whose cause may be temporary. */
   #inlineUntil: Millis = -Infinity
@@ -61,7 +61,7 @@ export class MessageThread {
       if (started !== null && (await started.isReady)) {
         return (await this.#runOn(started, task, name, input, context)) as TaskResult<Name>
       }
-      // Do not fall back to the event loop if the request was aborted while the thread was starting.
+      // Do not fall back to the main thread if the request was aborted while the worker was starting.
       context.signal.throwIfAborted()
       return await (await this.#onEventLoop()).run(name, input, context)
     } finally {
@@ -104,7 +104,7 @@ export class MessageThread {
   }
 
   #newThread(): Started {
-    // The options of the process may load the code of a test runner or a tracer, which the thread does not need.
+    // Do not inherit Node's command-line flags, which may preload a test runner or a tracer into the worker.
     const worker = new Worker(this.#script, { execArgv: [], resourceLimits: LIMITS })
     const channel = new CallChannel<ThreadCalls>(worker, this.#calls())
     const onEnd = (): void => {
