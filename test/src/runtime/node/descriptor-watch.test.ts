@@ -14,7 +14,7 @@ const SERVERS = {
     const options = { host: '127.0.0.1', port: 0, backlog: 511, onAcceptError: error => say(error.message) }
     const { port } = await createNodeNetwork().listen(options, () => {})`,
   'an HTTP server': `
-    const { startHttpServer } = await import(${moduleOf('http/server.js')})
+    const { startHttpServer } = await import(${moduleOf('services/http/server.js')})
     const logger = { warn: (_, message) => say(message) }
     const { port } = await startHttpServer({ host: '127.0.0.1', port: 0, routes: [], logger })`,
 }
