@@ -11,7 +11,7 @@ import type { TimelineSnapshot } from './timeline-types.js'
 export const WATCHED_CLIENTS_MAX = 16
 /** A timeline that nobody has read for this long is dropped. */
 export const WATCH_MS = 30_000
-/** The most recorded requests of one connection that may wait for their responses. */
+/** Maximum number of unanswered requests that are tracked per connection. */
 const WAITING_MAX = 1000
 const HEADER_BYTES_MIN = 10
 
