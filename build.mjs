@@ -66,5 +66,8 @@ await step('bundle', source + fingerprint('web', 'rolldown.config.mjs'), 'dist/b
   const { build } = await import('rolldown')
   const { default: bundles } = await import('./rolldown.config.mjs')
   for (const options of bundles) for (const output of [options.output].flat()) await build({ ...options, output })
-  node('dist/src/cli/make-code-cache.js', 'dist/bundle')
 })
+// V8 accepts only bytecode that the same version has compiled.
+await step('code-cache', fingerprint('dist/.bundle.stamp') + process.version, 'dist/bundle', () =>
+  node('dist/src/cli/make-code-cache.js', 'dist/bundle'),
+)
