@@ -3,7 +3,7 @@ import { KafkaClient } from '@kafkats/client'
 const ATTEMPTS_MAX = 3
 
 /** Calls `handle` for each job until `signal` aborts. A job that throws is tried again, by any worker. */
-export async function runWorker({ brokers, clientId, signal, handle }) {
+export async function runWorker({ brokers, clientId, signal, handle, onReady = () => {} }) {
   const client = new KafkaClient({ brokers, clientId, logLevel: 'error' })
   await client.connect()
   const onJob = async job => {
@@ -17,6 +17,7 @@ export async function runWorker({ brokers, clientId, signal, handle }) {
   try {
     // Take one job at a time, so that idle workers get the others.
     const consumer = client.shareConsumer({ groupId: 'workers', maxRecords: 1, acquireMode: 'record_limit' })
+    consumer.once('partitionsAssigned', onReady)
     await consumer.runEach('jobs', onJob, { concurrency: 1, signal })
   } finally {
     await client.disconnect()

@@ -15,10 +15,16 @@ async function runJobs(jobs, handle) {
   await run(`npx ottla configs set -b ${kafka.bootstrapServers} --group workers share.auto.offset.reset=earliest`)
 
   const stop = new AbortController()
-  const workers = ['anna', 'ben'].map(clientId =>
-    runWorker({ brokers: kafka.brokers, clientId, signal: stop.signal, handle }),
-  )
+  const workers = []
+  const startWorker = clientId =>
+    new Promise((onReady, onError) => {
+      const worker = runWorker({ brokers: kafka.brokers, clientId, signal: stop.signal, handle, onReady })
+      worker.catch(onError)
+      workers.push(worker)
+    })
   try {
+    // Start the workers first. This client releases the jobs of its first fetch, which uses up one of their attempts.
+    await Promise.all([startWorker('anna'), startWorker('ben')])
     await kafka.produce('jobs', jobs)
     await kafka.consumed('workers', { timeout: '20s' })
   } finally {
