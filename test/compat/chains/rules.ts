@@ -2,7 +2,7 @@ import { type Chain, type Choice, createChain } from './generate.js'
 
 /**
  * For each rule, a chain that breaks only that rule, and a similar one that is valid. Each item is a level and a trait:
- * 0 is a server, 3 is the root. `npm test` checks Ottla against this table, and `compat -- chains` checks Java.
+ * 0 is a server, 3 is the root. A unit test checks Ottla against this table, and `compat -- chains` checks Java.
  */
 const RULES: readonly (readonly [refused: string, accepted: string])[] = [
   ['0 is forged', '3 is forged'],

@@ -10,7 +10,7 @@ import { hostSetups } from './hosts.js'
 import { optionSetups, storeSetups } from './options.js'
 import { Pki } from './pki.js'
 
-/** With `UPDATE=1`, the set-ups without files are recorded with Kafka's results, which `npm test` then uses. */
+/** With `UPDATE=1`, the set-ups without files are recorded with Kafka's results, which the unit tests use. */
 export const tlsPart: Part = {
   name: 'tls',
   about: 'key stores, trust stores, chains, key purposes, host names and ssl.* options',
