@@ -6,6 +6,13 @@ import { stripVTControlCharacters } from 'node:util'
 import type { Project } from '../manual/project.js'
 
 const COMMAND_MS_MAX = 300_000
+const ERASE_LINE = '\r\x1b[K'
+
+/** Returns what stays on the screen, without colours. A slow command shows its progress, and then erases that line. */
+export function visibleText(output: string): string {
+  const lines = output.split('\n').map(line => line.split(ERASE_LINE).at(-1))
+  return stripVTControlCharacters(lines.join('\n')).replaceAll('\r', '')
+}
 
 /** Runs a shell command in a pseudo-terminal, so that it prints what a user sees. Needs `script` of util-linux. */
 export class Terminal {
@@ -27,9 +34,9 @@ export class Terminal {
     this.ended = new Promise((resolve, reject) => this.#child.once('close', resolve).once('error', reject))
   }
 
-  /** The output so far, without colours. */
+  /** The visible output so far. */
   get output(): string {
-    return stripVTControlCharacters(this.#output).replaceAll('\r', '')
+    return visibleText(this.#output)
   }
 
   /** Presses Ctrl-C and waits until the command has ended. Fails if the command had ended by itself. */
