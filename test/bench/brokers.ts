@@ -21,6 +21,8 @@ export interface Running {
   readonly kind: Pick<Kind, 'name' | 'port'>
   readonly process: ChildProcess
   readonly pid: number
+  /** Contains the data and the output of the broker. */
+  readonly directory: string
   /** From the start of the process to the first response to ApiVersions, in ms. */
   readonly startMs: number
   /** CPU time used so far, user and system, in seconds. */
@@ -184,6 +186,7 @@ export function spawnBroker(
     kind,
     process: child,
     pid,
+    directory,
     firstResponse: async () => {
       await untilResponse(kind, child, directory)
       return performance.now() - begun

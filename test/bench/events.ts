@@ -8,7 +8,7 @@ import { type Figure, type Measurable, perCpu, rate, runLoad, type Work } from '
 /*
  * Works that resemble real traffic: JSON events with a key, about 270 bytes per record, in batches of the Java client.
  */
-const PARTITIONS = 100
+export const WIDE_PARTITIONS = 100
 /** The fetches go round this much data, 2 MiB per partition. It is larger than the caches of the processor. */
 const FETCHED_MIB = 200
 
@@ -26,8 +26,8 @@ function writeBatches(load: string, name: string): void {
 }
 
 /** A topic that exists is left as it is. */
-async function createWideTopic(load: string, broker: Measurable, topic: string): Promise<void> {
-  await createTopics(broker.kind.port, [topic], PARTITIONS)
+export async function createWideTopic(load: string, broker: Measurable, topic: string): Promise<void> {
+  await createTopics(broker.kind.port, [topic], WIDE_PARTITIONS)
   await runLoad(load, broker, topic, ['ready'], 60)
 }
 
@@ -50,14 +50,14 @@ function batchesOf(codec: string, records: number): Work {
 }
 
 const wideFetch: Work = {
-  name: `events: fetch ${PARTITIONS} partitions, 256 KiB each`,
+  name: `events: fetch ${WIDE_PARTITIONS} partitions, 256 KiB each`,
   topic: 'wide-fill',
   args: ['fetch-all', '--fetch-max', String(256 * 1024)],
   figures: [perCpu, rate],
   async prepare(load, broker) {
     writeBatches(load, 'none-60')
     await createWideTopic(load, broker, this.topic)
-    const args = ['produce', '--file', 'none-60', '--spread', String(PARTITIONS), '--depth', '1']
+    const args = ['produce', '--file', 'none-60', '--spread', String(WIDE_PARTITIONS), '--depth', '1']
     await runLoad(load, broker, this.topic, [...args, '--mib', String(FETCHED_MIB)], 120)
   },
 }
@@ -66,7 +66,12 @@ const wideFetch: Work = {
 export const EVENT_WORKS: readonly Work[] = [
   ...['lz4', 'snappy', 'zstd', 'gzip'].map(codec => batchesOf(codec, 1000)),
   ...['none', 'lz4', 'zstd'].map(codec => batchesOf(codec, 60)),
-  produce(`${PARTITIONS} partitions per request, 4 records each`, 'none-4', ['--spread', String(PARTITIONS)], 'wide'),
+  produce(
+    `${WIDE_PARTITIONS} partitions per request, 4 records each`,
+    'none-4',
+    ['--spread', String(WIDE_PARTITIONS)],
+    'wide',
+  ),
   produce('100 producers, one record per request', 'none-1', ['--conns', '100', '--depth', '1'], 'wide'),
   wideFetch,
 ]

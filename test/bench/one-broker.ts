@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { floorOf, type Kind, kafka, LOG_OPTIONS, ottla, type Running, removeDirectory, start } from './brokers.js'
+import { CATCH_UP_WORKS } from './catch-up.js'
 import { EVENT_WORKS } from './events.js'
 import { createPartitions } from './partitions.js'
 import { compileFloor, compileLoad, Measurements, printTable, type Row, row, temporaryFolder } from './table.js'
@@ -79,7 +80,7 @@ function isOfFloor(name: string): boolean {
 }
 
 async function loadRows(setting: Setting): Promise<Row[]> {
-  const works = [...WORKS, ...EVENT_WORKS].filter(work => setting.isWanted(work.name))
+  const works = [...WORKS, ...EVENT_WORKS, ...CATCH_UP_WORKS].filter(work => setting.isWanted(work.name))
   if (works.length === 0) return []
   const measured = new Measurements()
   if (setting.isAlone) await measureAlone(setting, works, measured)

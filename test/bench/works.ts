@@ -17,10 +17,12 @@ export interface LoadResult {
   readonly p50_ms: number
   readonly p99_ms: number
   readonly p999_ms: number
+  /** The CPU time of the process `--pid`. */
+  readonly cpu_s: number
 }
 
 /** The broker that a load runs against. */
-export type Measurable = Pick<Running, 'kind' | 'cpuSeconds'>
+export type Measurable = Pick<Running, 'kind' | 'cpuSeconds'> & Partial<Pick<Running, 'pid' | 'directory'>>
 
 export interface Measured extends LoadResult {
   readonly cpuSeconds: number
@@ -42,6 +44,8 @@ export interface Work {
   readonly fillMib?: number
   /** Creates the files and topics of the work. It is called once per broker, before the warm-up. */
   prepare?(load: string, broker: Measurable): Promise<void>
+  /** Replaces the usual measurement, which is a run-in and then one run of the load generator. */
+  measure?(load: string, broker: Measurable, seconds: number): Promise<Measured>
 }
 
 const mibPerCpuSecond = (m: Measured) => (m.mib_s * m.seconds) / m.cpuSeconds
@@ -143,6 +147,7 @@ export async function measure(
   seconds: number,
   runInSeconds = RUN_IN_SECONDS,
 ): Promise<Measured> {
+  if (work.measure !== undefined) return work.measure(load, broker, seconds)
   const runFor = (time: number) => runLoad(load, broker, work.topic, work.args, time)
   if (runInSeconds > 0) await runFor(runInSeconds)
   const before = broker.cpuSeconds()
@@ -153,17 +158,18 @@ export async function measure(
     results.push(result)
     elapsed += result.seconds
   } while (work.fillMib !== undefined && elapsed < seconds && results.length < REPEATS_MAX)
-  return { ...combined(results), cpuSeconds: Math.max(broker.cpuSeconds() - before, 0.01) }
+  return { ...combine(results), cpuSeconds: Math.max(broker.cpuSeconds() - before, 0.01) }
 }
 
 /** Combines several runs: averages rates by time, and takes the median of latencies. */
-function combined(results: readonly LoadResult[]): LoadResult {
+export function combine(results: readonly LoadResult[]): LoadResult {
   const seconds = results.reduce((sum, result) => sum + result.seconds, 0)
   const rate = (of: (result: LoadResult) => number) =>
     results.reduce((sum, result) => sum + of(result) * result.seconds, 0) / seconds
   const middle = (of: (result: LoadResult) => number) => median(results.map(of))
   return {
     seconds,
+    cpu_s: results.reduce((sum, result) => sum + result.cpu_s, 0),
     mib_s: rate(result => result.mib_s),
     req_s: rate(result => result.req_s),
     rec_s: rate(result => result.rec_s),

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { toGitCommit } from '../../releases/commits.js'
 import { commandOf } from '../brokers.js'
 
@@ -9,6 +9,14 @@ export interface Version {
   readonly name: string
   /** The script that Node.js runs. */
   readonly main: string
+}
+
+/** `source` is a folder in which Ottla is already built, or else a commit. */
+export function findOrBuild(source: string, folder: string): Version {
+  if (!existsSync(join(source, 'package.json'))) return buildCommit(source, folder)
+  const main = commandOf(source)
+  if (!existsSync(main)) throw new Error(`${source} is not built: ${main} is missing`)
+  return { name: basename(resolve(source)), main }
 }
 
 /**

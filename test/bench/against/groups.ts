@@ -9,6 +9,7 @@ import {
   removeDirectory,
   start,
 } from '../brokers.js'
+import { CATCH_UP_WORKS } from '../catch-up.js'
 import { CLUSTER_WORKS } from '../cluster/main.js'
 import { type Name, portsOf, startNodes } from '../cluster/nodes.js'
 import { untilAll } from '../cluster/partition-probe.js'
@@ -90,7 +91,7 @@ export function startGroup({ folder, earlierMain }: Setting): Group {
 }
 
 /** One broker, acks=1. */
-export function brokerGroup(setting: Setting, works = WORKS): Group {
+export function brokerGroup(setting: Setting, works: readonly Work[] = [...WORKS, ...CATCH_UP_WORKS]): Group {
   const kinds: Sides<Kind> = { now: ottla, before: earlierOttla(setting.earlierMain) }
   return loadGroup(setting, works, async (side, directory) => start(kinds[side], directory, OPTIONS))
 }
@@ -164,6 +165,6 @@ function addTo(results: Results, work: Work, measured: Sides<readonly Measured[]
   results.add(
     { name: work.name, ...row },
     pairOf(of),
-    pairOf(m => (m.req_s * m.seconds) / m.cpuSeconds),
+    pairOf(m => (m.rec_s * m.seconds) / m.cpuSeconds),
   )
 }

@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util'
 import { removeDirectory } from '../brokers.js'
 import { compileLoad, temporaryFolder } from '../table.js'
 import { isSelected } from '../works.js'
-import { buildCommit } from './build.js'
+import { findOrBuild } from './build.js'
 import { brokerGroup, clusterGroup, eventGroup, type Group, type Setting, startGroup } from './groups.js'
 import { Results } from './results.js'
 
@@ -17,7 +17,7 @@ import { Results } from './results.js'
 const LEGEND = `
 ratio: the median of all rounds; above 1, this version is better.
 range: contains the true median with a probability of at least 90 %. If it contains 1, the difference may be noise.
-CPU ratio: requests per CPU second of the brokers.
+CPU ratio: records per CPU second of the brokers.
 `
 
 /** A round may take a little longer than the one before. */
@@ -46,7 +46,7 @@ export async function compareWithCommit(args: readonly string[]): Promise<void> 
   const deadline = performance.now() + Number(values.minutes) * 60_000
   const folder = temporaryFolder()
   try {
-    const earlier = buildCommit(values.against ?? 'HEAD', folder)
+    const earlier = findOrBuild(values.against ?? 'HEAD', folder)
     const setting: Setting = {
       folder,
       load: compileLoad(folder),
