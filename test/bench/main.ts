@@ -4,16 +4,18 @@
  * npm run bench -- transactions [options] compares one broker with Apache Kafka, with transactional producers
  * npm run bench -- groups [options]      compares consumer groups, share groups and assignors with Apache Kafka
  * npm run bench -- security [options]    measures TLS, SCRAM, ACLs and quotas
- * npm run bench -- testing [options]     writes the table of docs/internals/performance.md
+ * npm run bench -- testing [options]     measures what tests wait for, beside Apache Kafka
  * npm run bench -- registry [options]    measures the schema registry with 100,000 schemas
  * npm run bench -- filter [options]      compares a filter over Avro records with a Python consumer
  * npm run bench -- planner [options]     measures plans for 100 nodes and 100,000 partitions
- * npm run bench -- scaling [options]     writes the table of docs/internals/performance.md
+ * npm run bench -- scaling [options]     measures one node with 10,000 and 100,000 partitions
  * npm run bench -- auto-balance [options] measures the heartbeats of a controller while it balances
  * npm run bench -- tiered [options]      measures remote reads, and producers beside them
  * npm run bench -- backup [options]      compares backup and restore with a plain consumer and a file copy
  * npm run bench -- remote-segments [options] measures the start of a node with many remote segments
  * npm run bench -- --against REV         compares this version with an older commit
+ *
+ * With --write, a benchmark puts its complete tables into docs/internals/performance.md.
  */
 
 import { compareWithCommit } from './against/main.js'
@@ -34,7 +36,8 @@ import { transactionBench } from './transactions.js'
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
 
-const args = process.argv.slice(2)
+// `publish` reads --write.
+const args = process.argv.slice(2).filter(arg => arg !== '--write')
 if (args.some(arg => /^--against(=|$)/.test(arg))) await compareWithCommit(args)
 else if (args[0] === 'cluster') await clusterBench(args.slice(1))
 else if (args[0] === 'transactions') await transactionBench(args.slice(1))

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { type Cells, formatCells, formatLine, KAFKA_WINS, publish } from './page.js'
 import { type Figure, type Measured, median, type Work } from './works.js'
 
 /** A row of the table: one figure of one work, for each kind of broker. */
@@ -16,22 +17,37 @@ export function printTable(rows: readonly Row[], ourName = 'Ottla', theirName = 
   if (rows.length > 0) console.log(formatTable(rows, ourName, theirName))
 }
 
+/** Prints rows that have just been measured, and returns them. */
+export function printRows(rows: readonly Row[], ourName = 'Ottla', theirName = 'Kafka'): readonly Row[] {
+  for (const one of rows) console.log(formatLine(compare(one, ourName, theirName)))
+  return rows
+}
+
+/** Publishes a comparison with Kafka. The table is incomplete if one of the brokers was left out. */
+export function publishRows(marker: string, rows: readonly Row[], method: string, isComplete = true): void {
+  const hasBoth = ['Ottla', 'Kafka'].every(name => rows.some(({ values }) => values.has(name)))
+  if (rows.length > 0) publish(marker, formatTable(rows), method, { isComplete: isComplete && hasBoth })
+}
+
+/** A ratio above 1 means that `ourName` is better. */
 export function formatTable(rows: readonly Row[], ourName = 'Ottla', theirName = 'Kafka'): string {
-  const lines: string[] = []
-  const hasFloor = rows.some(({ values }) => values.has('C'))
-  lines.push(`| work | figure | ${ourName} | ${theirName} | ratio |${hasFloor ? ' C | C / Kafka |' : ''}`)
-  lines.push(`|---|---|---|---|---|${hasFloor ? '---|---|' : ''}`)
-  for (const { work, figure, values } of rows) {
-    const ours = values.get(ourName) ?? Number.NaN
-    const theirs = values.get(theirName) ?? Number.NaN
-    const ratio = ours / theirs
-    const floor = values.get('C') ?? Number.NaN
-    const last = hasFloor ? ` ${round(floor)} | ${round(floor / theirs)} x |` : ''
-    lines.push(
-      `| ${work} | ${figure.name}, ${figure.unit} | ${round(ours)} | ${round(theirs)} | ${Number.isNaN(ratio) ? '' : `${round(ratio)} x`} |${last}`,
-    )
-  }
-  return lines.join('\n')
+  return formatCells(
+    ['Work', 'Figure', ourName, theirName, 'Ratio'],
+    rows.map(one => compare(one, ourName, theirName)),
+  )
+}
+
+/** Lower is better for times, shares of a core and memory. Higher is better for all other figures. */
+function isCost({ name, unit }: Row['figure']): boolean {
+  return ['ms', 's', '%'].includes(unit) || name.includes('memory')
+}
+
+function compare({ work, figure, values }: Row, ourName: string, theirName: string): Cells {
+  const ours = values.get(ourName) ?? Number.NaN
+  const theirs = values.get(theirName) ?? Number.NaN
+  const ratio = round(isCost(figure) ? theirs / ours : ours / theirs)
+  const mark = theirName === 'Kafka' && Number.parseFloat(ratio) < 1 ? ` ${KAFKA_WINS}` : ''
+  return [work, `${figure.name}, ${figure.unit}`, round(ours), round(theirs), ratio + mark]
 }
 
 function round(value: number): string {
@@ -42,7 +58,7 @@ function round(value: number): string {
       ? value.toFixed(1)
       : value >= 0.1
         ? value.toFixed(2)
-        : value.toFixed(4)
+        : value.toPrecision(2)
 }
 
 /** Makes a row of the medians of all rounds. */
@@ -54,7 +70,9 @@ export function row(work: string, figure: Row['figure'], values: ReadonlyMap<str
 export class Figures {
   readonly #all = new Map<string, Map<string, number[]>>()
 
+  /** Also prints the value, so that a run that is interrupted has results. */
   add(figure: string, name: string, value: number): void {
+    console.error(`  ${name}: ${figure}: ${round(value)}`)
     const ofFigure = this.#all.get(figure) ?? new Map<string, number[]>()
     ofFigure.set(name, [...(ofFigure.get(name) ?? []), value])
     this.#all.set(figure, ofFigure)
@@ -69,7 +87,10 @@ export class Figures {
 export class Measurements {
   readonly #all = new Map<Work, Map<string, Measured[]>>()
 
+  /** Also prints the figures of this round. */
   add(work: Work, name: string, result: Measured): void {
+    const figures = work.figures.map(figure => `${figure.name} ${round(figure.of(result))} ${figure.unit}`)
+    console.error(`  ${name}: ${work.name}: ${figures.join(', ')}`)
     const ofWork = this.#all.get(work) ?? new Map<string, Measured[]>()
     ofWork.set(name, [...(ofWork.get(name) ?? []), result])
     this.#all.set(work, ofWork)

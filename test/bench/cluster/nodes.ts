@@ -50,8 +50,18 @@ export function startNodes(
   options: Readonly<Record<string, string>> = {},
   main = OTTLA_MAIN,
 ): Cluster {
+  return startNodesWith(name, folder, () => ({ ...LOG_OPTIONS, ...options }), main)
+}
+
+/** Like `startNodes`, with options for each node and without LOG_OPTIONS. */
+export function startNodesWith(
+  name: Name,
+  folder: string,
+  optionsOf: (node: NodeId) => Readonly<Record<string, string>>,
+  main = OTTLA_MAIN,
+): Cluster {
   return startAll(name, folder, node => {
-    const file = writeProperties(name, node, folder, options)
+    const file = writeProperties(name, node, folder, optionsOf(node))
     if (name !== 'Kafka') return { file: OTTLA_NODE, args: [main, 'start', file] }
     formatKafka(file)
     return { file: 'java', args: ['-Xmx1G', '-cp', kafkaClasspath(), 'kafka.Kafka', file] }
@@ -82,6 +92,7 @@ function startAll(name: Name, folder: string, commandOf: (node: NodeId) => { fil
   return {
     name,
     kind: { name, port: portOf(name, 1) },
+    directory: folder,
     processes,
     cpuSeconds: () => live().reduce((sum, node) => sum + node.cpuSeconds(), endedCpuSeconds),
     residentMib: () => live().reduce((sum, node) => sum + node.residentMib(), 0),
@@ -115,7 +126,6 @@ function writeProperties(name: Name, node: NodeId, folder: string, options: Read
     'log.dirs': join(directory, 'data'),
     'default.replication.factor': '3',
     'min.insync.replicas': '2',
-    ...LOG_OPTIONS,
     ...options,
   }
   const file = join(directory, 'server.properties')

@@ -14,7 +14,7 @@ import {
 } from '../../compat/assignors/cases.js'
 import { startKafkaAssignors } from '../../compat/assignors/kafka-assignors.js'
 import { SeededRandom } from '../../support/random.js'
-import { type Row, row } from '../table.js'
+import { printRows, type Row, row } from '../table.js'
 
 const MEMBERS = 10_000
 const TOPICS = 100
@@ -91,7 +91,7 @@ export async function assignorRows(rounds: number, withKafka: boolean): Promise<
           assert.ok(toJson(result) === JSON.stringify(theirs.result), `${work}, ${name}: the results differ`)
           values.set('Kafka', theirs.timesMs!.slice(WARM_RUNS))
         }
-        rows.push(row(work, { name, unit: 'ms' }, values))
+        rows.push(...printRows([row(work, { name, unit: 'ms' }, values)]))
       }
     }
   } finally {

@@ -2,8 +2,8 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { NamedTopic } from '../../compat/assignors/cases.js'
 import { kafka, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from '../brokers.js'
-import { Figures, formatTable, type Row, row, temporaryFolder } from '../table.js'
-import { machine, writeTable } from '../testing/page.js'
+import { describeRounds } from '../page.js'
+import { Figures, printRows, publishRows, type Row, row, temporaryFolder } from '../table.js'
 import { assignorRows } from './assignors.js'
 import { prepareHeartbeats } from './heartbeats.js'
 import { joinAndLeave, warmUp } from './rebalance.js'
@@ -11,13 +11,12 @@ import { createTopic } from './requests.js'
 import { prepareShare } from './share.js'
 import { measureInTurns, turns } from './turns.js'
 
-const PAGE = 'docs/internals/performance.md'
 const BROKER_WORKS = ['join', 'leave', 'heartbeats', 'share']
 const WORKS = [...BROKER_WORKS, 'assignors']
 
 const usage = `npm run bench -- groups [options]
 
-Compares consumer groups, share groups and assignors with Apache Kafka. Writes each complete table into ${PAGE}.
+Compares consumer groups, share groups and assignors with Apache Kafka.
 
   --only A,B     some of ${WORKS.join(', ')}
   --rounds N     default 3
@@ -61,22 +60,16 @@ export async function groupsBench(args: readonly string[]): Promise<void> {
   const rounds = Number(values.rounds)
   const withKafka = !values['skip-kafka']
   const warmSeconds = ({ kind }: Running) => Number(values.warm) / (kind.name === 'Kafka' ? 1 : 4)
-  const report = (marker: string, rows: readonly Row[], isComplete: boolean) => {
-    const text = `${formatTable(rows)}\n\nMedians of ${rounds} rounds; Node.js ${process.versions.node}, ${machine()}.`
-    console.log(`\n${text}\n`)
-    if (isComplete && withKafka) writeTable(marker, text, PAGE)
-  }
+  const report = (marker: string, rows: readonly Row[], isComplete: boolean) =>
+    publishRows(marker, rows, describeRounds(rounds), isComplete)
   const chosen = BROKER_WORKS.filter(work => works.includes(work))
   if (chosen.length > 0)
     report('groups', await brokerRows({ works, rounds, withKafka, warmSeconds }), chosen.length === BROKER_WORKS.length)
   if (works.includes('assignors')) report('assignors', await assignorRows(rounds, withKafka), true)
 }
 
-/** Also prints the value of each round. */
-function loggedRow(work: string, figure: Row['figure'], values: ReadonlyMap<string, readonly number[]>): Row {
-  const rounds = [...values].map(([name, all]) => `${name} ${all.map(value => value.toFixed(1)).join(' ')}`)
-  console.log(`${process.uptime().toFixed(0)} s: ${work}: ${rounds.join(', ')}`)
-  return row(work, figure, values)
+function loggedRow(...args: Parameters<typeof row>): Row {
+  return printRows([row(...args)])[0]!
 }
 
 async function brokerRows(settings: Settings): Promise<Row[]> {
@@ -137,11 +130,11 @@ async function latencyRows(
   }
   return [
     { work: 'join', title: '1,000 consumers join, 1,000 partitions', name: 'until stable' },
-    { work: 'leave', title: 'one of them leaves', name: 'until its partition is consumed' },
+    { work: 'leave', title: 'one of 1,000 consumers leaves', name: 'until its partition is consumed' },
   ]
     .filter(({ work }) => works.includes(work))
     .flatMap(({ work, title, name }) => [
       loggedRow(title, { name, unit: 'ms' }, usual.of(work)),
-      loggedRow(`the same, Ottla with \`${FAST_OPTION}\``, { name, unit: 'ms' }, withOption.of(work)),
+      loggedRow(`${title}, Ottla with \`${FAST_OPTION}\``, { name, unit: 'ms' }, withOption.of(work)),
     ])
 }

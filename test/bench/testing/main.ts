@@ -4,13 +4,12 @@ import { runOrThrow } from '../../compat/process.js'
 import { kafkajsPackages } from '../../compat/suites/kafkajs.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { kafka, kafkaClasspath, start } from '../brokers.js'
-import { Figures, temporaryFolder } from '../table.js'
-import { median } from '../works.js'
-import { machine, writeTable } from './page.js'
+import { describeRounds } from '../page.js'
+import { Figures, publishRows, row, temporaryFolder } from '../table.js'
 
 /*
  * npm run bench -- testing [--rounds N] [--only-ottla]: measures what tests wait for, on an embedded Ottla and on Apache
- * Kafka in turn, and writes the table of docs/internals/performance.md. --only-ottla only prints.
+ * Kafka in turn.
  */
 
 /** The runs of Ottla are short, so each round has several. */
@@ -40,13 +39,7 @@ export async function testingBench(args: readonly string[]): Promise<void> {
   if (!Number.isInteger(rounds) || rounds < 1) throw new Error('--rounds must be a positive integer')
   const figures = new Figures()
   const add = (name: string, times: Times) => {
-    console.log(
-      name,
-      Object.entries(times)
-        .map(([row, ms]) => `${row} ${duration(ms)}`)
-        .join(', '),
-    )
-    for (const [row, ms] of Object.entries(times)) figures.add(row, name, ms)
+    for (const [key, ms] of Object.entries(times)) figures.add(key, name, ms)
   }
   for (let round = 0; round < rounds; round++) {
     for (let run = 0; run < OTTLA_RUNS_PER_ROUND; run++) {
@@ -54,10 +47,8 @@ export async function testingBench(args: readonly string[]): Promise<void> {
     }
     if (!values['only-ottla']) add('Kafka', await onKafka())
   }
-  const table = tableOf(figures)
-  console.log(`\n${table}`)
-  const runs = `Medians of ${rounds * OTTLA_RUNS_PER_ROUND} runs of Ottla and ${rounds} of Kafka, in turn`
-  if (!values['only-ottla']) writeTable('times', `${table}\n\n${runs}; Node.js ${process.versions.node}, ${machine()}.`)
+  const rows = Object.entries(ROWS).map(([key, work]) => row(work, { name: 'time', unit: 'ms' }, figures.of(key)))
+  publishRows('times', rows, `${describeRounds(rounds)}, with ${OTTLA_RUNS_PER_ROUND} runs of Ottla per round`)
 }
 
 /** Runs a scenario in a new process, where nothing is loaded or compiled yet. */
@@ -80,17 +71,4 @@ async function onKafka(): Promise<Times> {
   } finally {
     await running.stop('SIGKILL')
   }
-}
-
-function tableOf(figures: Figures): string {
-  const rows = Object.entries(ROWS).map(([row, text]) => {
-    const ours = median(figures.of(row).get('Ottla')!)
-    const theirs = figures.of(row).get('Kafka')
-    return `| ${text} | ${duration(ours)} | ${theirs === undefined ? '' : duration(median(theirs))} |`
-  })
-  return ['| What a test waits for | Ottla | Apache Kafka |', '|---|---|---|', ...rows].join('\n')
-}
-
-function duration(ms: number): string {
-  return ms >= 1000 ? `${Number((ms / 1000).toFixed(1))} s` : `${Number(ms.toFixed(ms < 10 ? 1 : 0))} ms`
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { machine, writeTable } from '../../bench/testing/page.js'
+import { publish } from '../../bench/page.js'
 import { median } from '../../bench/works.js'
 import type { Step } from '../../install/steps.js'
 import { versions } from '../versions.js'
@@ -68,9 +68,7 @@ export function workersStep(createProject: (name: string) => Project, shouldWrit
         assert.ok(growth < GROWTH_MB_MAX, 'closed brokers stay in memory')
       }
     }
-    const table = `${rows.join('\n')}\n\nThe highest values of all workers; Node.js ${versions.node}, ${machine()}.`
-    process.stdout.write(`${table}\n`)
-    if (shouldWrite) writeTable('workers', table)
+    publish('workers', rows.join('\n'), 'The highest values of all workers', { nodeVersion: versions.node })
   }
   return { name: `test files in ${WORKERS} workers of Vitest`, run }
 }
