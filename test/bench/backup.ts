@@ -10,6 +10,7 @@ import { runOrThrow } from '../compat/process.js'
 import { connectTo } from '../support/cluster-client.js'
 import { freePort, spawnBroker } from '../support/spawned-broker.js'
 import { eventually } from '../support/wait.js'
+import { describeRounds, formatCells, publish } from './page.js'
 import { Figures, temporaryFolder } from './table.js'
 import { median } from './works.js'
 
@@ -89,14 +90,15 @@ export async function backupBench(args: readonly string[]): Promise<void> {
   }
   await node.stop()
   const of = (figure: string, name: string): number => median(figures.of(figure).get(name)!)
-  const cells = (name: string) => `${of('speed', name).toFixed(0)} | ${of('CPU', name).toFixed(1)} s`
-  console.log('| Work | MiB/s | CPU | Peak memory | Beside | MiB/s | CPU | Ratio |\n|---|---|---|---|---|---|---|---|')
-  for (const [ours, theirs] of PAIRS) {
-    const ratio = `${((100 * of('speed', ours)) / of('speed', theirs)).toFixed(0)} %`
-    console.log(
-      `| ${ours} | ${cells(ours)} | ${of('memory', ours).toFixed(0)} MiB | ${theirs} | ${cells(theirs)} | ${ratio} |`,
-    )
-  }
+  const cells = (name: string) => [name, of('speed', name).toFixed(0), `${of('CPU', name).toFixed(1)} s`]
+  const rows = PAIRS.map(([ours, theirs]) => [
+    ...cells(ours),
+    `${of('memory', ours).toFixed(0)} MiB`,
+    ...cells(theirs),
+    (of('speed', ours) / of('speed', theirs)).toFixed(2),
+  ])
+  const header = ['Work', 'MiB/s', 'CPU', 'Peak memory', 'Beside', 'MiB/s', 'CPU', 'Ratio']
+  publish('backup', formatCells(header, rows), `${describeRounds(rounds)} with ${mib} MiB`)
 }
 
 async function fill(address: string, mib: number, batchKib: number): Promise<void> {

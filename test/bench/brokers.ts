@@ -1,5 +1,5 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join, resolve } from 'node:path'
 
@@ -64,11 +64,6 @@ export function commandOf(directory: string): string {
 }
 
 export const ottla: Kind = ottlaOf('Ottla', OTTLA_MAIN, OTTLA_PORT)
-
-/** An older Ottla, beside that of the working directory. */
-export function earlierOttla(main: string): Kind {
-  return ottlaOf('Earlier', main, OTTLA_PORT + 10)
-}
 
 export function ottlaOf(name: Kind['name'], main: string, port: number): Kind {
   return {
@@ -155,7 +150,7 @@ function plainEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(names.flatMap(name => (process.env[name] === undefined ? [] : [[name, process.env[name]]])))
 }
 
-/** All running brokers, to kill them if the benchmark is interrupted. */
+/** All running brokers, to kill them if the benchmark is interrupted, before their folders are removed. */
 const children = new Set<ChildProcess>()
 
 function killAll(): void {
@@ -175,7 +170,7 @@ export function spawnBroker(
   closeSync(output)
   const pid = child.pid
   if (pid === undefined) throw new Error(`cannot start ${file}`)
-  if (children.size === 0) process.once('exit', killAll)
+  if (children.size === 0) process.prependOnceListener('exit', killAll)
   children.add(child)
   const exited = new Promise<void>(resolve => child.once('exit', () => resolve()))
   exited.then(() => {
@@ -235,6 +230,14 @@ function responds(port: number): Promise<boolean> {
   })
 }
 
+/** Uses `rm`, because Node.js needs minutes for half a million files. */
 export function removeDirectory(directory: string): void {
-  rmSync(directory, { recursive: true, force: true })
+  // A broker that was just killed may still create a file, which fails the first attempt.
+  execFileSync('sh', ['-c', 'rm -rf -- "$0" || rm -rf -- "$0"', directory])
+}
+
+/** Kills a broker or a cluster and removes its files. A clean stop would wait for the disk, or for a lost quorum. */
+export async function discard(broker: Pick<Running, 'stop' | 'directory'>): Promise<void> {
+  await broker.stop('SIGKILL')
+  removeDirectory(broker.directory)
 }

@@ -10,7 +10,7 @@ import { combine, type LoadResult, type Measurable, perCpu, rate, runLoad, type 
 const TOPIC = 'catch-up'
 const WRITTEN_MIB = 8 * WIDE_PARTITIONS
 const READ_MIB = 3 * WIDE_PARTITIONS
-const PASSES_MIN = 3
+const PASSES_MIN = 2
 /** CPU time is counted for this long after the last response, because a broker may still be reading ahead. */
 const LINGER_SECONDS = 0.1
 

@@ -62,7 +62,7 @@ const wideFetch: Work = {
   },
 }
 
-/** One broker, acks=1. The first figure of each work counts. */
+/** One broker, acks=1. */
 export const EVENT_WORKS: readonly Work[] = [
   ...['lz4', 'snappy', 'zstd', 'gzip'].map(codec => batchesOf(codec, 1000)),
   ...['none', 'lz4', 'zstd'].map(codec => batchesOf(codec, 60)),
@@ -74,4 +74,20 @@ export const EVENT_WORKS: readonly Work[] = [
   ),
   produce('100 producers, one record per request', 'none-1', ['--conns', '100', '--depth', '1'], 'wide'),
   wideFetch,
+]
+
+function generated(name: string, args: string): Work {
+  return {
+    name,
+    topic: 'wide',
+    args: `produce --record 260 ${args}`.split(' '),
+    figures: [recordsPerCpuSecond],
+    prepare: (load, broker) => createWideTopic(load, broker, 'wide'),
+  }
+}
+
+/** Two of these works with generated records of the same size, so that they need no Java. */
+export const GENERATED_WORKS: readonly Work[] = [
+  generated(`${WIDE_PARTITIONS} partitions per request, 4 records each`, `--batch 1200 --spread ${WIDE_PARTITIONS}`),
+  generated('100 producers, one record per request', '--batch 1 --conns 100 --depth 1'),
 ]

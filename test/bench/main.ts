@@ -34,7 +34,7 @@ import { testingBench } from './testing/main.js'
 import { tieredBench } from './tiered/main.js'
 import { transactionBench } from './transactions.js'
 
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
 
 // `publish` reads --write.
 const args = process.argv.slice(2).filter(arg => arg !== '--write')

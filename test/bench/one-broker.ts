@@ -1,11 +1,22 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { floorOf, type Kind, kafka, LOG_OPTIONS, ottla, type Running, removeDirectory, start } from './brokers.js'
+import { alternate, byName, describeTiming, type Timing, turns, warmUp } from './alternate.js'
+import { discard, floorOf, type Kind, kafka, ottla, type Running, removeDirectory, start } from './brokers.js'
 import { CATCH_UP_WORKS } from './catch-up.js'
 import { EVENT_WORKS } from './events.js'
-import { createPartitions } from './partitions.js'
-import { compileFloor, compileLoad, Measurements, printTable, type Row, row, temporaryFolder } from './table.js'
-import { fill, isSelected, measure, RUN_IN_SECONDS, WORKS, type Work } from './works.js'
+import { describeRounds } from './page.js'
+import { createPartitions, untilServed } from './partitions.js'
+import {
+  compileFloor,
+  compileLoad,
+  Figures,
+  formatTable,
+  Measurements,
+  publishRows,
+  row,
+  temporaryFolder,
+} from './table.js'
+import { isSelected, RUN_IN_SECONDS, WORKS, type Work } from './works.js'
 
 /*
  * npm run bench -- [--rounds 3] [--seconds 6] [--warm 60] [--run-in 3] [--only NAME,...] [--except NAME,...]
@@ -13,27 +24,23 @@ import { fill, isSelected, measure, RUN_IN_SECONDS, WORKS, type Work } from './w
  *
  * Compares a broker of Ottla with one of Apache Kafka. Both are warm, and each work runs on one after the other.
  *
- * --warm    seconds of load before the rounds, shared by all works
- * --run-in  seconds of the same work before each measurement and warm-up; see works.ts
- * --only    rows whose name contains one of the words: the works of works.ts and events.ts, `start` and `partitions`
+ * --warm    seconds of load before the rounds, shared by all works; Ottla gets a quarter
+ * --run-in  seconds of the same work before each measurement; see works.ts
+ * --only    rows whose name contains one of the words: the works of TABLES, `start` and `10,000 partitions`
  * --except  leaves out the rows whose name contains one of the words
  * --floor   also measures the C program in floor.c, which can only produce and fetch
  * --alone   runs one broker at a time: each round starts it, warms it up and stops it
  */
+const TABLES = { 'one-broker': WORKS, events: EVENT_WORKS, 'catch-up': CATCH_UP_WORKS }
 const SETTLE_MS = 3000
 const TOPICS = 1000
 const PARTITIONS_OF_A_TOPIC = 10
 
 const settle = () => new Promise(resolve => setTimeout(resolve, SETTLE_MS))
 
-interface Setting {
-  readonly rounds: number
-  readonly seconds: number
-  readonly warmSeconds: number
-  readonly runInSeconds: number
+interface Setting extends Timing {
   readonly kinds: readonly Kind[]
   readonly folder: string
-  readonly load: string
   readonly isAlone: boolean
   readonly isWanted: (name: string) => boolean
 }
@@ -67,8 +74,9 @@ export async function brokerBench(args: readonly string[]): Promise<void> {
       isAlone: values.alone,
       isWanted: name => isSelected(name, values) && !(values.floor && !isOfFloor(name)),
     }
-    console.log(`medians of ${values.rounds} rounds of ${values.seconds} s, after ${values.warm} s of warm-up\n`)
-    printTable([...(await loadRows(setting)), ...(await startRows(setting)), ...(await partitionRows(setting))])
+    await measureLoad(setting)
+    if (setting.isWanted('start')) await measureStart(setting)
+    if (setting.isWanted('10,000 partitions')) await measurePartitions(setting)
   } finally {
     removeDirectory(folder)
   }
@@ -79,113 +87,89 @@ function isOfFloor(name: string): boolean {
   return WORKS.some(work => work.name === name && work.args[0] !== 'latency')
 }
 
-async function loadRows(setting: Setting): Promise<Row[]> {
-  const works = [...WORKS, ...EVENT_WORKS, ...CATCH_UP_WORKS].filter(work => setting.isWanted(work.name))
-  if (works.length === 0) return []
+async function measureLoad(setting: Setting): Promise<void> {
+  const isWanted = (work: Work) => setting.isWanted(work.name)
+  const works = Object.values(TABLES).flat().filter(isWanted)
+  if (works.length === 0) return
   const measured = new Measurements()
-  if (setting.isAlone) await measureAlone(setting, works, measured)
-  else await measureTogether(setting, works, measured)
-  return measured.rows()
+  const report = (marker: string, all: readonly Work[]) => {
+    const rows = measured.rows().filter(({ work }) => all.some(({ name }) => name === work))
+    publishRows(marker, rows, describeTiming(setting), all.every(isWanted))
+    if (rows.some(({ values }) => values.has('C'))) console.log(formatTable(rows, 'Ottla', 'C'))
+  }
+  if (setting.isAlone) {
+    const once = { ...setting, rounds: 1 }
+    for (const kind of turns(setting.kinds, setting.rounds)) {
+      await withBrokers({ ...once, kinds: [kind] }, works, brokers => alternate(once, byName(brokers), works, measured))
+    }
+    for (const [marker, all] of Object.entries(TABLES)) report(marker, all)
+    return
+  }
+  await withBrokers(setting, works, async brokers => {
+    for (const [marker, all] of Object.entries(TABLES)) {
+      await alternate(setting, byName(brokers), all.filter(isWanted), measured)
+      report(marker, all)
+    }
+  })
 }
 
-async function measureTogether(setting: Setting, works: readonly Work[], measured: Measurements): Promise<void> {
-  const { rounds, seconds, runInSeconds, kinds, folder, load } = setting
+/** Calls `use` with new brokers that are warmed up for the works. */
+async function withBrokers(
+  setting: Setting,
+  works: readonly Work[],
+  use: (brokers: readonly Running[]) => Promise<unknown>,
+): Promise<void> {
   const brokers: Running[] = []
   try {
-    for (const kind of kinds) brokers.push(await start(kind, join(folder, `load-${kind.name}`)))
+    for (const kind of setting.kinds) brokers.push(await start(kind, join(setting.folder, `load-${kind.name}`)))
     for (const broker of brokers) await warmUp(setting, broker, works)
-    for (let round = 0; round < rounds; round++) {
-      for (const work of works) {
-        for (const broker of round % 2 === 0 ? brokers : [...brokers].reverse()) {
-          if (work.fillMib !== undefined && round === 0) await fill(load, broker, work.topic, work.fillMib)
-          measured.add(work, broker.kind.name, await measure(load, broker, work, seconds, runInSeconds))
-        }
-      }
-    }
+    await use(brokers)
   } finally {
-    for (const broker of brokers) await broker.stop()
+    for (const broker of brokers) await discard(broker)
   }
 }
 
-/** Runs one broker at a time, so that the idle one takes no CPU time. */
-async function measureAlone(setting: Setting, works: readonly Work[], measured: Measurements): Promise<void> {
-  const { rounds, seconds, runInSeconds, kinds, folder, load } = setting
-  for (let round = 0; round < rounds; round++) {
-    for (const kind of kinds) {
-      const directory = join(folder, `alone-${kind.name}`)
-      const broker = await start(kind, directory)
-      try {
-        await warmUp(setting, broker, works)
-        for (const work of works) {
-          if (work.fillMib !== undefined) await fill(load, broker, work.topic, work.fillMib)
-          measured.add(work, kind.name, await measure(load, broker, work, seconds, runInSeconds))
-        }
-      } finally {
-        await broker.stop()
-      }
-      removeDirectory(directory)
-    }
+async function measureStart({ rounds, kinds, folder }: Setting): Promise<void> {
+  const figures = new Figures()
+  for (const kind of turns(kinds, rounds)) {
+    const broker = await start(kind, join(folder, `start-${kind.name}`), {})
+    figures.add('start', kind.name, broker.startMs)
+    await settle()
+    figures.add('memory', kind.name, broker.residentMib())
+    await broker.stop()
   }
-}
-
-/** Kafka's just-in-time compiler needs about half a minute of load. */
-async function warmUp(setting: Setting, broker: Running, works: readonly Work[]): Promise<void> {
-  const { load, warmSeconds, runInSeconds } = setting
-  for (const work of works) {
-    await work.prepare?.(load, broker)
-    if (work.fillMib !== undefined) await fill(load, broker, work.topic, 64)
-    await measure(load, broker, work, warmSeconds / works.length, runInSeconds)
-  }
-}
-
-async function startRows({ rounds, kinds, folder, isWanted }: Setting): Promise<Row[]> {
-  if (!isWanted('start')) return []
-  const startMs = new Map<string, number[]>()
-  const residentMib = new Map<string, number[]>()
-  for (let round = 0; round < rounds; round++) {
-    for (const kind of kinds) {
-      const directory = join(folder, `start-${kind.name}`)
-      const broker = await start(kind, directory)
-      await settle()
-      startMs.set(kind.name, [...(startMs.get(kind.name) ?? []), broker.startMs])
-      residentMib.set(kind.name, [...(residentMib.get(kind.name) ?? []), broker.residentMib()])
-      await broker.stop()
-    }
-  }
-  return [
-    row('start', { name: 'process start to first response', unit: 'ms' }, startMs),
-    row('start', { name: 'idle resident memory', unit: 'MiB' }, residentMib),
+  const rows = [
+    row('an empty broker', { name: 'process start to first response', unit: 'ms' }, figures.of('start')),
+    row('an empty broker', { name: 'idle resident memory', unit: 'MiB' }, figures.of('memory')),
   ]
+  publishRows('start', rows, describeRounds(rounds))
 }
 
-async function partitionRows({ rounds, kinds, folder, isWanted }: Setting): Promise<Row[]> {
-  if (!isWanted('partitions')) return []
-  const stopped = new Map<string, number[]>()
-  const killed = new Map<string, number[]>()
-  const residentMib = new Map<string, number[]>()
-  const add = (map: Map<string, number[]>, kind: Kind, value: number) =>
-    map.set(kind.name, [...(map.get(kind.name) ?? []), value])
+async function measurePartitions({ rounds, kinds, folder }: Setting): Promise<void> {
+  const figures = new Figures()
   for (const kind of kinds) {
-    const directory = join(folder, `partitions-${kind.name}`)
-    let broker = await start(kind, directory, LOG_OPTIONS)
+    const startBroker = () => start(kind, join(folder, `partitions-${kind.name}`), {})
+    let broker = await startBroker()
     await createPartitions(kind.port, TOPICS, PARTITIONS_OF_A_TOPIC)
+    await untilServed(kind.port, TOPICS, PARTITIONS_OF_A_TOPIC)
     for (let round = 0; round < rounds; round++) {
       await broker.stop()
-      broker = await start(kind, directory, LOG_OPTIONS)
-      add(stopped, kind, broker.startMs)
+      broker = await startBroker()
+      figures.add('stopped', kind.name, broker.startMs)
       await settle()
-      add(residentMib, kind, broker.residentMib())
+      figures.add('memory', kind.name, broker.residentMib())
       await broker.stop('SIGKILL')
-      broker = await start(kind, directory, LOG_OPTIONS)
-      add(killed, kind, broker.startMs)
+      broker = await startBroker()
+      figures.add('killed', kind.name, broker.startMs)
     }
-    await broker.stop()
-    removeDirectory(directory)
+    // The files stay until the end, because deleting so many would slow down the next broker.
+    await broker.stop('SIGKILL')
   }
   const name = '10,000 partitions of 1,000 topics'
-  return [
-    row(name, { name: 'restart after a stop', unit: 'ms' }, stopped),
-    row(name, { name: 'restart after kill -9', unit: 'ms' }, killed),
-    row(name, { name: 'idle resident memory', unit: 'MiB' }, residentMib),
+  const rows = [
+    row(name, { name: 'restart after a stop', unit: 'ms' }, figures.of('stopped')),
+    row(name, { name: 'restart after kill -9', unit: 'ms' }, figures.of('killed')),
+    row(name, { name: 'idle resident memory', unit: 'MiB' }, figures.of('memory')),
   ]
+  publishRows('partitions', rows, describeRounds(rounds))
 }

@@ -1,8 +1,12 @@
+import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { askAddress } from '../support/cluster-client.js'
+import { eventually } from '../support/wait.js'
 
 const TOPICS_OF_A_REQUEST = 100
 const EXISTS: ReadonlySet<number> = new Set([ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS])
@@ -55,4 +59,24 @@ export async function createTopics(
   } finally {
     peer.close()
   }
+}
+
+/** Waits until a single broker serves all partitions of `createPartitions`. */
+export function untilServed(port: number, count: number, partitionCount: number): Promise<void> {
+  const partitions = Array.from({ length: partitionCount }, (_, partitionIndex) => ({
+    partitionIndex,
+    timestamp: -1,
+  }))
+  let topics = Array.from({ length: count }, (_, index) => ({ name: `partitions-${index}`, partitions }))
+  return eventually(async () => {
+    for (; topics.length > 0; topics = topics.slice(10)) {
+      const response = await askAddress(
+        `127.0.0.1:${port}`,
+        ListOffsets,
+        { replicaId: -1, topics: topics.slice(0, 10) },
+        7,
+      )
+      assert.ok(response.topics.every(topic => topic.partitions.every(({ errorCode }) => errorCode === 0)))
+    }
+  }, 300_000)
 }

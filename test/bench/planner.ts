@@ -6,11 +6,12 @@ import { applied, computeLoads } from '#src/planner/outcome.js'
 import { plan } from '#src/planner/plan.js'
 import { racksOf, randomCluster, type Shape, spread } from '../src/planner/clusters.js'
 import { SeededRandom } from '../support/random.js'
+import { describeRounds, formatCells, formatLine, publish } from './page.js'
 import { median } from './works.js'
 
 const usage = `npm run bench -- planner [options]
 
-Measures plans for random clusters whose partitions have from 1 MiB to 1 GiB. Times are medians of alternating runs.
+Measures plans for random clusters whose partitions have from 1 MiB to 1 GiB. Times are medians.
 
   --nodes N        default 100
   --partitions N   default 100000
@@ -30,26 +31,25 @@ export function plannerBench(args: readonly string[]): void {
   if (values.help) return void console.log(usage)
   const [nodes = 0, partitions = 0, rounds = 0] = [values.nodes, values.partitions, values.rounds].map(Number)
   assert.ok(nodes >= 6 && partitions > 0 && rounds > 0, usage)
-  const cases = casesOf(nodes, partitions).map(one => ({ ...one, times: [] as number[] }))
-  for (let round = 0; round < rounds; round++) {
-    for (const { layout, goal, times } of cases) {
+  const rows = casesOf(nodes, partitions).map(({ name, layout, goal }) => {
+    let moves: ReturnType<typeof plan>['moves'] = []
+    const times = Array.from({ length: rounds }, () => {
       const start = performance.now()
-      plan(layout, goal)
-      times.push(performance.now() - start)
-    }
-  }
-  console.log('| Cluster | Time | Replicas copied | Replicas differ by | Leaders | Bytes |\n|---|---|---|---|---|---|')
-  for (const { name, layout, goal, times } of cases) {
-    const { moves } = plan(layout, goal)
+      moves = plan(layout, goal).moves
+      return performance.now() - start
+    })
     const copies = sum(moves.map(({ from, to }) => to.filter(id => !from.includes(id)).length))
     const loads = computeLoads(applied(layout, moves)).filter(({ replicas }) => replicas > 0)
     const of = (key: 'replicas' | 'leaders' | 'bytes') => loads.map(load => load[key])
     const percent = (100 * spread(of('bytes'))) / Math.min(...of('bytes'))
     const cells = [`${(median(times) / 1000).toFixed(1)} s`, copies.toLocaleString('en-US')]
-    console.log(
-      `| ${[name, ...cells, spread(of('replicas')), spread(of('leaders'))].join(' | ')} | ${percent.toFixed(0)} % |`,
-    )
-  }
+    const row = [name, ...cells, spread(of('replicas')), spread(of('leaders')), `${percent.toFixed(0)} %`]
+    console.log(formatLine(row))
+    return row
+  })
+  const cluster = `${nodes} nodes, ${partitions.toLocaleString('en')} partitions`
+  const header = [cluster, 'Time', 'Replicas copied', 'Replicas differ by', 'Leaders differ by', 'Bytes differ by']
+  publish('planner', formatCells(header, rows), describeRounds(rounds))
 }
 
 function casesOf(nodes: number, partitions: number) {

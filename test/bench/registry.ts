@@ -9,6 +9,7 @@ import { numberedSchema, registryJson } from '../support/registry/registry-reque
 import { schemaRecord } from '../support/registry/schemas-topic.js'
 import { freePort, spawnBroker } from '../support/spawned-broker.js'
 import { eventually } from '../support/wait.js'
+import { type Cells, formatCells, formatLine, publish } from './page.js'
 import { temporaryFolder } from './table.js'
 
 const VERSIONS = 5
@@ -39,31 +40,36 @@ export async function registryBench(args: readonly string[]): Promise<void> {
   const url = `http://${address}`
   const data = join(temporaryFolder(), 'data')
   const nodeOptions = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`]
+  const rows: Cells[] = []
+  const add = (...cells: Cells) => {
+    console.log(formatLine(cells))
+    rows.push(cells)
+  }
+  const measure = async (name: string, ...args: Parameters<typeof timeRequests>) =>
+    add(name, await timeRequests(...args))
   const start = async (name: string) => {
     const startedAt = performance.now()
     const node = await spawnBroker({ port, data, nodeOptions, overrides: { 'registry.listener': address } })
     process.once('exit', () => node.process.kill('SIGKILL'))
     await eventually(() => registryJson(`${url}/config`), 120_000, 5)
-    console.log(
-      `| start, ${name} | ${(performance.now() - startedAt).toFixed(0)} ms, ${node.residentMib().toFixed(0)} MiB |`,
-    )
+    add(`start, ${name}`, `${(performance.now() - startedAt).toFixed(0)} ms, ${node.residentMib().toFixed(0)} MiB`)
     return node
   }
   const register = (subject: string, id: number) =>
     registryJson(`${url}/subjects/${subject}/versions`, { schema: numberedSchema(id) })
-  console.log('| work | result |\n|---|---|')
   const empty = await start('no schemas')
   await register(subjectOf(1), 1)
   await fill(port, count)
   await empty.stop()
-  const node = await start(`${count} schemas of ${numberedSchema(count).length} bytes`)
+  const node = await start(`${count.toLocaleString('en')} schemas of ${numberedSchema(count).length} bytes`)
   const idOf = (index: number) => 1 + ((index * 7919) % count)
   await measure('schema by id', index => registryJson(`${url}/schemas/ids/${idOf(index)}`))
   await measure('latest version', index => registryJson(`${url}/subjects/${subjectOf(idOf(index))}/versions/latest`))
   await measure('register a known schema', index => register(subjectOf(idOf(index)), idOf(index)))
   await measure('register a new version', index => register(subjectOf(idOf(index)), count + 1 + index))
   await measure('list all subjects', () => registryJson(`${url}/subjects`), 100)
-  console.log(`| memory after these requests | ${node.residentMib().toFixed(0)} MiB |`)
+  add('memory after these requests', `${node.residentMib().toFixed(0)} MiB`)
+  publish('registry', formatCells(['Work', 'Result'], rows), 'One request at a time')
   await node.stop()
 }
 
@@ -85,7 +91,7 @@ async function fill(port: number, count: number): Promise<void> {
   peer.close()
 }
 
-async function measure(name: string, send: (index: number) => Promise<unknown>, requests = REQUESTS): Promise<void> {
+async function timeRequests(send: (index: number) => Promise<unknown>, requests = REQUESTS): Promise<string> {
   const times = new Float64Array(requests)
   for (let index = 0; index < requests; index++) {
     const startedAt = performance.now()
@@ -94,5 +100,5 @@ async function measure(name: string, send: (index: number) => Promise<unknown>, 
   }
   times.sort()
   const [median, p99] = [0.5, 0.99].map(share => times[Math.floor(share * requests)]!.toFixed(2))
-  console.log(`| ${name} | median ${median} ms, p99 ${p99} ms |`)
+  return `median ${median} ms, p99 ${p99} ms`
 }

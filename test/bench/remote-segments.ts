@@ -22,6 +22,8 @@ import { encodeSnapshot } from '#storage/producers/snapshot.js'
 import { segmentOf } from '../src/replication/tiered/segments.js'
 import { liveMemory } from '../support/heap.js'
 import { SeededRandom } from '../support/random.js'
+import { describeRounds, formatCells, publish } from './page.js'
+import { Figures } from './table.js'
 import { median } from './works.js'
 
 const usage = `npm run bench -- remote-segments [options]
@@ -52,22 +54,24 @@ export async function remoteSegmentsBench(args: readonly string[]): Promise<void
   if (values.measure !== undefined) return void console.log(JSON.stringify(await measure(values.measure)))
   const directory = makeTemporaryDirectory()
   try {
-    const cases = values.segments.split(',').map(count => ({ count, starts: [] as Start[] }))
-    for (const { count } of cases) await prepare(join(directory.path, count), Number(count))
+    const counts = values.segments.split(',')
+    const rounds = Number(values.rounds)
+    for (const count of counts) await prepare(join(directory.path, count), Number(count))
     const main = fileURLToPath(new URL('main.js', import.meta.url))
-    for (let round = 0; round < Number(values.rounds); round++) {
-      for (const { count, starts } of cases) {
+    const figures = new Figures()
+    for (let round = 0; round < rounds; round++) {
+      for (const count of counts) {
         const command = ['--expose-gc', main, 'remote-segments', '--measure', join(directory.path, count)]
-        starts.push(JSON.parse(execFileSync(process.execPath, command, { encoding: 'utf8' })))
+        const start: Start = JSON.parse(execFileSync(process.execPath, command, { encoding: 'utf8' }))
+        for (const [figure, value] of Object.entries(start)) figures.add(figure, count, value)
       }
     }
-    console.log('| Remote segments | Serves local records | Serves remote records | Heap |\n|---|---|---|---|')
-    for (const { count, starts } of cases) {
-      const of = (key: keyof Start) => median(starts.map(start => start[key])).toFixed(0)
-      console.log(
-        `| ${Number(count).toLocaleString('en-US')} | ${of('readyMs')} ms | ${of('loadedMs')} ms | ${of('heapMib')} MiB |`,
-      )
-    }
+    const rows = counts.map(count => {
+      const of = (key: keyof Start) => median(figures.of(key).get(count)!).toFixed(0)
+      return [Number(count).toLocaleString('en'), `${of('readyMs')} ms`, `${of('loadedMs')} ms`, `${of('heapMib')} MiB`]
+    })
+    const header = ['Remote segments', 'Serves local records after', 'Serves remote records after', 'Heap']
+    publish('remote-segments', formatCells(header, rows), describeRounds(rounds))
   } finally {
     await directory.remove()
   }

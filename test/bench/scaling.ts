@@ -1,39 +1,41 @@
 /** Measures one node at a usual size and at ten times that, for a table of docs/internals/performance.md. */
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { availableParallelism, cpus, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
-import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
-import { askAddress } from '../support/cluster-client.js'
 import { freePort } from '../support/spawned-broker.js'
-import { eventually } from '../support/wait.js'
-import { OTTLA_MAIN, ottlaOf, type Running, start } from './brokers.js'
-import { createPartitions } from './partitions.js'
+import { OTTLA_MAIN, ottlaOf, type Running, removeDirectory, start } from './brokers.js'
+import { describeRounds, formatCells, formatLine, publish } from './page.js'
+import { createPartitions, untilServed } from './partitions.js'
 import { compileLoad, temporaryFolder } from './table.js'
-import { measure } from './works.js'
+import { runLoad } from './works.js'
 
 const usage = `npm run bench -- scaling [--partitions N]
 
-Measures one node with 10,000 and with 100,000 partitions, and writes the table into docs/internals/performance.md. Needs 6 GB of disk.
+Measures one node with 10,000 and with 100,000 partitions. Needs 6 GB of disk.
 
-  --partitions N   measure N (a multiple of 100) and ten times N, and only print the table
+  --partitions N   measure N (a multiple of 100) and ten times N
 `
 
-const PAGE = 'docs/internals/performance.md'
 const PARTITIONS_OF_A_TOPIC = 50
 const IDLE_MS = 3000
 const LOAD_SECONDS = 5
 const LOAD_MIB_MAX = 2048
 
-type Column = Map<string, string>
+/** The figures of one size. Each is printed when it is set. */
+class Column {
+  readonly values = new Map<string, string>()
+
+  set(name: string, value: string): void {
+    console.log(formatLine([name, value]))
+    this.values.set(name, value)
+  }
+}
 
 export async function scalingBench(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({
@@ -47,20 +49,8 @@ export async function scalingBench(args: readonly string[]): Promise<void> {
   const load = compileLoad(folder)
   const usual = await measureNode(load, join(folder, 'usual'), partitions)
   const large = await measureNode(load, join(folder, 'large'), 10 * partitions)
-  const machine = `${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 2 ** 30)} GiB`
-  const table = [
-    '| | Usual | Ten times |',
-    '|---|---|---|',
-    ...[...usual].map(([name, value]) => `| ${name} | ${value} | ${large.get(name)} |`),
-    '',
-    `Measured on ${machine}, Node.js ${process.versions.node}.`,
-  ].join('\n')
-  console.log(table)
-  if (values.partitions !== undefined) return
-  writeFileSync(
-    PAGE,
-    readFileSync(PAGE, 'utf8').replace(/(?<=<!-- scaling -->\n).*(?=<!-- \/scaling -->)/s, `${table}\n`),
-  )
+  const rows = [...usual.values].map(([name, value]) => [name, value, large.values.get(name)!])
+  publish('scaling', formatCells(['Work', 'Usual', 'Ten times'], rows), describeRounds(1))
 }
 
 async function measureNode(load: string, directory: string, partitions: number): Promise<Column> {
@@ -71,7 +61,8 @@ async function measureNode(load: string, directory: string, partitions: number):
     'num.partitions': String(producers),
     listeners: `PLAINTEXT://localhost:${kind.port},CONTROLLER://localhost:0`,
   }
-  const column: Column = new Map([['**Partitions**', whole(partitions)]])
+  const column = new Column()
+  column.set('**Partitions**', whole(partitions))
   const timed = async (name: string, work: () => Promise<void>) => {
     const startedAt = performance.now()
     await work()
@@ -83,12 +74,14 @@ async function measureNode(load: string, directory: string, partitions: number):
     assert.equal(node.process.exitCode, 0)
   }
   await timed('create them', () =>
-    createPartitions(kind.port, topics, PARTITIONS_OF_A_TOPIC).then(() => untilServed(kind.port, topics)),
+    createPartitions(kind.port, topics, PARTITIONS_OF_A_TOPIC).then(() =>
+      untilServed(kind.port, topics, PARTITIONS_OF_A_TOPIC),
+    ),
   )
   await timed('first stop, which syncs their new files', stop)
   await timed('start, until all are served', async () => {
     node = await start(kind, directory, options)
-    await untilServed(kind.port, topics)
+    await untilServed(kind.port, topics, PARTITIONS_OF_A_TOPIC)
   })
   await pause(IDLE_MS)
   column.set('resident memory', `${whole(node.residentMib())} MiB`)
@@ -97,28 +90,8 @@ async function measureNode(load: string, directory: string, partitions: number):
   assert.ok(peers.every(peer => !peer.isClosed))
   for (const peer of peers) peer.close()
   await timed('stop after this load', stop)
-  // Node.js needs minutes for half a million files.
-  execFileSync('rm', ['-rf', directory])
+  removeDirectory(directory)
   return column
-}
-
-function untilServed(port: number, count: number): Promise<void> {
-  const partitions = Array.from({ length: PARTITIONS_OF_A_TOPIC }, (_, partitionIndex) => ({
-    partitionIndex,
-    timestamp: -1,
-  }))
-  let topics = Array.from({ length: count }, (_, index) => ({ name: `partitions-${index}`, partitions }))
-  return eventually(async () => {
-    for (; topics.length > 0; topics = topics.slice(10)) {
-      const response = await askAddress(
-        `127.0.0.1:${port}`,
-        ListOffsets,
-        { replicaId: -1, topics: topics.slice(0, 10) },
-        7,
-      )
-      assert.ok(response.topics.every(topic => topic.partitions.every(({ errorCode }) => errorCode === 0)))
-    }
-  }, 300_000)
 }
 
 async function holdConnections(node: Running, count: number, column: Column): Promise<Peer[]> {
@@ -143,10 +116,7 @@ async function holdConnections(node: Running, count: number, column: Column): Pr
 }
 
 async function measureLoad(load: string, node: Running, producers: number, column: Column): Promise<void> {
-  const run = (args: string) => {
-    const work = { name: args, topic: 'load', args: `${args} --mib ${LOAD_MIB_MAX}`.split(' '), figures: [] }
-    return measure(load, node, work, LOAD_SECONDS, 0)
-  }
+  const run = (args: string) => runLoad(load, node, 'load', `${args} --mib ${LOAD_MIB_MAX}`.split(' '), LOAD_SECONDS)
   const megabytes = (mib: number) => `${whole(mib * 1.048576)} MB/s`
   const written = await run(`produce --conns ${producers} --depth 1 --batch 65536 --record 1024`)
   column.set('**Producers**, each with a connection and one more partition', whole(producers))

@@ -9,9 +9,11 @@ import { writeCertificates } from '#src/cli/certificates.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
-import { type Kind, kafka, LOG_OPTIONS, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from './brokers.js'
-import { compileSecureLoad, Measurements, printTable, type Row, temporaryFolder } from './table.js'
-import { type Figure, fill, measure, perCpu, rate, requestsPerCpuSecond, type Work } from './works.js'
+import { alternate, describeTiming, type Timing, warmUp } from './alternate.js'
+import { discard, type Kind, kafka, LOG_OPTIONS, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from './brokers.js'
+import { describeRounds, publish } from './page.js'
+import { compileSecureLoad, formatTable, publishRows, type Row, temporaryFolder } from './table.js'
+import { type Figure, fill, type Measurable, perCpu, rate, requestsPerCpuSecond, type Work } from './works.js'
 
 /*
  * npm run bench -- security [--rounds 3] [--seconds 2] [--warm 20] [--run-in 3] [--only NAME,...] [--skip-kafka]
@@ -36,7 +38,7 @@ const connections: readonly Figure[] = [
 ]
 
 function workOf(name: string, args: readonly string[], figures: readonly Figure[]): Work {
-  return { name, args, figures, ...(args[0] === 'fetch' ? { topic: 'fill', fillMib: FILL_MIB } : { topic: 'bench' }) }
+  return { name, args, figures, topic: args[0] === 'fetch' ? 'fill' : 'bench' }
 }
 
 const AGAINST_KAFKA: readonly Work[] = [
@@ -62,13 +64,8 @@ const FEATURES = [
   { name: 'quotas that are never reached', options: {}, create: createQuotas },
 ]
 
-interface Setting {
-  readonly rounds: number
-  readonly seconds: number
-  readonly warmSeconds: number
-  readonly runInSeconds: number
+interface Setting extends Timing {
   readonly folder: string
-  readonly load: string
 }
 
 export async function securityBench(args: readonly string[]): Promise<void> {
@@ -93,12 +90,15 @@ export async function securityBench(args: readonly string[]): Promise<void> {
     folder,
     load: compileSecureLoad(folder),
   }
-  console.log(`medians of ${values.rounds} rounds of ${values.seconds} s, after up to ${values.warm} s of each work\n`)
-  printTable(await kafkaRows(setting, values['skip-kafka'] ? [ottla] : [ottla, kafka], AGAINST_KAFKA.filter(isWanted)))
-  console.log()
+  const works = AGAINST_KAFKA.filter(isWanted)
+  const compared = await kafkaRows(setting, values['skip-kafka'] ? [ottla] : [ottla, kafka], works)
+  publishRows('security', compared, `${describeTiming(setting)} with each work`, works.length === AGAINST_KAFKA.length)
   const rows: Row[] = []
   for (const feature of FEATURES.filter(isWanted)) rows.push(...(await featureRows(setting, feature)))
-  printTable(rows, 'with', 'without')
+  if (rows.length === 0) return
+  publish('rules', formatTable(rows, 'with', 'without'), describeRounds(setting.rounds), {
+    isComplete: FEATURES.every(isWanted),
+  })
 }
 
 async function kafkaRows(setting: Setting, kinds: readonly Kind[], works: readonly Work[]): Promise<Row[]> {
@@ -113,9 +113,9 @@ async function kafkaRows(setting: Setting, kinds: readonly Kind[], works: readon
       await administer(broker, createUser)
       await fill(load, broker, 'fill', FILL_MIB)
     }
-    return await alternate(setting, brokers, works)
+    return await measureListeners(setting, brokers, works)
   } finally {
-    for (const broker of brokers.values()) await broker.stop()
+    for (const broker of brokers.values()) await discard(broker)
   }
 }
 
@@ -145,31 +145,29 @@ async function featureRows(setting: Setting, { name, options, create }: (typeof 
     brokers.set('without', await start(ottla, join(directory, 'without')))
     await administer(brokers.get('with')!, create)
     const work = workOf(`produce 16 KiB batches, ${name}`, produceArgs(16384), [perCpu, rate])
-    return await alternate(setting, brokers, [work])
+    return await measureListeners(setting, brokers, [work])
   } finally {
-    for (const broker of brokers.values()) await broker.stop()
+    for (const broker of brokers.values()) await discard(broker)
   }
 }
 
-async function alternate(
+/** Runs each work on the listener that it needs. */
+async function measureListeners(
   setting: Setting,
   brokers: ReadonlyMap<string, Running>,
   works: readonly Work[],
 ): Promise<Row[]> {
-  const { load, rounds, seconds, warmSeconds, runInSeconds } = setting
-  const measured = new Measurements()
+  const rows: Row[] = []
   for (const work of works) {
     const offset = work.args.includes('--tls') ? PORT_OFFSET.tls : work.args.includes('--user') ? PORT_OFFSET.sasl : 0
-    const run = ({ kind, cpuSeconds }: Running, time: number, runIn: number) =>
-      measure(load, { kind: { name: kind.name, port: kind.port + offset }, cpuSeconds }, work, time, runIn)
-    for (const broker of brokers.values()) await run(broker, warmSeconds / (broker.kind === kafka ? 1 : 4), 0)
-    for (let round = 0; round < rounds; round++) {
-      for (const [name, broker] of brokers) {
-        measured.add(work, name, await run(broker, seconds, work.args[0] === 'produce' ? runInSeconds : 0))
-      }
+    const listeners = new Map<string, Measurable>()
+    for (const [name, { kind, cpuSeconds }] of brokers) {
+      listeners.set(name, { kind: { name: kind.name, port: kind.port + offset }, cpuSeconds })
     }
+    for (const listener of listeners.values()) await warmUp(setting, listener, [work])
+    rows.push(...(await alternate(setting, listeners, [work])))
   }
-  return measured.rows()
+  return rows
 }
 
 async function administer({ kind }: Running, change: (peer: Peer) => Results): Promise<void> {

@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { removeDirectory } from './brokers.js'
 import { type Cells, formatCells, formatLine, KAFKA_WINS, publish } from './page.js'
 import { type Figure, type Measured, median, type Work } from './works.js'
 
@@ -10,11 +11,6 @@ export interface Row {
   readonly work: string
   readonly figure: Pick<Figure, 'name' | 'unit'>
   readonly values: ReadonlyMap<string, number>
-}
-
-/** Prints the rows as a Markdown table. */
-export function printTable(rows: readonly Row[], ourName = 'Ottla', theirName = 'Kafka'): void {
-  if (rows.length > 0) console.log(formatTable(rows, ourName, theirName))
 }
 
 /** Prints rows that have just been measured, and returns them. */
@@ -38,7 +34,7 @@ export function formatTable(rows: readonly Row[], ourName = 'Ottla', theirName =
 }
 
 /** Lower is better for times, shares of a core and memory. Higher is better for all other figures. */
-function isCost({ name, unit }: Row['figure']): boolean {
+export function isCost({ name, unit }: Row['figure']): boolean {
   return ['ms', 's', '%'].includes(unit) || name.includes('memory')
 }
 
@@ -108,7 +104,7 @@ export class Measurements {
 /** Makes a folder that is removed when the process ends. */
 export function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-bench-'))
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  process.once('exit', () => removeDirectory(folder))
   return folder
 }
 

@@ -39,9 +39,8 @@ export interface Work {
   readonly name: string
   readonly topic: string
   readonly args: readonly string[]
+  /** A comparison with an older commit uses the first two. */
   readonly figures: readonly Figure[]
-  /** Writes this much to the topic first, so that there is something to read. */
-  readonly fillMib?: number
   /** Creates the files and topics of the work. It is called once per broker, before the warm-up. */
   prepare?(load: string, broker: Measurable): Promise<void>
   /** Replaces the usual measurement, which is a run-in and then one run of the load generator. */
@@ -50,27 +49,25 @@ export interface Work {
 
 const mibPerCpuSecond = (m: Measured) => (m.mib_s * m.seconds) / m.cpuSeconds
 export const requestsPerCpuSecond = (m: Measured) => (m.req_s * m.seconds) / m.cpuSeconds
-const cpuPerGb = (m: Measured) => m.cpuSeconds / ((m.mib_s * m.seconds) / 1024)
 
 export const rate: Figure = { name: 'throughput', unit: 'MiB/s', of: m => m.mib_s }
 export const perCpu: Figure = { name: 'per CPU second', unit: 'MiB', of: mibPerCpuSecond }
-const latency: readonly Figure[] = [
-  { name: 'p50', unit: 'ms', of: m => m.p50_ms },
-  { name: 'p99', unit: 'ms', of: m => m.p99_ms },
-  { name: 'p99.9', unit: 'ms', of: m => m.p999_ms },
-]
-const common: readonly Figure[] = [
-  { name: 'requests', unit: '/s', of: m => m.req_s },
-  { name: 'CPU per GiB', unit: 's', of: cpuPerGb },
-  ...latency,
-]
+export const p50: Figure = { name: 'p50', unit: 'ms', of: m => m.p50_ms }
+export const p99: Figure = { name: 'p99', unit: 'ms', of: m => m.p99_ms }
+const requestsPerCpu: Figure = { name: 'per CPU second', unit: 'requests', of: requestsPerCpuSecond }
+
+function fetch(name: string, bytes: number): Work {
+  const topic = 'fill'
+  const args = ['fetch', '--fetch-max', String(bytes)]
+  return { name, topic, args, figures: [perCpu, rate, p99], prepare: (load, broker) => fill(load, broker, topic, 128) }
+}
 
 function produce(name: string, batchBytes: number): Work {
   return {
     name,
     topic: 'bench',
     args: ['produce', '--conns', '1', '--depth', '4', '--batch', String(batchBytes), '--record', '1024'],
-    figures: [perCpu, rate, ...common],
+    figures: [perCpu, rate, p99],
   }
 }
 
@@ -83,30 +80,15 @@ export const WORKS: readonly Work[] = [
     name: 'produce 1 KiB batches, pipelined',
     topic: 'bench',
     args: ['produce', '--conns', '8', '--depth', '64', '--batch', '1024', '--record', '900'],
-    figures: [{ name: 'per CPU second', unit: 'requests', of: requestsPerCpuSecond }, rate, ...common],
+    figures: [requestsPerCpu, rate, p99],
   },
+  fetch('fetch 64 KiB at a time', 65536),
+  fetch('fetch 1 MiB at a time', 1 << 20),
   {
-    name: 'fetch 64 KiB at a time',
-    topic: 'fill',
-    fillMib: 128,
-    args: ['fetch', '--fetch-max', '65536'],
-    figures: [rate, perCpu, ...common],
-  },
-  {
-    name: 'fetch 1 MiB at a time',
-    topic: 'fill',
-    fillMib: 128,
-    args: ['fetch', '--fetch-max', '1048576'],
-    figures: [rate, perCpu, ...common],
-  },
-  {
-    name: 'produce to consume, 1,000 batches/s',
+    name: 'tail fetch: produce to consume, 1,000 batches/s',
     topic: 'tail',
     args: ['latency', '--rate', '1000', '--batch', '1024', '--record', '900'],
-    figures: [
-      ...latency,
-      { name: 'CPU per 1,000 batches', unit: 's', of: m => (m.cpuSeconds / (m.req_s * m.seconds)) * 1000 },
-    ],
+    figures: [{ ...requestsPerCpu, unit: 'batches' }, p50, p99],
   },
 ]
 
@@ -116,6 +98,8 @@ export const WORKS: readonly Work[] = [
  * page cache). The run-in lasts until the log reuses its own memory: see the delay in LOG_OPTIONS.
  */
 export const RUN_IN_SECONDS = 3
+/** Enough for a work that does not write at full speed. */
+const SHORT_RUN_IN_SECONDS = 0.3
 
 /** Runs the load generator for at most `seconds`. It runs in its own folder, where `--file` finds batches. */
 export async function runLoad(
@@ -148,8 +132,11 @@ export async function measure(
   runInSeconds = RUN_IN_SECONDS,
 ): Promise<Measured> {
   if (work.measure !== undefined) return work.measure(load, broker, seconds)
-  const runFor = (time: number) => runLoad(load, broker, work.topic, work.args, time)
-  if (runInSeconds > 0) await runFor(runInSeconds)
+  // The load generator reads an exact clock of one process. The CPU time of a cluster has steps of 10 ms.
+  const args = broker.pid === undefined ? work.args : [...work.args, '--pid', String(broker.pid)]
+  const runFor = (time: number) => runLoad(load, broker, work.topic, args, time)
+  const fillsLog = args[0] === 'produce' || (args[0] === 'transactions' && !args.includes('--txn-rate'))
+  if (runInSeconds > 0) await runFor(fillsLog ? runInSeconds : Math.min(runInSeconds, SHORT_RUN_IN_SECONDS))
   const before = broker.cpuSeconds()
   const results: LoadResult[] = []
   let elapsed = 0
@@ -157,8 +144,9 @@ export async function measure(
     const result = await runFor(seconds)
     results.push(result)
     elapsed += result.seconds
-  } while (work.fillMib !== undefined && elapsed < seconds && results.length < REPEATS_MAX)
-  return { ...combine(results), cpuSeconds: Math.max(broker.cpuSeconds() - before, 0.01) }
+  } while (args[0] === 'fetch' && elapsed < seconds && results.length < REPEATS_MAX)
+  const all = combine(results)
+  return { ...all, cpuSeconds: broker.pid === undefined ? Math.max(broker.cpuSeconds() - before, 0.01) : all.cpu_s }
 }
 
 /** Combines several runs: averages rates by time, and takes the median of latencies. */

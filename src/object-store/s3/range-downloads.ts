@@ -1,7 +1,7 @@
 /*
  * Downloads large ranges into the buffer of the caller. node:http allocates two buffers for each 64 KiB that arrive,
- * which takes more than half of the CPU time of a broker that serves remote records: 7.6 s for each GiB over TLS,
- * against 3.3 s with this client (docs/internals/performance.md). Requests through a proxy always use node:http.
+ * which takes more than half of the CPU time of a broker that serves remote records.
+ * Requests through a proxy always use node:http.
  *
  * This client understands only the usual answer: the status 206, the range that was asked for, and a Content-Length.
  * After any other answer, we fall back to node:http for that request and for the next few seconds.

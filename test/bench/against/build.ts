@@ -13,7 +13,7 @@ export interface Version {
 
 /** `source` is a folder in which Ottla is already built, or else a commit. */
 export function findOrBuild(source: string, folder: string): Version {
-  if (!existsSync(join(source, 'package.json'))) return buildCommit(source, folder)
+  if (!existsSync(join(source, 'package.json'))) return buildCommit(source, folder, { isProgramOnly: true })
   const main = commandOf(source)
   if (!existsSync(main)) throw new Error(`${source} is not built: ${main} is missing`)
   return { name: basename(resolve(source)), main }
@@ -23,7 +23,11 @@ export function findOrBuild(source: string, folder: string): Version {
  * Takes the files of a commit from Git, installs their packages and builds them. With `sharesPackages`, the build may
  * link to the packages of the working directory, so it must not outlive that.
  */
-export function buildCommit(revision: string, folder: string, { sharesPackages = true } = {}): Version {
+export function buildCommit(
+  revision: string,
+  folder: string,
+  { sharesPackages = true, isProgramOnly = false } = {},
+): Version {
   const git = (...args: string[]) => execFileSync('git', args, { encoding: 'utf8' }).trim()
   const commit = git('rev-parse', '--short', '--verify', toGitCommit(revision))
   const directory = join(folder, commit)
@@ -36,8 +40,9 @@ export function buildCommit(revision: string, folder: string, { sharesPackages =
     execFileSync('npm', args, { cwd: directory, stdio: ['ignore', 'ignore', 'inherit'] })
   if (sharesPackages && hasSamePackages(directory))
     symlinkSync(resolve('node_modules'), join(directory, 'node_modules'))
-  else npm('ci', '--ignore-scripts', '--no-audit', '--no-fund')
-  npm('run', 'build')
+  else npm('ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund')
+  // Versions with build.mjs can build the program alone, without tests and type checks.
+  npm('run', isProgramOnly && existsSync(join(directory, 'build.mjs')) ? 'bundle' : 'build')
   return { name: commit, main: commandOf(directory) }
 }
 

@@ -1,28 +1,19 @@
 import { join } from 'node:path'
-import {
-  earlierOttla,
-  type Kind,
-  LOG_OPTIONS,
-  OTTLA_MAIN,
-  ottla,
-  type Running,
-  removeDirectory,
-  start,
-} from '../brokers.js'
-import { CATCH_UP_WORKS } from '../catch-up.js'
-import { CLUSTER_WORKS } from '../cluster/main.js'
-import { type Name, portsOf, startNodes } from '../cluster/nodes.js'
-import { untilAll } from '../cluster/partition-probe.js'
-import { createTopic } from '../cluster/producer.js'
-import { EVENT_WORKS } from '../events.js'
-import { type Figure, fill, type Measurable, type Measured, measure, median, WORKS, type Work } from '../works.js'
-import type { Results, Row } from './results.js'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { turns } from '../alternate.js'
+import { discard, type Kind, LOG_OPTIONS, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from '../brokers.js'
+import { CLUSTER_WORKS, prepareTopics } from '../cluster/main.js'
+import { startNodes } from '../cluster/nodes.js'
+import { isCost } from '../table.js'
+import { type Measurable, type Measured, measure, median, type Work } from '../works.js'
+import type { Pair } from './ratios.js'
+import type { Row } from './results.js'
 
 /** Rows that are measured on the same processes. */
 export interface Group {
   readonly rows: readonly string[]
-  /** Measures the named rows once, with new processes. Reversed: the older version has the first turn. */
-  round(rows: readonly string[], isReversed: boolean, results: Results): Promise<void>
+  /** Measures the named rows with new processes. `rounds` is called for each row, and yields the rounds to measure. */
+  measure(rows: readonly string[], rounds: () => Iterable<number>): Promise<void>
 }
 
 export interface Setting {
@@ -33,138 +24,129 @@ export interface Setting {
   readonly earlierMain: string
   /** The length of one measurement. */
   readonly seconds: number
+  /** Per work and version, so that V8 has compiled the code that the work needs. */
+  readonly warmSeconds: number
+  /** Each measurement starts after this much of the same work: see works.ts. */
+  readonly runInSeconds: number
+  /** Values of `log.dir.io.mode` that a single broker of this version is measured with, besides its default. */
+  readonly modes: readonly string[]
+  report(row: Row, pair: Pair): void
 }
 
-type Side = 'now' | 'before'
-type Sides<T> = Readonly<Record<Side, T>>
+/** A version with its options. The first side of a list is the older version, with which the others are compared. */
+interface Side {
+  readonly kind: Kind
+  readonly main: string
+  readonly directory: string
+  readonly mode: string | null
+}
 
-const START_ROW: Row = { name: 'process start', unit: 'ms', better: 'lower' }
-const MEMORY_ROW: Row = { name: 'idle memory', unit: 'MiB', better: 'lower' }
-const STARTS = 3
+type Started = Measurable & Pick<Running, 'stop' | 'directory'>
+
+const START_ROW: Row = { name: 'process start', figure: 'ms', better: 'lower' }
+const MEMORY_ROW: Row = { name: 'idle memory', figure: 'MiB', better: 'lower' }
+const STARTS = 6
 const IDLE_MS = 3000
-/** Each measurement starts after this much of the same work: see works.ts. */
-const RUN_IN_SECONDS = 0.7
-/** Per work and version, so that V8 has compiled the code that the work needs. */
-const WARM_SECONDS = 2
-const FILL_MIB = 128
 /** Only Kafka needs the long delay. Without it the log reuses its memory at once, and the run-in can be short. */
 const OPTIONS = { ...LOG_OPTIONS, 'log.segment.delete.delay.ms': '100' }
-const IN_SYNC_MS_MAX = 60_000
 
-/** In the order A B B A, a machine that steadily speeds up or slows down favours neither version. */
-function turns(isReversed: boolean): readonly Side[] {
-  return isReversed ? ['before', 'now', 'now', 'before'] : ['now', 'before', 'before', 'now']
+function listSides({ folder, earlierMain }: Setting, modes: readonly string[] = []): Side[] {
+  return [null, null, ...modes].map((mode, index) => {
+    const main = index === 0 ? earlierMain : OTTLA_MAIN
+    const kind = ottlaOf(index === 0 ? 'Earlier' : 'Ottla', main, ottla.port + 10 * index)
+    return { kind, main, directory: join(folder, `side-${index}`), mode }
+  })
 }
 
-const isLatency = (work: Work) => work.args[0] === 'latency'
+/** Measures each item `count` times, in the order A B B A, or B A A B in odd rounds. Returns the results per item. */
+async function takeTurns<T, R>(
+  items: readonly T[],
+  round: number,
+  count: number,
+  run: (item: T) => Promise<R>,
+): Promise<R[][]> {
+  const all = items.map(item => ({ item, results: [] as R[] }))
+  for (const { item, results } of turns(round % 2 === 0 ? all : all.toReversed(), count)) results.push(await run(item))
+  return all.map(({ results }) => results)
+}
 
-export function startGroup({ folder, earlierMain }: Setting): Group {
-  const kinds: Sides<Kind> = { now: ottla, before: earlierOttla(earlierMain) }
-  const startOne = (side: Side) => start(kinds[side], join(folder, `start-${side}`))
-  const end = async (side: Side, broker: Running) => {
-    await broker.stop()
-    removeDirectory(join(folder, `start-${side}`))
-  }
+export function startGroup(setting: Setting): Group {
+  const sides = listSides(setting)
+  const startOne = ({ kind, directory }: Side) => start(kind, directory, {})
   return {
     rows: [START_ROW.name, MEMORY_ROW.name],
-    async round(rows, isReversed, results) {
-      if (rows.includes(START_ROW.name)) {
-        const startMs = { now: [] as number[], before: [] as number[] }
-        for (let index = 0; index < STARTS; index++) {
-          for (const side of turns(isReversed)) {
-            const broker = await startOne(side)
-            startMs[side].push(broker.startMs)
-            await end(side, broker)
-          }
-        }
+    async measure(rows, rounds) {
+      for (const round of rows.includes(START_ROW.name) ? rounds() : []) {
+        const [before, now] = await takeTurns(sides, round, STARTS, async side => {
+          const broker = await startOne(side)
+          await discard(broker)
+          return broker.startMs
+        })
         // The median ignores a start that something else delayed.
-        results.add(START_ROW, { now: [median(startMs.now)], before: [median(startMs.before)] })
+        setting.report(START_ROW, { now: [median(now!)], before: [median(before!)] })
       }
-      if (rows.includes(MEMORY_ROW.name)) {
-        const brokers = { now: await startOne('now'), before: await startOne('before') }
-        await new Promise(resolve => setTimeout(resolve, IDLE_MS))
-        results.add(MEMORY_ROW, { now: [brokers.now.residentMib()], before: [brokers.before.residentMib()] })
-        for (const side of ['now', 'before'] as const) await end(side, brokers[side])
+      for (const round of rows.includes(MEMORY_ROW.name) ? rounds() : []) {
+        const brokers = (await takeTurns(sides, round, 1, startOne)).flat()
+        await sleep(IDLE_MS)
+        const [before, now] = brokers.map(broker => broker.residentMib())
+        setting.report(MEMORY_ROW, { now: [now!], before: [before!] })
+        for (const broker of brokers) await discard(broker)
       }
     },
   }
 }
 
 /** One broker, acks=1. */
-export function brokerGroup(setting: Setting, works: readonly Work[] = [...WORKS, ...CATCH_UP_WORKS]): Group {
-  const kinds: Sides<Kind> = { now: ottla, before: earlierOttla(setting.earlierMain) }
-  return loadGroup(setting, works, async (side, directory) => start(kinds[side], directory, OPTIONS))
-}
-
-/** One broker with JSON events. Java must be installed, because its client builds the batches. */
-export function eventGroup(setting: Setting): Group {
-  return brokerGroup(setting, EVENT_WORKS)
+export function brokerGroup(setting: Setting, works: readonly Work[]): Group {
+  return loadGroup(setting, listSides(setting, setting.modes), works, ({ kind, directory, mode }) =>
+    start(kind, directory, mode === null ? OPTIONS : { ...OPTIONS, 'log.dir.io.mode': mode }),
+  )
 }
 
 /** Three nodes, acks=all. */
 export function clusterGroup(setting: Setting): Group {
-  const names: Sides<Name> = { now: 'Ottla', before: 'Earlier' }
-  const mains: Sides<string> = { now: OTTLA_MAIN, before: setting.earlierMain }
-  const works = CLUSTER_WORKS.filter(work => !isLatency(work))
-  return loadGroup(setting, works, async (side, directory) => {
-    const cluster = startNodes(names[side], directory, OPTIONS, mains[side])
-    const ports = portsOf(names[side])
-    const topics = [...new Set(works.map(work => work.topic))]
-    for (const topic of topics) await createTopic(ports, topic)
-    const limit = { what: 'in sync', limitMs: IN_SYNC_MS_MAX }
-    await Promise.all(ports.map(port => untilAll(port, topics, ({ isr }) => isr.length === ports.length, limit)))
+  const works = CLUSTER_WORKS.filter(work => work.args[0] !== 'latency')
+  return loadGroup(setting, listSides(setting), works, async ({ kind, directory, main }) => {
+    const cluster = startNodes(kind.name, directory, OPTIONS, main)
+    await prepareTopics(kind.name, works)
     return cluster
   })
 }
 
 function loadGroup(
-  { folder, load, seconds }: Setting,
+  setting: Setting,
+  sides: readonly Side[],
   works: readonly Work[],
-  startOne: (side: Side, directory: string) => Promise<Measurable & Pick<Running, 'stop'>>,
+  startOne: (side: Side) => Promise<Started>,
 ): Group {
-  const measureOnce = (broker: Measurable, work: Work) =>
-    // The load generator waits before it measures latency, so a run-in would only take time.
-    measure(load, broker, work, isLatency(work) ? 2 * seconds : seconds, isLatency(work) ? 0 : RUN_IN_SECONDS)
+  const { load, seconds, warmSeconds, runInSeconds } = setting
   return {
     rows: works.map(work => work.name),
-    async round(rows, isReversed, results) {
-      const chosen = works.filter(work => rows.includes(work.name))
-      const order = turns(isReversed)
-      const brokers = new Map<Side, Awaited<ReturnType<typeof startOne>>>()
+    async measure(rows, rounds) {
+      const brokers: Started[] = []
       try {
-        for (const side of new Set(order)) brokers.set(side, await startOne(side, join(folder, `load-${side}`)))
-        for (const work of chosen) {
-          for (const broker of brokers.values()) {
+        for (const side of sides) brokers.push(await startOne(side))
+        for (const work of works.filter(({ name }) => rows.includes(name))) {
+          for (const broker of brokers) {
             await work.prepare?.(load, broker)
-            if (work.fillMib !== undefined) await fill(load, broker, work.topic, FILL_MIB)
-            await measure(load, broker, work, WARM_SECONDS, 0)
+            await measure(load, broker, work, warmSeconds, 0)
           }
-          const measured = { now: [] as Measured[], before: [] as Measured[] }
-          for (const side of order) measured[side].push(await measureOnce(brokers.get(side)!, work))
-          addTo(results, work, measured)
+          const run = (broker: Started) => measure(load, broker, work, seconds, runInSeconds)
+          for (const round of rounds()) reportWork(setting, sides, work, await takeTurns(brokers, round, 2, run))
         }
       } finally {
-        for (const broker of brokers.values()) await broker.stop()
+        for (const broker of brokers) await discard(broker)
       }
-      for (const side of brokers.keys()) removeDirectory(join(folder, `load-${side}`))
     },
   }
 }
 
-/** The figure in which the versions are compared. */
-function comparedOf(work: Work): Omit<Row, 'name'> & Pick<Figure, 'of'> {
-  if (isLatency(work)) return { unit: 'ms (p50)', better: 'lower', of: m => m.p50_ms }
-  if (!EVENT_WORKS.includes(work)) return { unit: 'MiB/s', better: 'higher', of: m => m.mib_s }
-  const { name, unit, of } = work.figures[0]!
-  return { unit: `${unit} ${name}`, better: 'higher', of }
-}
-
-function addTo(results: Results, work: Work, measured: Sides<readonly Measured[]>): void {
-  const { of, ...row } = comparedOf(work)
-  const pairOf = (of: (m: Measured) => number) => ({ now: measured.now.map(of), before: measured.before.map(of) })
-  results.add(
-    { name: work.name, ...row },
-    pairOf(of),
-    pairOf(m => (m.rec_s * m.seconds) / m.cpuSeconds),
-  )
+function reportWork(setting: Setting, sides: readonly Side[], work: Work, [before, ...others]: Measured[][]): void {
+  for (const figure of work.figures.slice(0, 2)) {
+    for (const [index, now] of others.entries()) {
+      const label = [sides[index + 1]!.mode ?? [], figure.name, figure.unit].flat().join(', ')
+      const row: Row = { name: work.name, figure: label, better: isCost(figure) ? 'lower' : 'higher' }
+      setting.report(row, { now: now.map(figure.of), before: before!.map(figure.of) })
+    }
+  }
 }

@@ -1,9 +1,12 @@
 import { parseArgs } from 'node:util'
+import { ioModeOf } from '../../support/disks/io-modes.js'
 import { removeDirectory } from '../brokers.js'
+import { CATCH_UP_WORKS } from '../catch-up.js'
+import { EVENT_WORKS, GENERATED_WORKS } from '../events.js'
 import { compileLoad, temporaryFolder } from '../table.js'
-import { isSelected } from '../works.js'
+import { isSelected, WORKS } from '../works.js'
 import { findOrBuild } from './build.js'
-import { brokerGroup, clusterGroup, eventGroup, type Group, type Setting, startGroup } from './groups.js'
+import { brokerGroup, clusterGroup, type Group, type Setting, startGroup } from './groups.js'
 import { Results } from './results.js'
 
 /*
@@ -12,13 +15,33 @@ import { Results } from './results.js'
  * Builds the commit REV and compares it with the build in the working directory. Every round starts new processes of
  * both and measures each row four times: one version, the other one twice, and the first one again. Rows near the limit
  * get more rounds until the minutes are over. --only selects rows whose name contains one of the words, and
- * --except leaves them out.
+ * --except leaves them out. REV may also be a folder that is already built.
+ *
+ * --quick      the main rows of one broker, without Java. All rounds of a row use the same processes.
+ * --modes A,B  also measures one broker of this version with these values of log.dir.io.mode, in the same rounds
  */
 const LEGEND = `
 ratio: the median of all rounds; above 1, this version is better.
 range: contains the true median with a probability of at least 90 %. If it contains 1, the difference may be noise.
-CPU ratio: records per CPU second of the brokers.
 `
+
+/** Each list of works gets its own brokers. The minutes include the build of the older version. */
+const FULL = {
+  rounds: 5,
+  seconds: 1.5,
+  minutes: 18,
+  warmSeconds: 2,
+  runInSeconds: 0.7,
+  works: [WORKS, EVENT_WORKS, CATCH_UP_WORKS],
+}
+const QUICK = {
+  rounds: 3,
+  seconds: 0.6,
+  minutes: 3.25,
+  warmSeconds: 1,
+  runInSeconds: 0.4,
+  works: [[...WORKS.filter(({ name }) => /^produce .* batches$|^tail/.test(name)), ...GENERATED_WORKS], CATCH_UP_WORKS],
+}
 
 /** A round may take a little longer than the one before. */
 const MARGIN = 1.2
@@ -36,28 +59,42 @@ export async function compareWithCommit(args: readonly string[]): Promise<void> 
     args: [...args],
     options: {
       against: { type: 'string' },
-      rounds: { type: 'string', default: '5' },
-      seconds: { type: 'string', default: '1.5' },
-      minutes: { type: 'string', default: '18' },
+      rounds: { type: 'string' },
+      seconds: { type: 'string' },
+      minutes: { type: 'string' },
+      quick: { type: 'boolean', default: false },
+      modes: { type: 'string' },
       except: { type: 'string', default: '' },
       only: { type: 'string', default: '' },
     },
   })
-  const deadline = performance.now() + Number(values.minutes) * 60_000
+  const pace = values.quick ? QUICK : FULL
+  const rounds = Number(values.rounds ?? pace.rounds)
+  const seconds = Number(values.seconds ?? pace.seconds)
+  const deadline = Number(values.minutes ?? pace.minutes) * 60_000
+  if (!(rounds >= 1 && seconds > 0 && deadline >= 0))
+    throw new Error('--rounds, --seconds and --minutes need positive numbers')
+  const modes = [...new Set(values.modes?.split(',').map(ioModeOf))]
   const folder = temporaryFolder()
   try {
     const earlier = findOrBuild(values.against ?? 'HEAD', folder)
+    const results = new Results()
     const setting: Setting = {
+      ...pace,
       folder,
       load: compileLoad(folder),
       earlierMain: earlier.main,
-      seconds: Number(values.seconds),
+      seconds,
+      modes,
+      report: (row, pair) => console.log(results.add(row, pair)),
     }
-    const results = new Results()
-    const groups = [startGroup, brokerGroup, eventGroup, clusterGroup].map(groupOf => groupOf(setting))
+    const brokerGroups = pace.works.map(works => brokerGroup(setting, works))
+    const groups = [startGroup(setting), ...brokerGroups, ...(values.quick ? [] : [clusterGroup(setting)])]
     const chosen = choose(groups, row => isSelected(row, values))
-    await measureAll(chosen, results, Number(values.rounds), deadline)
     console.log(results.table(earlier.name))
+    if (values.quick) await measureQuickly(chosen, rounds, deadline)
+    else await measureAll(chosen, results, rounds, deadline)
+    console.log(`\n${results.table(earlier.name)}`)
     console.log(LEGEND)
   } finally {
     removeDirectory(folder)
@@ -72,6 +109,15 @@ function choose(groups: readonly Group[], isWanted: (row: string) => boolean): r
   return chosen.filter(({ rows }) => rows.length > 0)
 }
 
+/** After the deadline, each remaining row gets only one round. */
+async function measureQuickly(chosen: readonly Chosen[], count: number, deadline: number): Promise<void> {
+  function* rounds(): Iterable<number> {
+    yield 0
+    for (let round = 1; round < count && performance.now() < deadline; round++) yield round
+  }
+  for (const { group, rows } of chosen) await group.measure(rows, rounds)
+}
+
 async function measureAll(
   chosen: readonly Chosen[],
   results: Results,
@@ -80,7 +126,7 @@ async function measureAll(
 ): Promise<void> {
   const measure = async (one: Chosen, rows: readonly string[], round: number) => {
     const begun = performance.now()
-    await one.group.round(rows, round % 2 === 1, results)
+    await one.group.measure(rows, () => [round])
     one.lastMs = performance.now() - begun
     console.error(`round ${round + 1}, ${(one.lastMs / 1000).toFixed(0)} s: ${rows.join('; ')}`)
   }

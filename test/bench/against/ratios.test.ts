@@ -31,13 +31,13 @@ test('a row gets more rounds while its range contains the limit', () => {
 test('the table marks rows below the limit', () => {
   const results = new Results()
   const add = (name: string, now: readonly number[]) => {
-    for (const value of now) results.add({ name, unit: 'ms', better: 'higher' }, { now: [value], before: [100] })
+    for (const value of now) results.add({ name, figure: 'ms', better: 'higher' }, { now: [value], before: [100] })
   }
   add('fine', [100, 101, 102, 103, 104])
   add('noisy', [80, 90, 96, 99, 120])
   add('slow', [80, 81, 82, 83, 84])
   const [, , fine, noisy, slow] = results.table('v1').split('\n')
-  assert.equal(fine, '| fine, ms | 102 | 100 | 1.020 | 1.00 to 1.04 |  | 5 |  |')
+  assert.equal(fine, '| fine, ms | 102 | 100 | 1.020 | 1.00 to 1.04 | 5 |  |')
   assert.match(noisy ?? '', /\| 0\.960 \| 0\.80 to 1\.20 \|.* below 0\.97\? \|$/)
   assert.match(slow ?? '', /BELOW 0\.97 \|$/)
 })

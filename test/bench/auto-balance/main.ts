@@ -12,6 +12,7 @@ import { CLUSTER_ID } from '../../src/controller/support.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { SeededRandom } from '../../support/random.js'
 import { freePort } from '../../support/spawned-broker.js'
+import { type Cells, describeRounds, formatCells, formatLine, publish } from '../page.js'
 import { temporaryFolder } from '../table.js'
 import { median } from '../works.js'
 import type { Pauses } from './controller-process.js'
@@ -71,15 +72,16 @@ export async function autoBalanceBench(args: readonly string[]): Promise<void> {
     await switchTo(false, 'automatic balancing gives up')
     windows.planning.push(planning)
     windows.off.push(await measure(() => sleep(planning.ms)))
+    for (const cells of summarize(windows)) console.log(formatLine(cells))
   }
-  print(windows)
+  const header = ['Balancing', 'Round', 'Longest pause', 'In CPU time', 'Heartbeats: median', 'p99', 'Slowest']
+  const method = `${describeRounds(rounds)} with ${brokers} brokers and ${partitions.toLocaleString('en')} partitions`
+  publish('auto-balance', formatCells(header, summarize(windows)), method)
   process.exit()
 }
 
-function print(windows: Readonly<Record<string, readonly Window[]>>): void {
-  console.log('| Balancing | Round | Longest pause | In CPU time | Heartbeats: median | p99 | Slowest |')
-  console.log('|---|---|---|---|---|---|---|')
-  for (const [name, all] of Object.entries(windows)) {
+function summarize(windows: Readonly<Record<string, readonly Window[]>>): Cells[] {
+  return Object.entries(windows).map(([name, all]) => {
     const latencies = ascending(all.flatMap(one => one.latencies))
     const of = (read: (one: Window) => number) => median(all.map(read))
     const times = [
@@ -89,9 +91,8 @@ function print(windows: Readonly<Record<string, readonly Window[]>>): void {
       latencies[Math.floor(0.99 * latencies.length)]!,
       of(one => Math.max(...one.latencies)),
     ]
-    const cells = [name, `${(of(one => one.ms) / 1000).toFixed(1)} s`, ...times.map(ms => `${ms.toFixed(1)} ms`)]
-    console.log(`| ${cells.join(' | ')} |`)
-  }
+    return [name, `${(of(one => one.ms) / 1000).toFixed(1)} s`, ...times.map(ms => `${ms.toFixed(1)} ms`)]
+  })
 }
 
 async function startController(address: string): Promise<ChildProcess> {

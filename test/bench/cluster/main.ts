@@ -1,30 +1,24 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { removeDirectory } from '../brokers.js'
+import { alternate, byName, describeTiming, type Timing, warmUp } from '../alternate.js'
+import { discard, removeDirectory } from '../brokers.js'
+import { describeRounds } from '../page.js'
 import {
   compileFloor,
   compileLoad,
   Figures,
+  formatTable,
   Measurements,
-  printTable,
+  publishRows,
   type Row,
   row,
   temporaryFolder,
 } from '../table.js'
-import { measure, type Work } from '../works.js'
-import {
-  type Cluster,
-  hasEnded,
-  type Name,
-  NODES,
-  type NodeId,
-  portOf,
-  portsOf,
-  startFloor,
-  startNodes,
-} from './nodes.js'
+import { p50, p99, perCpu, RUN_IN_SECONDS, rate, type Work } from '../works.js'
+import { type Cluster, type Name, NODES, type NodeId, portsOf, startFloor, startNodes } from './nodes.js'
+import { untilAll } from './partition-probe.js'
 import { partitionRows } from './partitions.js'
-import { activeController, createTopic, GapProducer, leaderPort } from './producer.js'
+import { activeController, createTopic, GapProducer } from './producer.js'
 
 /*
  * npm run bench -- cluster [--rounds 3] [--seconds 6] [--warm 60] [--only produce,latency,start,gap,partitions]
@@ -37,18 +31,14 @@ import { activeController, createTopic, GapProducer, leaderPort } from './produc
  * --alone   runs one cluster at a time: each round starts it, warms it up and stops it
  */
 const NAMES: readonly Name[] = ['Ottla', 'Kafka']
-/** The default of broker.session.timeout.ms: for this long the controller does not notice a frozen leader. */
-const SESSION_MS = 9000
-const SETTLE_MS = 5000
+const SETTLE_MS = 3000
+const IN_SYNC_MS_MAX = 60_000
 const WARM_BATCHES = 200
 
 const TOPIC = 'bench'
 const settle = (ms = SETTLE_MS) => new Promise(resolve => setTimeout(resolve, ms))
 
-interface Options {
-  readonly rounds: number
-  readonly seconds: number
-  readonly warmSeconds: number
+interface Options extends Timing {
   readonly names: readonly Name[]
   readonly partitions: number
   readonly hasFloor: boolean
@@ -62,12 +52,7 @@ function produce(name: string, batchBytes: number): Work {
     name,
     topic: TOPIC,
     args: [...args, '--record', '1024'],
-    figures: [
-      { name: 'per CPU second of all nodes', unit: 'MiB', of: m => (m.mib_s * m.seconds) / m.cpuSeconds },
-      { name: 'throughput', unit: 'MiB/s', of: m => m.mib_s },
-      { name: 'p50', unit: 'ms', of: m => m.p50_ms },
-      { name: 'p99', unit: 'ms', of: m => m.p99_ms },
-    ],
+    figures: [perCpu, rate, p99],
   }
 }
 
@@ -79,10 +64,7 @@ export const CLUSTER_WORKS: readonly Work[] = [
     name: 'latency: produce to consume, 200 batches/s, RF 3',
     topic: 'tail',
     args: ['latency', '--acks', '-1', '--rate', '200', '--batch', '1024', '--record', '900'],
-    figures: [
-      { name: 'p50', unit: 'ms', of: m => m.p50_ms },
-      { name: 'p99', unit: 'ms', of: m => m.p99_ms },
-    ],
+    figures: [p50, p99],
   },
 ]
 
@@ -102,7 +84,10 @@ export async function clusterBench(args: readonly string[]): Promise<void> {
     },
   })
   const only = values.only === '' ? [] : values.only.split(',')
+  const folder = temporaryFolder()
   const options: Options = {
+    load: compileLoad(folder),
+    runInSeconds: RUN_IN_SECONDS,
     rounds: Number(values.rounds),
     seconds: Number(values.seconds),
     warmSeconds: Number(values.warm),
@@ -113,15 +98,27 @@ export async function clusterBench(args: readonly string[]): Promise<void> {
     isWanted: name =>
       (only.length === 0 || only.some(word => name.includes(word))) && !(values.floor && !name.startsWith('produce')),
   }
-  const folder = temporaryFolder()
   try {
-    const load = compileLoad(folder)
-    console.log(`three nodes; medians of ${values.rounds} rounds of ${values.seconds} s\n`)
-    // Print each table at once, so that a later failure does not lose it.
-    printTable(await startRows(folder, options))
-    printTable(await loadRows(folder, load, options))
-    printTable(await gapRows(folder, options))
-    if (options.isWanted('partitions')) printTable(await partitionRows(folder, options))
+    const method = describeRounds(options.rounds)
+    publishRows('cluster-start', await startRows(folder, options), method)
+    const rows = await loadRows(folder, options)
+    publishRows(
+      'cluster',
+      rows,
+      describeTiming(options),
+      CLUSTER_WORKS.every(work => options.isWanted(work.name)),
+    )
+    if (options.hasFloor) console.log(formatTable(rows, 'Ottla', 'C'))
+    publishRows('failover', await gapRows(folder, options), method)
+    if (options.isWanted('partitions')) {
+      const partitions = await partitionRows(folder, options)
+      publishRows(
+        'cluster-partitions',
+        partitions,
+        method,
+        partitions.every(({ values }) => values.size === NAMES.length),
+      )
+    }
   } finally {
     removeDirectory(folder)
   }
@@ -144,8 +141,7 @@ async function startRows(folder: string, { names, rounds, isWanted }: Options): 
       await producer.stop()
       await settle()
       figures.add('memory', name, cluster.residentMib())
-      await cluster.stop()
-      removeDirectory(directory)
+      await discard(cluster)
     }
   }
   const work = 'three processes'
@@ -155,7 +151,7 @@ async function startRows(folder: string, { names, rounds, isWanted }: Options): 
   ]
 }
 
-async function loadRows(folder: string, load: string, options: Options): Promise<Row[]> {
+async function loadRows(folder: string, options: Options): Promise<Row[]> {
   const works = CLUSTER_WORKS.filter(work => options.isWanted(work.name))
   if (works.length === 0) return []
   const measured = new Measurements()
@@ -165,78 +161,95 @@ async function loadRows(folder: string, load: string, options: Options): Promise
     for (let round = 0; round < options.rounds; round++) {
       for (const names of turns) {
         const once = { ...options, rounds: 1, hasFloor: names.length === 0 }
-        await measureRounds(folder, load, names, works, once, measured)
+        await measureRounds(folder, names, works, once, measured)
       }
     }
-  } else await measureRounds(folder, load, options.names, works, options, measured)
+  } else await measureRounds(folder, options.names, works, options, measured)
   return measured.rows()
+}
+
+/** Waits until all nodes see all replicas in sync. */
+async function untilInSync(name: Name, topic: string): Promise<void> {
+  const limit = { what: 'in sync', limitMs: IN_SYNC_MS_MAX }
+  await Promise.all(portsOf(name).map(port => untilAll(port, [topic], ({ isr }) => isr.length === NODES.length, limit)))
+}
+
+/** Creates the topics of the works, and waits until they accept records with acks=all. */
+export async function prepareTopics(name: Name, works: readonly Work[]): Promise<void> {
+  for (const topic of new Set(works.map(work => work.topic))) {
+    await createTopic(portsOf(name), topic)
+    await untilInSync(name, topic)
+    const producer = new GapProducer(portsOf(name), topic)
+    await producer.more(1).finally(() => producer.stop())
+  }
 }
 
 async function measureRounds(
   folder: string,
-  load: string,
   names: readonly Name[],
   works: readonly Work[],
   options: Options,
   measured: Measurements,
 ): Promise<void> {
   const clusters: Cluster[] = []
-  const directories = names.map(name => join(folder, `load-${name}`))
   try {
-    for (const [i, name] of names.entries()) {
-      const cluster = startNodes(name, directories[i]!)
+    for (const name of names) {
+      const cluster = startNodes(name, join(folder, `load-${name}`))
       clusters.push(cluster)
-      for (const topic of new Set(works.map(work => work.topic))) await createTopic(portsOf(name), topic)
-      // With acks=all, writes fail until enough replicas are in sync.
-      await settle(3 * SETTLE_MS)
-      for (const work of works) await measure(load, cluster, work, options.warmSeconds / works.length)
+      await prepareTopics(name, works)
+      await warmUp(options, cluster, works)
     }
     if (options.hasFloor) {
       clusters.push(startFloor(compileFloor(folder), join(folder, 'load-C')))
       await settle()
     }
-    for (let round = 0; round < options.rounds; round++) {
-      for (const work of works) {
-        for (const cluster of clusters) {
-          measured.add(work, cluster.name, await measure(load, cluster, work, options.seconds))
-        }
-      }
-    }
+    await alternate(options, byName(clusters), works, measured)
   } finally {
-    for (const cluster of clusters) await cluster.stop()
+    for (const cluster of clusters) await discard(cluster)
   }
-  for (const directory of directories) removeDirectory(directory)
 }
 
-type Failure = 'controlled shutdown of a leader' | 'kill -9' | 'frozen leader'
+/** `victim` gets the signal, and `leader` leads the partition. Each is the active controller or one other node. */
+const FAILURES = [
+  { work: 'controlled shutdown of a leader', signal: 'SIGTERM', victim: 'other', leader: 'other' },
+  { work: '`kill -9` of a leader', signal: 'SIGKILL', victim: 'other', leader: 'other' },
+  { work: '`kill -9` of a follower and active controller', signal: 'SIGKILL', victim: 'controller', leader: 'other' },
+  {
+    work: '`kill -9` of a leader and active controller',
+    signal: 'SIGKILL',
+    victim: 'controller',
+    leader: 'controller',
+  },
+  { work: 'frozen leader', signal: 'SIGSTOP', victim: 'other', leader: 'other' },
+] as const
 
 /** Makes a node fail, and returns the longest time between two acknowledgements of a producer, in ms. */
-async function gapOf(cluster: Cluster, node: NodeId, failure: Failure): Promise<number> {
-  const producer = new GapProducer(portsOf(cluster.name), TOPIC)
+async function measureGap(cluster: Cluster, topic: string, failure: (typeof FAILURES)[number]): Promise<number> {
+  const ports = portsOf(cluster.name)
+  const controller = (await activeController(ports)) as NodeId
+  const nodes = { controller, other: NODES.find(node => node !== controller)! }
+  const leader = nodes[failure.leader]
+  await createTopic(ports, topic, [leader, ...NODES.filter(node => node !== leader)])
+  await untilInSync(cluster.name, topic)
+  const producer = new GapProducer(ports, topic)
   try {
     await producer.more(WARM_BATCHES)
+    // A node that has just restarted gets time to finish its start.
+    await settle(1000)
     producer.reset()
-    const victim = cluster.processes.get(node)!
-    if (failure === 'frozen leader') victim.process.kill('SIGSTOP')
-    else if (failure === 'kill -9') await victim.stop('SIGKILL')
-    else await victim.stop('SIGTERM')
-    if (failure === 'frozen leader') await settle(SESSION_MS + SETTLE_MS)
+    const victim = cluster.processes.get(nodes[failure.victim])!
+    if (failure.signal === 'SIGSTOP') victim.process.kill('SIGSTOP')
+    else await victim.stop(failure.signal)
     await producer.more(WARM_BATCHES)
     const gap = producer.longestGapMs
-    if (failure === 'frozen leader') victim.process.kill('SIGCONT')
-    else await cluster.restart(node)
-    await settle()
+    await producer.stop()
+    if (failure.signal === 'SIGSTOP') victim.process.kill('SIGCONT')
+    else await cluster.restart(nodes[failure.victim])
+    await untilInSync(cluster.name, topic)
     return gap
   } finally {
     await producer.stop()
   }
-}
-
-async function leaderOf(name: Name): Promise<NodeId> {
-  const port = await leaderPort(portsOf(name), TOPIC)
-  const node = NODES.find(each => portOf(name, each) === port)
-  if (node === undefined) throw new Error('the topic has no leader')
-  return node
 }
 
 async function gapRows(folder: string, { names, rounds, isWanted }: Options): Promise<Row[]> {
@@ -246,30 +259,15 @@ async function gapRows(folder: string, { names, rounds, isWanted }: Options): Pr
     const cluster = startNodes(name, join(folder, `gap-${name}`))
     try {
       await createTopic(portsOf(name), TOPIC)
-      await settle()
+      await untilInSync(name, TOPIC)
       for (let round = 0; round < rounds; round++) {
-        const gap = async (figure: string, node: NodeId, failure: Failure) =>
-          figures.add(figure, name, await gapOf(cluster, node, failure))
-        await gap('shutdown', await leaderOf(name), 'controlled shutdown of a leader')
-        const controller = (await activeController(portsOf(name))) as NodeId
-        const leader = await leaderOf(name)
-        await gap(controller === leader ? 'both' : 'leader', leader, 'kill -9')
-        const next = (await activeController(portsOf(name))) as NodeId
-        await gap((await leaderOf(name)) === next ? 'both' : 'controller', next, 'kill -9')
-        await gap('frozen', await leaderOf(name), 'frozen leader')
+        for (const [index, failure] of FAILURES.entries()) {
+          figures.add(failure.work, name, await measureGap(cluster, `gap-${round}-${index}`, failure))
+        }
       }
     } finally {
-      for (const { process: child } of cluster.processes.values()) if (!hasEnded(child)) child.kill('SIGCONT')
-      await cluster.stop('SIGKILL')
+      await discard(cluster)
     }
   }
-  const work = 'longest gap of a producer'
-  const figure = (name: string) => ({ name, unit: 'ms' })
-  return [
-    row(work, figure('controlled shutdown of a leader (100 ms)'), figures.of('shutdown')),
-    row(work, figure('kill -9 of a leader (1.5 s)'), figures.of('leader')),
-    row(work, figure('kill -9 of the active controller (1.5 s)'), figures.of('controller')),
-    row(work, figure('kill -9 of leader and active controller in one (1.5 s)'), figures.of('both')),
-    row(work, figure('frozen leader (session timeout of 9 s, and 0.5 s)'), figures.of('frozen')),
-  ].filter(({ values }) => values.size > 0)
+  return FAILURES.map(({ work }) => row(work, { name: 'longest gap', unit: 'ms' }, figures.of(work)))
 }

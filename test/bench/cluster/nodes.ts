@@ -106,7 +106,7 @@ function startAll(name: Name, folder: string, commandOf: (node: NodeId) => { fil
   }
 }
 
-export function hasEnded(child: { readonly exitCode: number | null; readonly signalCode: string | null }): boolean {
+function hasEnded(child: { readonly exitCode: number | null; readonly signalCode: string | null }): boolean {
   return child.exitCode !== null || child.signalCode !== null
 }
 

@@ -17,9 +17,9 @@ const PARTITIONS_OF_A_TOPIC = 10
 const REPLICAS = 3
 /** How many partitions of a killed node get a record. */
 const SAMPLE = 100
-const IDLE_MS = 20_000
+const IDLE_MS = 10_000
 /** The nodes are idle when two such periods in a row need about the same CPU time. */
-const QUIET_MS = 5000
+const QUIET_MS = 3000
 const QUIET_MS_MAX = 120_000
 const QUIET_SHARE = 0.9
 /** The benchmark fails if one of its steps takes longer. */
@@ -49,12 +49,12 @@ export async function partitionRows(folder: string, options: PartitionOptions): 
       process.exitCode = 1
     }
   }
-  const work = `3 nodes x ${options.partitions} partitions of RF 3`
+  const work = `${options.partitions.toLocaleString('en')} partitions`
   const ms = (figure: string) => ({ name: figure, unit: 'ms' })
   const failover = (node: string) => `kill -9 of a node that ${node} the active controller, until all it led`
   return [
     row(work, ms('creating them, until all are in sync and take records'), figures.of('create')),
-    row(work, { name: 'idle CPU of all nodes', unit: 's/s' }, figures.of('idle')),
+    row(work, { name: 'idle CPU of all nodes', unit: '%' }, figures.of('idle')),
     row(work, { name: 'idle resident memory of all nodes', unit: 'MiB' }, figures.of('memory')),
     row(work, ms(`${failover('is not')} have a new leader`), figures.of('follower leaders')),
     row(work, ms(`${failover('is not')} take acks=all records`), figures.of('follower')),
@@ -70,27 +70,25 @@ async function measureOne(
   { rounds, partitions }: PartitionOptions,
   figures: Figures,
 ): Promise<void> {
-  const add = (figure: string, value: number, unit: string) => {
-    figures.add(figure, name, value)
-    say(`${name}: ${figure} ${value.toFixed(value < 10 ? 3 : 0)} ${unit}`)
-  }
+  const add = (figure: string, value: number) => figures.add(figure, name, value)
   say(`${name}: starting three nodes`)
   const cluster = startNodes(name, directory, OPTIONS)
   try {
     await createTopic([portOf(name, 1)], 'bench')
     const topics = Math.ceil(partitions / PARTITIONS_OF_A_TOPIC)
-    add('create', await createAll(cluster, topics), 'ms')
+    add('create', await createAll(cluster, topics))
     for (let round = 0; round < rounds; round++) {
-      await untilQuiet(cluster)
-      add('idle', await idleCpu(cluster), 's/s')
-      add('memory', cluster.residentMib(), 'MiB')
+      if (round === 0) await untilQuiet(cluster)
+      add('idle', 100 * (await idleCpu(cluster)))
+      add('memory', cluster.residentMib())
       for (const role of ['follower', 'controller'] as const) {
         const controller = (await activeController(NODES.map(node => portOf(name, node)))) as NodeId
         const victim = role === 'controller' ? controller : NODES.find(node => node !== controller)!
         const { leadersMs, recordsMs } = await failover(cluster, victim)
-        add(`${role} leaders`, leadersMs, 'ms')
-        add(role, recordsMs, 'ms')
-        add('restart', await restart(cluster, victim, topics), 'ms')
+        add(`${role} leaders`, leadersMs)
+        add(role, recordsMs)
+        add('restart', await restart(cluster, victim, topics))
+        if (round === rounds - 1 && role === 'controller') break
         // Spread the leaders evenly again before the next failure.
         await electPreferredLeaders(portOf(name, controller), LIMIT_MS)
         await onAllNodes(cluster, topics, leadsAsPreferred, 'led by their preferred leader')

@@ -31,13 +31,24 @@ export function connect(port: number, requestTimeoutMs = REQUEST_MS_MAX): Promis
 
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
-/** Creates a topic with three replicas. Tries again until the cluster is ready. */
-export async function createTopic(ports: readonly number[], name: string, partitions = 1): Promise<void> {
+/**
+ * Creates a topic with three replicas. Tries again until the cluster is ready. `layout` is the number of partitions, or
+ * the replicas of a single partition.
+ */
+export async function createTopic(
+  ports: readonly number[],
+  name: string,
+  layout: number | readonly number[] = 1,
+): Promise<void> {
+  const shape =
+    typeof layout === 'number'
+      ? { numPartitions: layout, replicationFactor: 3, assignments: [] }
+      : { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: layout }] }
   const deadline = clock.now() + 120_000
   for (let attempt = 0; clock.now() < deadline; attempt++) {
     try {
       const peer = await connect(ports[attempt % ports.length]!, 30_000)
-      const topic = { name, numPartitions: partitions, replicationFactor: 3, assignments: [], configs: [] }
+      const topic = { name, ...shape, configs: [] }
       const response = await peer.send(CreateTopics, CREATE_TOPICS_VERSION, {
         topics: [topic],
         timeoutMs: 30_000,
@@ -55,7 +66,7 @@ export async function createTopic(ports: readonly number[], name: string, partit
 }
 
 /** Asks all nodes for the leader of partition 0 and returns its port; null if no node knows one. */
-export async function leaderPort(ports: readonly number[], topic: string): Promise<number | null> {
+async function leaderPort(ports: readonly number[], topic: string): Promise<number | null> {
   const ask = async (port: number): Promise<number> => {
     const peer = await connect(port)
     try {

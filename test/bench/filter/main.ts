@@ -10,6 +10,7 @@ import { connectTo } from '../../support/cluster-client.js'
 import { registryJson } from '../../support/registry/registry-request.js'
 import { freePort, spawnBroker } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
+import { describeRounds, formatCells, publish } from '../page.js'
 import { Figures, temporaryFolder } from '../table.js'
 import { median } from '../works.js'
 import { CUSTOMER, PAYMENT_SCHEMA, paymentBatches } from './payments.js'
@@ -84,11 +85,11 @@ export async function filterBench(args: readonly string[]): Promise<void> {
     for (const topic of ['copies', 'large', 'bystander']) await createTopic({ port, registry }, topic)
     const command = (...words: string[]) => [process.execPath, OTTLA, ...words, '-b', brokers, '--registry', registry]
     const busy = { pid: node.process.pid!, brokers, consoleUrl: `http://${consoleAddress}`, ottla: command }
-    await measureWaits(busy, FILTER, rounds)
+    const table = await measureWaits(busy, FILTER, rounds)
+    publish('filter-waits', table, `${describeRounds(rounds)} with ${count.toLocaleString('en')} records`)
     return void (await node.stop())
   }
-  console.log(`| records found | program | ${FIGURES.join(' | ')} | time / Ottla's |\n|---|---|---|---|---|---|`)
-  await compare(count, rounds, matches, {
+  const rows = await compare(count, rounds, matches, {
     Ottla: ottla('payments'),
     'Python, Confluent': peer('confluent'),
     'Python, fastavro': peer('fastavro'),
@@ -96,8 +97,10 @@ export async function filterBench(args: readonly string[]): Promise<void> {
   if (factor > 0) {
     await createTopic({ port, registry }, 'more-payments')
     for (let copy = 0; copy < factor; copy++) await fill(port, 'more-payments', batches)
-    await compare(factor * count, rounds, factor * matches, { Ottla: ottla('more-payments') })
+    rows.push(...(await compare(factor * count, rounds, factor * matches, { Ottla: ottla('more-payments') })))
   }
+  const header = ['Records found', 'Program', 'Time', 'CPU', 'Peak memory', "Time / Ottla's"]
+  publish('filter', formatCells(header, rows), describeRounds(rounds))
   await node.stop()
 }
 
@@ -141,10 +144,10 @@ async function compare(count: number, rounds: number, matches: number, commands:
     }
   }
   const work = `${matches.toLocaleString('en')} of ${count.toLocaleString('en')}`
-  for (const name of Object.keys(commands)) {
+  return Object.keys(commands).map(name => {
     const [seconds = 0, cpu = 0, mib = 0] = FIGURES.map(figure => median(figures.of(figure).get(name)!))
     const ratio = seconds / median(figures.of('time').get('Ottla')!)
     const cells = [`${seconds.toFixed(2)} s`, `${cpu.toFixed(2)} s`, `${mib.toFixed(0)} MiB`, ratio.toFixed(1)]
-    console.log(`| ${work} | ${name} | ${cells.join(' | ')} |`)
-  }
+    return [work, name, ...cells]
+  })
 }

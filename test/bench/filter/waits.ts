@@ -8,6 +8,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import type { ScanStep } from '#src/services/console/api/messages/types.js'
 import { runOrThrow } from '../../compat/process.js'
 import { connectTo } from '../../support/cluster-client.js'
+import { formatCells } from '../page.js'
 import { Figures, temporaryFolder } from '../table.js'
 import { median } from '../works.js'
 
@@ -22,8 +23,8 @@ export interface BusyNode {
   ottla(...args: string[]): string[]
 }
 
-/** The node has the payments in `payments`, and the empty topics `copies`, `large` and `bystander`. */
-export async function measureWaits(node: BusyNode, filter: string, rounds: number): Promise<void> {
+/** Returns the table. The node has the payments in `payments`, and the empty topics `copies`, `large` and `bystander`. */
+export async function measureWaits(node: BusyNode, filter: string, rounds: number): Promise<string> {
   const folder = temporaryFolder()
   const run = ([command, ...args]: string[]) => runOrThrow(command!, args, { timeoutMs: 3_600_000 })
   const post = async (path: string, body: object) => {
@@ -60,14 +61,12 @@ export async function measureWaits(node: BusyNode, filter: string, rounds: numbe
       for (const [at, value] of (await observe(node, work)).entries()) figures.add(FIGURES[at]!, name, value)
     }
   }
-  console.log(
-    "| work | time | another client's longest wait: median, maximum | peak memory of the node |\n|---|---|---|---|",
-  )
-  for (const name of Object.keys(works)) {
+  const rows = Object.keys(works).map(name => {
     const [seconds = [], waits = [], mib = []] = FIGURES.map(figure => figures.of(figure).get(name)!)
     const longest = [median(waits), Math.max(...waits)].map(ms => `${ms.toFixed(0)} ms`).join(', ')
-    console.log(`| ${name} | ${median(seconds).toFixed(1)} s | ${longest} | ${median(mib).toFixed(0)} MiB |`)
-  }
+    return [name, `${median(seconds).toFixed(1)} s`, longest, `${median(mib).toFixed(0)} MiB`]
+  })
+  return formatCells(['Work', 'Time', 'Longest wait: median, maximum', 'Peak memory of the node'], rows)
 }
 
 /** Each batch is small on disk, and inflates to 15 records of 2 MB. */

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { NamedTopic } from '../../compat/assignors/cases.js'
+import { turns } from '../alternate.js'
 import { kafka, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from '../brokers.js'
 import { describeRounds } from '../page.js'
 import { Figures, printRows, publishRows, type Row, row, temporaryFolder } from '../table.js'
@@ -9,7 +10,7 @@ import { prepareHeartbeats } from './heartbeats.js'
 import { joinAndLeave, warmUp } from './rebalance.js'
 import { createTopic } from './requests.js'
 import { prepareShare } from './share.js'
-import { measureInTurns, turns } from './turns.js'
+import { measureInTurns } from './turns.js'
 
 const BROKER_WORKS = ['join', 'leave', 'heartbeats', 'share']
 const WORKS = [...BROKER_WORKS, 'assignors']

@@ -1,3 +1,4 @@
+import { turns } from '../alternate.js'
 import type { Running } from '../brokers.js'
 
 /** A work that is ready on one broker. */
@@ -6,11 +7,6 @@ export interface Prepared {
   warmUp(): Promise<void>
   measure(): Promise<number>
   close(): Promise<void>
-}
-
-/** Every second round is reversed, so that a machine that speeds up or slows down favours no broker. */
-export function turns<T>(items: readonly T[], rounds: number): T[] {
-  return Array.from({ length: rounds }, (_, round) => (round % 2 === 0 ? [...items] : [...items].reverse())).flat()
 }
 
 /** Returns the values of all rounds by the name of the broker. */

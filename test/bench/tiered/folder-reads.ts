@@ -1,7 +1,8 @@
 import { join } from 'node:path'
 import { localTieredStorage } from '../../compat/tiered/nodes.js'
 import { kafka, ottla, type Running, removeDirectory } from '../brokers.js'
-import { Measurements, printTable } from '../table.js'
+import { describeRounds } from '../page.js'
+import { Measurements, publishRows } from '../table.js'
 import { perCpu, rate } from '../works.js'
 import { ARCHIVE, readArchive, startWithArchive, type TieredBench } from './tiered-broker.js'
 
@@ -38,5 +39,5 @@ export async function folderReads(bench: TieredBench): Promise<void> {
     for (const broker of brokers) await broker.stop('SIGKILL')
     removeDirectory(home)
   }
-  printTable(measured.rows())
+  publishRows('tiered-folder', measured.rows(), `${describeRounds(bench.rounds)} with ${bench.mib} MiB`)
 }

@@ -2,8 +2,9 @@ import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { LATEST_TIERED } from '#src/kafka-client/leader-requests.js'
 import { ottla, type Running, removeDirectory } from '../brokers.js'
-import { Figures, printTable, row } from '../table.js'
-import { fill, type LoadResult, runLoad } from '../works.js'
+import { describeRounds, formatCells, publish } from '../page.js'
+import { Figures } from '../table.js'
+import { fill, type LoadResult, median, runLoad } from '../works.js'
 import {
   ARCHIVE,
   createTopic,
@@ -17,7 +18,7 @@ import {
 /** 1,000 batches of 16 KiB per second fill a segment each second. */
 const PRODUCER = ['paced', '--rate', '1000', '--batch', '16384', '--record', '1024']
 const SEGMENT = { 'segment.bytes': String(16 * MIB) }
-const SECONDS = 6
+const SECONDS = 3
 /** A consumer that catches up three times as fast as the producer writes, and one that takes all that it gets. */
 const CONSUMERS = { 'a consumer at 50 MiB/s': ['--mib-rate', '50'], 'a consumer without a limit': [] }
 const LOCAL = 'local'
@@ -58,12 +59,13 @@ export async function produceLatency(bench: TieredBench): Promise<void> {
     await broker.stop('SIGKILL')
     removeDirectory(home)
   }
-  const rows = Object.keys(CONSUMERS).flatMap(work =>
-    Object.keys(QUANTILES).map(name =>
-      row(`produce beside uploads and ${work}`, { name, unit: 'ms' }, figures.of(`${work} ${name}`)),
-    ),
-  )
-  for (const other of ['calm', 'local']) printTable(rows, 'busy', other)
+  const cell = (work: string, name: string) =>
+    Object.keys(QUANTILES)
+      .map(quantile => median(figures.of(`${work} ${quantile}`).get(name)!).toFixed(2))
+      .join(' / ')
+  const rows = Object.keys(CONSUMERS).map(work => [work, ...['calm', 'local', 'busy'].map(name => cell(work, name))])
+  const header = ['Latency of the producer, p50 / p99 in ms', 'Alone', 'Local reads', 'Remote reads and uploads']
+  publish('tiered-produce', formatCells(header, rows), `${describeRounds(bench.rounds)} of ${SECONDS} s`)
 }
 
 async function produceTiered(bench: TieredBench, broker: Running, pace: readonly string[]) {

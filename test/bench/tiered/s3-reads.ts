@@ -5,7 +5,8 @@ import { AwsClient } from 'aws4fetch'
 import { type S3Server, type S3ServerName, startS3Server } from '../../compat/object-store/servers.js'
 import { startStoreProxy } from '../../compat/object-store/store-proxy.js'
 import { type Kind, ottla, type Running, removeDirectory } from '../brokers.js'
-import { Figures, printTable, row } from '../table.js'
+import { describeRounds, publish } from '../page.js'
+import { Figures, formatTable, row } from '../table.js'
 import { perCpu, rate } from '../works.js'
 import { MIB, readArchive, startWithArchive, type TieredBench } from './tiered-broker.js'
 
@@ -26,7 +27,7 @@ export async function s3Reads(bench: TieredBench): Promise<void> {
     const { urls, bytes } = await signedSegments(server, proxy.port, bench.mib * MIB)
     await readArchive(bench, broker)
     for (let round = 0; round < bench.rounds; round++) {
-      figures.add('rate', 'downloads', bytes / MIB / (await download(urls)))
+      figures.add('rate', 'curl', bytes / MIB / (await download(urls)))
       const read = await readArchive(bench, broker)
       figures.add('rate', 'Ottla', read.mib_s)
       figures.add('cpu', 'Ottla', perCpu.of(read))
@@ -38,7 +39,12 @@ export async function s3Reads(bench: TieredBench): Promise<void> {
     removeDirectory(join(bench.folder, 's3'))
   }
   const work = `read one partition from ${bench.server} with ${LATENCY_MS} ms`
-  printTable([row(work, rate, figures.of('rate')), row(work, perCpu, figures.of('cpu'))], 'Ottla', 'downloads')
+  const table = formatTable(
+    [row(work, rate, figures.of('rate')), row(work, perCpu, figures.of('cpu'))],
+    'Ottla',
+    'curl',
+  )
+  publish('tiered-s3', table, `${describeRounds(bench.rounds)} with ${bench.mib} MiB`)
 }
 
 function withVariables(kind: Kind, variables: Readonly<Record<string, string>>): Kind {

@@ -18,6 +18,7 @@ const FLAGS = {
   pictures: { type: 'string' },
   screenshots: { type: 'boolean', default: false },
   measure: { type: 'boolean', default: false },
+  write: { type: 'boolean', default: false },
   help: { type: 'boolean', default: false },
 } as const
 
@@ -31,6 +32,7 @@ Tests the web console in Chromium, which it takes from PATH or from the variable
   --pictures DIR   save each audited view in both themes and on a phone
   --screenshots    write the pictures of docs/use/console.md instead of testing
   --measure        print sizes and times instead of testing
+  --write          with --measure, put them into docs/internals/performance.md
 `
 
 export async function consoleMain(args: readonly string[]): Promise<number> {

@@ -4,6 +4,7 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { untilLed } from '#src/kafka-client/admin/topics.js'
+import { describeRounds, formatCells, publish } from '../../bench/page.js'
 import { median } from '../../bench/works.js'
 import type { ConsoleSuite } from './suite.js'
 import type { Tab } from './tab.js'
@@ -31,7 +32,7 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
   const folder = join(OTTLA, '..', 'console')
   const files = readdirSync(folder).filter(name => name.endsWith('.br'))
   const bytes = files.reduce((sum, name) => sum + statSync(join(folder, name)).size, 0)
-  const lines = [`all files, compressed: ${Math.round(bytes / 1000)} kB`]
+  const rows: string[][] = []
   const measure = async (name: string, path: string, timeOf: (tab: Tab) => Promise<number>) => {
     const times: number[] = []
     for (let run = 0; run < RUNS; run++) {
@@ -40,7 +41,8 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
         times.push(await timeOf(tab))
       })
     }
-    lines.push(`${name}: median ${median(times).toFixed(0)} ms, slowest ${Math.max(...times).toFixed(0)} ms`)
+    assert.equal(times.length, RUNS, `${name}: a run has failed`)
+    rows.push([name, `${median(times).toFixed(0)} ms`, `${Math.max(...times).toFixed(0)} ms`])
   }
   await measure('first paint', '/', tab => tab.page.evaluate(FIRST_PAINT))
 
@@ -67,5 +69,6 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
     await tab.fill({ 'Filter topics': '19876' })
     return (await shownAt(tab, 't19876')) - since
   })
-  process.stdout.write(`\n${lines.join('\n')}\n`)
+  const method = `${describeRounds(RUNS)}; all views together are ${Math.round(bytes / 1000)} kB compressed`
+  publish('console', formatCells(['Work', 'Time', 'Slowest'], rows), method)
 }

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { formatCells, publish } from '../../bench/page.js'
 import { IO_MODES, ioModeOf } from '../../support/disks/io-modes.js'
 import { projectDirectory } from '../broker.js'
 import { logDirectory } from '../cache.js'
@@ -34,6 +35,7 @@ machine with Linux and a C compiler. The cases with a slow disk also need root, 
   --program FOLDER       test another built checkout, such as a release
   --entry FILE           the script in its dist/bundle: main.cjs (default) or main.js
   --override NAME=VALUE  set an option of the nodes (repeatable)
+  --write                put the times into docs/internals/performance.md
 
 ${CASES.map(({ name, about, runs }) => `  ${name.padEnd(17)}${about} (runs: ${runs})`).join('\n')}
 `
@@ -45,6 +47,7 @@ const OPTIONS = {
   program: { type: 'string', default: projectDirectory },
   entry: { type: 'string', default: 'main.cjs' },
   override: { type: 'string', multiple: true, default: [] as string[] },
+  write: { type: 'boolean', default: false },
   help: { type: 'boolean', default: false },
 } as const
 
@@ -54,8 +57,8 @@ function caseOf(name: string): Case {
   return found
 }
 
-/** Returns whether the case has passed, and its part of the summary. */
-async function runCase(one: Case, subject: Subject, runs: number): Promise<{ isPassed: boolean; lines: string[] }> {
+/** Returns whether the case has passed, its row for the manual, and its part of the summary. */
+async function runCase(one: Case, subject: Subject, runs: number) {
   const begun = performance.now()
   const report = new Report(one.name)
   const errors: string[] = []
@@ -69,7 +72,11 @@ async function runCase(one: Case, subject: Subject, runs: number): Promise<{ isP
   const isPassed = errors.length === 0 && (missed <= tolerated || subject.mode === 'inline')
   const seconds = Math.round((performance.now() - begun) / 1000)
   const details = [...(report.runs.length === 0 ? [] : report.table()), ...errors].map(line => `     ${line}`)
-  return { isPassed, lines: [`${isPassed ? 'ok  ' : 'FAIL'} ${one.name}: ${one.about} (${seconds} s)`, ...details] }
+  return {
+    isPassed,
+    row: [one.about, report.describeTimes()],
+    lines: [`${isPassed ? 'ok  ' : 'FAIL'} ${one.name}: ${one.about} (${seconds} s)`, ...details],
+  }
 }
 
 /** `npm run compat -- slow`. Returns the exit status. */
@@ -90,6 +97,13 @@ export async function slowMain(args: readonly string[]): Promise<number> {
   for (const one of cases) results.push(await runCase(one, subject, Number(values.runs ?? one.runs)))
   for (const { lines } of results) console.log(`\n${lines.join('\n')}`)
   const failed = results.filter(({ isPassed }) => !isPassed).length
+  if (values.write) {
+    const table = formatCells(
+      ['Case', 'Times in ms'],
+      results.map(({ row }) => row),
+    )
+    publish('slow', table, 'The lowest and the highest value of all runs', { isComplete: failed === 0 })
+  }
   console.log(`\nlogs: ${join(logDirectory, 'slow-*.log')}\n${results.length - failed} passed, ${failed} failed`)
   return failed === 0 ? 0 : 1
 }

@@ -1,0 +1,58 @@
+/** Measures works on brokers that take turns. */
+import { describeRounds } from './page.js'
+import { Measurements, printRows, type Row } from './table.js'
+import { type Measurable, measure, type Work } from './works.js'
+
+export interface Timing {
+  /** The load generator. */
+  readonly load: string
+  readonly rounds: number
+  readonly seconds: number
+  readonly warmSeconds: number
+  readonly runInSeconds: number
+}
+
+/** Every second round is reversed, so that a machine that speeds up or slows down favours no broker. */
+export function turns<T>(items: readonly T[], rounds: number): T[] {
+  return Array.from({ length: rounds }, (_, round) => (round % 2 === 0 ? [...items] : [...items].reverse())).flat()
+}
+
+export function describeTiming({ rounds, seconds, warmSeconds }: Timing): string {
+  return `${describeRounds(rounds)} of ${seconds} s, after ${warmSeconds} s of warm-up for Kafka`
+}
+
+/** The works share the time. Kafka's compiler needs about half a minute of load; other brokers get a quarter. */
+export async function warmUp({ load, warmSeconds }: Timing, broker: Measurable, works: readonly Work[]): Promise<void> {
+  const seconds = warmSeconds / works.length / (broker.kind.name === 'Kafka' ? 1 : 4)
+  for (const work of works) {
+    await work.prepare?.(load, broker)
+    if (seconds > 0) await measure(load, broker, work, seconds, 0)
+  }
+}
+
+export function byName(brokers: readonly Measurable[]): Map<string, Measurable> {
+  return new Map(brokers.map(broker => [broker.kind.name, broker]))
+}
+
+/** Measures all rounds of one work after the other, and prints its rows. Returns all rows of `measured`. */
+export async function alternate(
+  { load, rounds, seconds, runInSeconds }: Timing,
+  brokers: ReadonlyMap<string, Measurable>,
+  works: readonly Work[],
+  measured = new Measurements(),
+): Promise<Row[]> {
+  for (const work of works) {
+    let previous: Measurable | undefined
+    for (const [name, broker] of turns([...brokers], rounds)) {
+      measured.add(work, name, await measure(load, broker, work, seconds, broker === previous ? 0 : runInSeconds))
+      previous = broker
+    }
+    const [ourName, theirName] = brokers.size > 1 ? brokers.keys() : []
+    printRows(
+      measured.rows().filter(row => row.work === work.name),
+      ourName,
+      theirName,
+    )
+  }
+  return measured.rows()
+}
