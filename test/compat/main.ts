@@ -12,6 +12,7 @@ import { clusterMain } from './cluster/main.js'
 import { connectMain } from './connect/main.js'
 import { consoleMain } from './console/main.js'
 import { controlsMain } from './controls/main.js'
+import { costsMain } from './costs/main.js'
 import { diskMain } from './disk/main.js'
 import { dockerMain } from './docker/main.js'
 import { doctorMain } from './doctor/main.js'
@@ -68,6 +69,7 @@ npm run compat -- cli         runs the commands for topics, groups and users aga
 npm run compat -- cluster     tests three nodes with clients while nodes fail
 npm run compat -- connect     tests Kafka Connect and MirrorMaker 2 while workers and nodes fail
 npm run compat -- controls    injects the same faults from JavaScript, Python and Java
+npm run compat -- costs       counts system calls, hand-overs to threads and copied bytes per request
 npm run compat -- disk        exchanges data directories between Ottla and Apache Kafka
 npm run compat -- docker      tests the container image, Docker Compose and Testcontainers
 npm run compat -- doctor      tests ottla doctor with Apache Kafka and with containers
@@ -226,6 +228,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   connect: connectMain,
   console: consoleMain,
   controls: controlsMain,
+  costs: costsMain,
   disk: diskMain,
   readme: readmeMain,
   docker: dockerMain,

@@ -1,0 +1,28 @@
+import type { Work } from './works.js'
+
+export const costNames = ['system calls', 'hand-overs', 'KiB via kernel', 'KiB in memory'] as const
+
+/** The costs of one request, in the order of `costNames`. The last two are copied bytes. */
+type Costs = readonly [calls: number, handOvers: number, kernelKib: number, memoryKib: number]
+
+export type Budget = readonly [work: Work, mode: 'default' | 'queued', ...Costs]
+
+/**
+ * The most that one request may cost. The kernel copies a produced byte twice: from the socket, and to the file. The
+ * checksum of a batch of 4 KiB or more copies it once in memory, into WebAssembly. The budgets leave room for the probes
+ * of the directory, of which a slow machine has more per request.
+ */
+// biome-ignore format: the columns are aligned
+export const budgets: readonly Budget[] = [
+  // work                                mode       calls  hand-overs  kernel KiB  memory KiB
+  ['produce 16 KiB',                     'default',   3.9,        0.4,         34,         26],
+  ['produce 1 MiB',                      'default',    15,        0.8,       2100,       1900],
+  ['produce 64 KiB, rolling',            'default',   5.5,        0.9,        135,        115],
+  ['produce 100 x 2 KiB',                'default',   140,         10,        420,        190],
+  ['produce 100 x 2 KiB',                'queued',    500,        120,        420,        700],
+  ['produce and tail fetch 16 KiB',      'default',   6.9,        0.4,         68,         26],
+  ['produce and tail fetch 1 MiB',       'default',    20,        0.8,       2100,       1900],
+  ['catch-up 8 x 256 KiB, all cached',   'default',    55,          1,        150,        150],
+  ['catch-up 8 x 256 KiB, start cached', 'default',   160,         14,       4300,       2400],
+  ['catch-up 8 x 256 KiB, cold',         'default',   135,         14,       4300,       2400],
+]
