@@ -117,6 +117,11 @@ export interface File {
    * the bytes must not be overwritten.
    */
   sendCached?(socket: number, position: number, length: number): number
+  /**
+   * Brings these bytes into the page cache, off the event loop and without copying them. Resolves with whether
+   * `isCached` now confirms them. If it does not, use `readIntoAsync`, which also reports any error of the device.
+   */
+  prefetch?(position: number, length: number): Promise<boolean>
   /** Advises the operating system to evict these bytes from the page cache. They must be synced already. */
   dropCached?(position: number, length: number): void
   /** Like `readInto`, but off the event loop. Use it for data that may have left the page cache. */

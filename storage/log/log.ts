@@ -263,6 +263,11 @@ export class PartitionLog {
     return this.#reader.readIntoAsync(location, target, at)
   }
 
+  /** Brings the located bytes into the page cache, off the event loop. Resolves with false if that is not possible. */
+  prefetch(location: ReadLocation): Promise<boolean> {
+    return this.#reader.prefetch(location)
+  }
+
   /** Reads the batches that `locate` finds into a new buffer. Returns null if there is nothing to read. */
   read(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean): ReadResult | null {
     return this.#reader.read(offset, maxBytes, maxOffset, minOneBatch)

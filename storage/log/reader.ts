@@ -1,5 +1,5 @@
 import { ColdRead } from '../directory-io.js'
-import { isMissing } from '../disk.js'
+import { type File, isMissing } from '../disk.js'
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../segment/any-batch.js'
 import type { FoundBatch, Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
@@ -152,17 +152,25 @@ export class LogReader {
     }
   }
 
-  async readIntoAsync(location: ReadLocation, target: Buffer, at: number): Promise<number> {
+  readIntoAsync(location: ReadLocation, target: Buffer, at: number): Promise<number> {
+    return this.#readOffLoop(location, file => file.readIntoAsync(target, at, location.length, location.position))
+  }
+
+  prefetch(location: ReadLocation): Promise<boolean> {
+    return this.#readOffLoop(location, file => file.prefetch?.(location.position, location.length) ?? false)
+  }
+
+  async #readOffLoop<T>(location: ReadLocation, read: (file: File) => T | Promise<T>): Promise<T> {
     if (isOutdated(location)) throw outdatedError(this.#state)
-    const { segment, truncations, length, position } = location
+    const { segment, truncations } = location
     try {
-      const reading = segment!.file.readIntoAsync(target, at, length, position)
+      const reading = read(segment!.file)
       // Starting the read reopened the file. If the segment was removed from the log, close it again to avoid a
       // descriptor leak. The running read still completes.
       if (segment!.isRemoved) segment!.close()
-      const count = await reading
+      const result = await reading
       if (segment!.truncations !== truncations) throw outdatedError(this.#state)
-      return count
+      return result
     } catch (error) {
       throw this.#failed(error, segment)
     }

@@ -45,6 +45,13 @@ export class QueuedFile implements File {
     return storedBytes > 0 ? (stored.file?.sendCached?.(socket, position, storedBytes) ?? 0) : 0
   }
 
+  async prefetch(position: number, length: number): Promise<boolean> {
+    const { stored } = this.#open
+    if (stored.size < 0) return false
+    const storedBytes = Math.min(length, stored.size - position)
+    return storedBytes <= 0 || stored.prefetch(position, storedBytes)
+  }
+
   dropCached(position: number, length: number): void {
     this.#open.stored.file?.dropCached?.(position, length)
   }

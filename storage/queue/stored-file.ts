@@ -215,12 +215,19 @@ export class StoredFile {
   }
 
   /** Reads from the written part of the file, off the event loop. */
-  async readAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
+  readAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
+    return this.#readOffLoop(file => file.readIntoAsync(target, offset, length, position))
+  }
+
+  /** Brings a range of the written part into the page cache. See `File.prefetch`. */
+  prefetch(position: number, length: number): Promise<boolean> {
+    return this.#readOffLoop(file => file.prefetch?.(position, length) ?? Promise.resolve(false))
+  }
+
+  async #readOffLoop<T>(read: (file: File) => Promise<T>): Promise<T> {
     this.hold()
     try {
-      return await this.#lane.shares.read.run(() =>
-        this.use(file => file.readIntoAsync(target, offset, length, position)),
-      )
+      return await this.#lane.shares.read.run(() => this.use(read))
     } finally {
       this.release()
     }

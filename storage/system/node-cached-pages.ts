@@ -1,5 +1,6 @@
 import { readSync } from 'node:fs'
 import { constants } from 'node:os'
+import { offLoop } from './node-calls.js'
 import { type LinuxCalls, loadedLinuxCalls, loadLinuxCalls } from './node-linux-calls.js'
 
 /** Appended bytes are assumed to stay cached for at least this long, and at most twice as long. */
@@ -11,13 +12,25 @@ const CONFIRMED_MS = 200
  * that only for sequential reads.
  */
 const WINDOW_BYTES = 1024 * 1024
-/** A page cache check also samples the pages 256 KiB, 1 MiB, 4 MiB and 16 MiB past the requested range. */
+/** The check of a range that was not prefetched also samples the pages 256 KiB, 1 MiB, 4 MiB and 16 MiB past it. */
 const AHEAD_BYTES_MIN = 256 * 1024
 const AHEAD_BYTES_MAX = 16 * 1024 * 1024
 /** How long kernel read-ahead is assumed to continue after a read that may have missed the page cache. */
 const FILLING_MS = 2000
+/** The most bytes that one prefetch covers, unless the caller asks for more. */
+const STEP_BYTES_MAX = 4 * 1024 * 1024
+/** How many prefetched ranges of a file are remembered, which is one per reader, and for how long. */
+const PREFETCHED_MAX = 16
+const PREFETCHED_MS = 10_000
 /** A position beyond the end of every file. */
 const BEHIND_END = 2 ** 40
+
+/** A range that a thread has read through, ending at the time `at`. */
+interface Prefetched {
+  readonly from: number
+  readonly until: number
+  readonly at: number
+}
 
 /** The answer of mincore, one byte per page. */
 const pages = new Uint8Array(new ArrayBuffer(1024))
@@ -26,9 +39,14 @@ const pages = new Uint8Array(new ArrayBuffer(1024))
  * Tracks which bytes of an open file are in the page cache, and so can be read without blocking.
  *
  * RWF_NOWAIT alone is not enough. It does not wait for the data, but it runs the kernel's read-ahead on the calling
- * thread, and read-ahead can block on file metadata or on a full device queue. Read-ahead is triggered by a miss, and
- * also by a hit near the end of the previous read-ahead. So this class first asks the kernel whether the range and some
- * following pages are cached. RWF_NOWAIT then guards against pages evicted after that check.
+ * thread, and read-ahead can block on file metadata or on a full device queue. A miss triggers read-ahead. So does the
+ * first hit on a page that the previous read-ahead has marked (M). A cached range is therefore safe in two cases: a
+ * thread has read through it, which removes the marks, or the pages after it are cached too.
+ *
+ *   |==== prefetched by a thread ====|---- read ahead by the kernel --M--------|      not cached
+ *     the event loop reads these       the next prefetch covers these
+ *
+ * RWF_NOWAIT guards against pages that are evicted after the check.
  *
  * The check uses cachestat or mincore. cachestat is several times faster, but older kernels lack it, it is wrong on
  * overlayfs, and it counts pages that are still being read, on which sendfile would block.
@@ -48,6 +66,10 @@ export class CachedPages {
   /** The number of in-flight reads that may miss the page cache, and the time when the last one finished. */
   #deviceReads = 0
   #deviceReadAt = -Infinity
+  /** The latest prefetched ranges, the newest first; null before the first prefetch. */
+  #prefetched: Prefetched[] | null = null
+  /** Set if the file system keeps its data outside of the page cache, so that a prefetch is of no use. */
+  #hasOwnCache = false
 
   beginDeviceRead(): void {
     this.#deviceReads++
@@ -77,14 +99,20 @@ export class CachedPages {
     const calls = loadLinuxCalls()
     if (calls === null) return null
     const hasNoWait = this.#takesNoWait(calls, descriptor)
-    const mayCount = hasNoWait && this.#deviceReads === 0 && now - this.#deviceReadAt > FILLING_MS
-    const isWide = mayCount || (continues && end > this.#confirmedUntil)
-    const until = isWide ? Math.min(size, Math.max(end, position + WINDOW_BYTES)) : end
-    const isResident =
-      (mayCount ? areCounted(calls, descriptor, size, position, until) : null) ??
-      areResident(calls, descriptor, size, position, until)
+    const isFilling = this.#deviceReads > 0 || now - this.#deviceReadAt <= FILLING_MS
+    const prefetched = this.#prefetched?.find(
+      each => each.from <= position && end <= each.until && now - each.at < PREFETCHED_MS,
+    )
+    const isWide = prefetched !== undefined || (hasNoWait && !isFilling) || (continues && end > this.#confirmedUntil)
+    const until = isWide ? Math.min(prefetched?.until ?? size, size, Math.max(end, position + WINDOW_BYTES)) : end
+    const limit = prefetched === undefined ? Math.min(size, until + AHEAD_BYTES_MAX) : until
+    let isResident = hasNoWait ? areCounted(calls, descriptor, position, until, limit) : null
+    if (isResident === null || (isResident && isFilling))
+      isResident = areResident(calls, descriptor, position, until, limit)
     if (isResident !== true) {
       this.#confirmedUntil = -1
+      // Forget a range that was evicted, because its pages may come back with new marks.
+      if (prefetched !== undefined) this.#prefetched = this.#prefetched!.filter(each => each !== prefetched)
       // Report a miss only on file systems that support RWF_NOWAIT. On others, answer "unknown": ZFS, for example, has
       // its own cache, which mincore cannot see.
       return isResident === false && hasNoWait ? false : null
@@ -93,6 +121,52 @@ export class CachedPages {
     this.#confirmedUntil = until
     this.#confirmedAt = now
     return true
+  }
+
+  /**
+   * Lets a thread read through the range, and returns whether `has` confirms it afterwards. The thread goes on through
+   * the pages that the kernel has read ahead. So a sequential reader needs few prefetches, and a random one causes no
+   * extra I/O.
+   */
+  async prefetch(descriptor: number, size: number, position: number, length: number): Promise<boolean> {
+    const calls = loadLinuxCalls()
+    if (calls === null || this.#hasOwnCache) return false
+    const hasNoWait = this.#takesNoWait(calls, descriptor)
+    const cachedEnd = estimateCachedEnd(
+      calls,
+      descriptor,
+      position,
+      Math.min(size, position + STEP_BYTES_MAX),
+      hasNoWait,
+    )
+    const until = Math.min(size, Math.max(position + length, cachedEnd))
+    this.beginDeviceRead()
+    try {
+      for (let at = position; at < until; ) {
+        const count = await offLoop('prefetch', descriptor, at, until - at)
+        if (count === 0) return false
+        at += count
+      }
+    } catch {
+      // The caller falls back to an ordinary read, which reports any real error.
+      return false
+    } finally {
+      this.endDeviceRead()
+    }
+    this.#remember(position, until)
+    const isCached = this.has(descriptor, size, position, length)
+    this.#hasOwnCache = isCached === null
+    return isCached === true
+  }
+
+  /** Remembers a prefetched range. It replaces the range that it continues, so each reader needs only one. */
+  #remember(position: number, until: number): void {
+    const at = uptimeMs()
+    const ranges = this.#prefetched?.filter(each => at - each.at < PREFETCHED_MS) ?? []
+    const earlier = ranges.find(each => each.from <= position && position <= each.until && each.until <= until)
+    // Keep the end of the earlier range: the search for an offset begins at an index entry before it.
+    const from = earlier === undefined ? position : Math.max(earlier.from, position - STEP_BYTES_MAX)
+    this.#prefetched = [{ from, until, at }, ...ranges.filter(each => each !== earlier).slice(0, PREFETCHED_MAX - 1)]
   }
 
   /** Reads a range that `has` reported as cached. Returns 0 if its first page has since been evicted. */
@@ -136,21 +210,20 @@ function areSamplesThere(end: number, limit: number, isThere: (position: number)
   return true
 }
 
-/** Asks cachestat whether `[position, end)` and some later pages are cached. Returns null if the call fails. */
-function areCounted(calls: LinuxCalls, descriptor: number, size: number, position: number, end: number) {
+/** Asks cachestat whether `[position, end)` and samples up to `limit` are cached. Returns null if it fails. */
+function areCounted(calls: LinuxCalls, descriptor: number, position: number, end: number, limit: number) {
   const { pageBytes } = calls
   const count = calls.countCached(descriptor, position, end - position)
   if (count < 0) return null
   if (count < Math.ceil(end / pageBytes) - Math.floor(position / pageBytes)) return false
-  const limit = Math.min(size, end + AHEAD_BYTES_MAX)
   return areSamplesThere(end, limit, sample => calls.countCached(descriptor, sample, 1) > 0)
 }
 
-/** Asks mincore whether `[position, end)` and some later pages are cached. Returns null if the call fails. */
-function areResident(calls: LinuxCalls, descriptor: number, size: number, position: number, end: number) {
+/** Asks mincore whether `[position, end)` and samples up to `limit` are cached. Returns null if it fails. */
+function areResident(calls: LinuxCalls, descriptor: number, position: number, end: number, limit: number) {
   const { pageBytes } = calls
   const start = position - (position % pageBytes)
-  const mappedBytes = Math.min(size, end + AHEAD_BYTES_MAX) - start
+  const mappedBytes = limit - start
   const address = calls.map(descriptor, start, mappedBytes)
   if (address < 0) return null
   try {
@@ -166,6 +239,22 @@ function areResident(calls: LinuxCalls, descriptor: number, size: number, positi
   } finally {
     calls.unmap(address, mappedBytes)
   }
+}
+
+/** Estimates where the cached pages from `position` on end, up to `limit`. `mayCount` allows the use of cachestat. */
+function estimateCachedEnd(calls: LinuxCalls, descriptor: number, position: number, limit: number, mayCount: boolean) {
+  const { pageBytes } = calls
+  const start = position - (position % pageBytes)
+  const length = Math.min(limit - start, pages.length * pageBytes)
+  if (length <= 0) return position
+  let count = mayCount ? calls.countCached(descriptor, start, length) : -1
+  if (count >= 0) return start + count * pageBytes
+  const address = calls.map(descriptor, start, length)
+  if (address < 0) return position
+  const isKnown = calls.findResident(address, length, pages) === 0
+  calls.unmap(address, length)
+  for (count = 0; isKnown && count * pageBytes < length && (pages[count]! & 1) === 1; ) count++
+  return start + count * pageBytes
 }
 
 /** Returns monotonic time. It uses `process.uptime`, because test libraries fake the other clocks. */

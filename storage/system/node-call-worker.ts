@@ -27,7 +27,12 @@ const IDLE_MS = 30_000
 const script = `
 const fs = require('node:fs')
 const { parentPort } = require('node:worker_threads')
+let scratch
 function answer(name, parameters) {
+  if (name === 'prefetch') {
+    scratch ??= new Uint8Array(${COPY_BYTES_MAX})
+    return { result: fs.readSync(parameters[0], scratch, 0, Math.min(parameters[2], scratch.length), parameters[1]) }
+  }
   if (name === 'read' && parameters[1] === null) {
     const bytes = new Uint8Array(parameters[3])
     return { bytes, result: fs.readSync(parameters[0], bytes, 0, bytes.length, parameters[4]) }

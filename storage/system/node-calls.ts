@@ -1,13 +1,16 @@
 import fs from 'node:fs'
 import { CallLanes, type PendingSystemCall } from './call-lanes.js'
 import { afterDelay, type NamedCall, NodeCallWorker } from './node-call-worker.js'
+import { loadLinuxCalls } from './node-linux-calls.js'
 import { poolShares } from './node-pool-shares.js'
 
-/** The calls of `node:fs` that run off the event loop, with the arguments and results of their synchronous forms. */
+/** The calls that run off the event loop. All but `prefetch` are those of `node:fs`, in their synchronous forms. */
 interface Calls {
   open(path: string, flags: number, mode: number): number
   close(descriptor: number): void
   read(descriptor: number, target: Uint8Array, offset: number, length: number, position: number): number
+  /** Reads a range into the page cache. It needs the Linux system calls. */
+  prefetch(descriptor: number, position: number, length: number): number
   writev(descriptor: number, chunks: readonly Uint8Array[], position: number): number
   fstat(descriptor: number): { readonly size: number }
   ftruncate(descriptor: number, size: number): void
@@ -89,7 +92,7 @@ class FileCall implements PendingSystemCall, NamedCall {
       this.settle(error, result)
     }
     try {
-      Reflect.apply(fs[this.name], fs, [...this.parameters, end])
+      Reflect.apply(this.name === 'prefetch' ? prefetch : fs[this.name], fs, [...this.parameters, end])
     } catch (error) {
       end(error)
     }
@@ -101,6 +104,15 @@ class FileCall implements PendingSystemCall, NamedCall {
   }
 }
 
+function prefetch(
+  descriptor: number,
+  position: number,
+  length: number,
+  end: (error: null, bytes: number) => void,
+): void {
+  loadLinuxCalls()!.prefetch(descriptor, position, length, bytes => end(null, bytes))
+}
+
 /** Picks a call's queue. Each log directory, and the metadata log, has one each for reads, syncs and the rest. */
 function laneOf({ name, parameters: [file] }: FileCall): string {
   const path = typeof file === 'number' ? (pathsByDescriptor[file] ?? '') : (file as string)
@@ -109,7 +121,7 @@ function laneOf({ name, parameters: [file] }: FileCall): string {
     if (directory.length > place.length && (path === directory || path.startsWith(`${directory}/`))) place = directory
   }
   if (path.startsWith(metadataFolder, place.length)) place += metadataFolder
-  return `${name === 'read' ? name : name.endsWith('sync') ? 'sync' : 'other'} ${place}`
+  return `${name === 'read' || name === 'prefetch' ? 'read' : name.endsWith('sync') ? 'sync' : 'other'} ${place}`
 }
 
 function later(check: () => void): void {

@@ -107,6 +107,10 @@ export class NodeFile implements SystemFile, EvictableFile {
     return Math.max(0, calls.sendFile(socket, this.#descriptor, position, length))
   }
 
+  prefetch(position: number, length: number): Promise<boolean> {
+    return this.#holding(descriptor => this.#cached.prefetch(descriptor, this.size, position, length))
+  }
+
   dropCached(position: number, length: number): void {
     if (this.#descriptor !== NO_DESCRIPTOR) this.#cached.drop(this.#use(), position, length)
   }

@@ -1,3 +1,4 @@
+import { constants as flags, openSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { noteFallback, requireTested } from '#protocol/records/native-package.js'
@@ -39,11 +40,22 @@ export interface LinuxCalls {
   /** mincore: fills `pages` with one byte per mapped page. Bit 0 is set if the page is in memory. */
   findResident(address: number, length: number, pages: Uint8Array): number
   sendFile(socket: number, descriptor: number, position: number, length: number): number
+  /**
+   * Reads a range into the page cache in the thread pool, with sendfile to /dev/null, which copies nothing. Calls `done`
+   * with the number of bytes, which is 0 after an error.
+   */
+  prefetch(descriptor: number, position: number, length: number, done: (bytes: number) => void): void
   /** Sends bytes with MSG_MORE, so that the kernel can put them in one packet with the next send. */
   sendMore(socket: number, bytes: Uint8Array): number
 }
 
-type Call = (...values: (number | Uint8Array | Uint32Array | BigUint64Array)[]) => number | bigint
+type Value = number | number[] | Uint8Array | Uint32Array | BigUint64Array
+
+interface Call {
+  (...values: Value[]): number | bigint
+  /** Makes the call in the thread pool. */
+  async(...values: [...Value[], (error: unknown, result: number | bigint) => void]): void
+}
 
 interface Koffi {
   load(path: null): { func(declaration: string): Call }
@@ -92,12 +104,15 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
   const munmap = libc.func('int munmap(intptr_t, size_t)')
   const mincore = libc.func('int mincore(intptr_t, size_t, void *)')
   const sendfile = libc.func('long sendfile(int, int, void *, size_t)')
+  // Koffi copies an array for a typed pointer, so the thread never uses memory that JavaScript may free.
+  const sendfileAt = libc.func('long sendfile(int, int, int64_t *, size_t)')
   const send = libc.func('long send(int, const void *, size_t, int)')
   const pageBytes = Number(libc.func('int getpagesize()')())
   /** A reused argument buffer. It holds a `struct iovec`, a range for cachestat, or the position for sendfile. */
   const words = new BigUint64Array(new ArrayBuffer(16))
   /** Receives the five 64-bit counters of cachestat. Both supported architectures are little-endian. */
   const counts = new Uint32Array(new ArrayBuffer(40))
+  let devNull: number | undefined
   const checked = (result: number | bigint): number => (result === -1 ? -koffi.errno() : Number(result))
   return {
     pageBytes,
@@ -124,6 +139,12 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
     sendFile(socket, descriptor, position, length) {
       words[0] = BigInt(position)
       return checked(sendfile(socket, descriptor, words, length))
+    },
+    prefetch(descriptor, position, length, done) {
+      devNull ??= openSync('/dev/null', flags.O_WRONLY)
+      sendfileAt.async(devNull, descriptor, [position], length, (error, sent) =>
+        done(error ? 0 : Math.max(0, Number(sent))),
+      )
     },
     sendMore: (socket, bytes) => checked(send(socket, bytes, bytes.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE)),
   }

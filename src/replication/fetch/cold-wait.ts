@@ -94,7 +94,7 @@ export class ColdWait {
     if (this.#moving.delete(load) && load.isRemote) this.#movingRemote--
     this.#bytes += load.bytes
     if (load.isRemote) this.#remoteBytes += load.bytes
-    else this.#loadedBytes += load.bytes
+    else if (!load.isPrefetched) this.#loadedBytes += load.bytes
     this.#hasNews ||= load.error !== null || this.#terms.isFollower
   }
 

@@ -383,7 +383,7 @@ export class FetchHandler {
     if (error instanceof ColdRead) {
       asked.bytes = 0
       if (operation.parameters.isReadCommitted) asked.abortedTransactions = []
-      startLoad(this.loads, asked, asked.topic!.hosted[asked.index]!, operation.parameters)
+      startLoad(this.loads, asked, asked.topic!.hosted[asked.index]!, operation.parameters, true)
       return
     }
     if (!(error instanceof LogError)) this.#options.logger.error({ err: error }, 'reading records failed')

@@ -24,7 +24,7 @@ const LOAD_BYTES_MIN = 16 * 1024
 export class FetchPass {
   /** The unfinished background reads that this fetch needs. */
   readonly pending: FetchLoad[] = []
-  /** The size of all records found so far. `loadedBytes` of them came from background reads of the disk. */
+  /** The size of all records found so far. `loadedBytes` of them are in the buffers of background reads. */
   bytes = 0
   loadedBytes = 0
   /** The bytes of remote records found so far. The next field is the most that pending remote reads can add. */
@@ -93,9 +93,9 @@ export class FetchPass {
     if (wantsRecords && asked.maxBytes > 0 && fetchOffset >= log.localStartOffset && fetchOffset < log.logEndOffset) {
       const known = this.#loads.find(log, parameters, fetchOffset)
       if (known?.isDone === true) this.#discard(known)
-      if (this.#load(asked, partition)) return
+      if (this.#load(asked, partition, false)) return
     }
-    const load = this.#loads.start({ partition, parameters, fetchOffset: -1, bytesMax: 0 })
+    const load = this.#loads.start({ partition, parameters, fetchOffset: -1, bytesMax: 0, mustCopy: false })
     if (load?.isDone === true) this.#discard(load)
     else if (load !== null) this.#await(asked, load)
   }
@@ -161,7 +161,8 @@ export class FetchPass {
     }
     if (load !== undefined) this.#discard(load)
     const locate = (): boolean => locateRecords(asked, log, this.#parameters, limit, minOneBatch)
-    if (++this.#locates > LOCATES_MAX || !readIfCached(log, locate)) this.#load(asked, partition)
+    if (++this.#locates > LOCATES_MAX) this.#load(asked, partition, true)
+    else if (!readIfCached(log, locate)) this.#load(asked, partition, load?.isPrefetched === true)
   }
 
   #take(asked: FetchPartition, load: RecordLoad, limit: number, minOneBatch: boolean): void {
@@ -177,17 +178,17 @@ export class FetchPass {
     this.loadedBytes += asked.bytes
   }
 
-  /** Drops a finished background read that this fetch cannot use. If the read has failed, throws its error. */
+  /** Drops a finished background read that has no buffer for this fetch. If the read has failed, throws its error. */
   #discard(load: RecordLoad): void {
     this.#loads.drop(load)
     if (load.error !== null) throw load.error
   }
 
   /** Starts to load the records. Returns false if the response has no room for them, or the directory is too busy. */
-  #load(asked: FetchPartition, partition: Partition): boolean {
+  #load(asked: FetchPartition, partition: Partition, mustCopy: boolean): boolean {
     const taken = this.bytes + (this.#expected?.get(partition.log.io) ?? 0)
     if (taken > 0 && taken >= this.#bytesMax) return false
-    const load = startLoad(this.#loads, asked, partition, this.#parameters)
+    const load = startLoad(this.#loads, asked, partition, this.#parameters, mustCopy)
     if (load !== null) this.#await(asked, load)
     return load !== null
   }
@@ -225,11 +226,12 @@ export function startLoad(
   asked: FetchPartition,
   partition: Partition,
   parameters: FetchParameters,
+  mustCopy: boolean,
 ): RecordLoad | null {
   // Ask for no more than the size of the log. Small loads reserve little memory, so more of them can run at once.
   const available = Math.max(LOAD_BYTES_MIN, partition.log.size)
   const bytesMax = Math.max(1, Math.min(asked.maxBytes, parameters.maxBytes, loads.loadBytesMax, available))
-  return loads.start({ partition, parameters, fetchOffset: asked.fetchOffset, bytesMax })
+  return loads.start({ partition, parameters, fetchOffset: asked.fetchOffset, bytesMax, mustCopy })
 }
 
 /** Estimates the bytes from the fetch offset to the end of the log, from the average size of a record. */

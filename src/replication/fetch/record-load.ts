@@ -21,12 +21,20 @@ export interface LoadRequest {
   readonly fetchOffset: number
   /** The size limit, which the first batch may exceed. With 0, only the log's epochs and producer state are read. */
   readonly bytesMax: number
+  /** Whether the records must be read into a buffer, because the fetch cannot take them from the page cache. */
+  readonly mustCopy: boolean
 }
+
+/** Fewer bytes than this are copied, which is cheaper than locating them again after a prefetch. */
+const PREFETCH_BYTES_MIN = 32 * 1024
 
 /**
  * A background read of one partition, for a fetch whose data is not in the page cache. It reads the log's epochs and
  * producer state, the indexes and the records. A load outlives its request: if the fetch is answered first, the next
  * fetch of the same offset picks up the result.
+ *
+ * Where the system allows it, a load only prefetches the records into the page cache, and the fetch then sends them like
+ * any cached records. If they are evicted before that, a second load copies them, so a fetch always makes progress.
  */
 export class RecordLoad {
   readonly isRemote = false
@@ -42,6 +50,8 @@ export class RecordLoad {
   /** The buffer that holds the records, from position 0. The field `bytes` is their length. */
   buffer: Buffer | null = null
   bytes = 0
+  /** Whether the records were brought into the page cache instead of `buffer`. */
+  isPrefetched = false
   /** The reference count of `buffer`: one for the load's queue, and one for each response that is sending it. */
   owners = 1
   abortedTransactions: readonly AbortedTransaction[] = []
@@ -59,7 +69,7 @@ export class RecordLoad {
     this.wantedAt = now
   }
 
-  /** Reads the records into a buffer from `allocate`, which the caller frees. A failure is stored in `error`. */
+  /** Prefetches the records, or reads them into a buffer from `allocate`, which the caller frees. Never rejects. */
   async run(allocate: (bytes: number) => Buffer): Promise<void> {
     const { log } = this
     const location = this.#location
@@ -67,10 +77,14 @@ export class RecordLoad {
       if (!log.isHistoryLoaded) await log.readWithoutBlocking(() => log.isClosed || log.loadHistory())
       if (this.request.bytesMax === 0 || !(await log.readWithoutBlocking(() => this.#locate()))) return
       if (!this.#isIntact) return
-      this.buffer = allocate(location.length)
-      const read = await log.readIntoAsync(location, this.buffer, 0)
-      if (read !== location.length) throw shortRead(read, location.length)
-      this.bytes = read
+      const mayPrefetch = !this.request.mustCopy && location.length >= PREFETCH_BYTES_MIN
+      this.isPrefetched = mayPrefetch && (location.isRecent || (await log.prefetch(location)))
+      if (!this.isPrefetched) {
+        this.buffer = allocate(location.length)
+        const read = await log.readIntoAsync(location, this.buffer, 0)
+        if (read !== location.length) throw shortRead(read, location.length)
+      }
+      this.bytes = location.length
     } catch (error) {
       // Ignore the error if the log has changed during the read. The fetch then reads the log again.
       if (this.#isIntact) this.error = error
@@ -102,9 +116,9 @@ export class RecordLoad {
     return segment === null || (!segment.isRemoved && !isOutdated(this.#location))
   }
 
-  /** Whether this finished load can serve a fetch that may read up to the offset `bound`. */
+  /** Whether the buffer of this finished load can serve a fetch that may read up to the offset `bound`. */
   answers(bound: number): boolean {
-    if (!this.#isIntact) return false
+    if (this.isPrefetched || !this.#isIntact) return false
     // The read may be empty because compaction removed all records up to `#bound`. A higher bound could find records.
     return this.bytes > 0 ? bound >= this.#bound : bound === this.#bound
   }
