@@ -78,6 +78,18 @@ export interface DiskThreads {
   space(path: string): Promise<{ totalBytes: number; usableBytes: number }>
   /** Reads the start of a file from the device, and not from the page cache, if the file system allows that. */
   probe(path: string): Promise<void>
+  /** Creates the GroupWriter of one log directory; null if this runtime has none. */
+  groupWriter?(): GroupWriter | null
+}
+
+/** Appends to many files with one hand-over to a thread. */
+export interface GroupWriter {
+  /** Announces an append that could join a group. Returns whether the writer is ready for groups. */
+  offer(): boolean
+  /** Like `DiskThreads.append`, but the write begins with the next `flush`. The file must not be evicted. */
+  append(file: File, chunks: readonly Uint8Array[]): Promise<void>
+  /** Writes the group. After an error, its remaining appends fail too. Never rejects, and only one may run at a time. */
+  flush(): Promise<void>
 }
 
 export interface OpenOptions {

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert'
-import { isMissing } from '../disk.js'
+import { type File, type GroupWriter, isMissing } from '../disk.js'
 import { deletedSuffix, logSuffix } from '../file-names.js'
-import type { QueueContext } from './queue-context.js'
+import { type QueueContext, systemError } from './queue-context.js'
 import { StoredFile } from './stored-file.js'
 import type { StoredName } from './stored-name.js'
 import type { FolderLane, QueuedOperation } from './write-queue.js'
@@ -22,8 +22,10 @@ interface Piece {
 const PIECES_MAX = 512
 /** The minimum size of an append that uses a pooled buffer. A smaller append would waste most of the buffer. */
 const BORROWED_BYTES_MIN = 12 * 1024
+/** A larger append gets a thread of its own, because a group would copy it again. */
+const GROUPED_BYTES_MAX = 256 * 1024
 /** Once the device is fast again, up to this many queued bytes are written on the event loop to empty the queue. */
-const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
+const CATCH_UP_BYTES_MAX = 8 * 1024 * 1024
 
 /**
  * The in-memory view of a file, including queued appends (the pieces). All handles of the file share it.
@@ -175,7 +177,12 @@ export class FileState {
       last.pieces.push(piece)
     } else {
       const pieces = [piece]
-      const operation = { ...this.#operation('write', () => this.#write(pieces)), pieces }
+      const operation = {
+        kind: 'write' as const,
+        run: (writer: GroupWriter | null) => this.#write(pieces, writer),
+        fitsGroup: () => this.stored.file !== null && lengthOf(pieces) <= GROUPED_BYTES_MAX,
+        pieces,
+      }
       this.#add(operation, heldBytes)
       this.#append = operation
     }
@@ -197,30 +204,43 @@ export class FileState {
     return { position, bytes, borrowed, length }
   }
 
-  async #write(pieces: readonly Piece[]): Promise<void> {
-    const { threads, now } = this.#context
+  async #write(pieces: readonly Piece[], writer: GroupWriter | null): Promise<void> {
     if (this.#append?.pieces === pieces) this.#append = null
-    await this.stored.use(async file => {
-      // Refuse to append if the file has an unexpected size: the bytes would land at the wrong position.
-      if (file.size !== pieces[0]!.position) {
-        const text = `EIO: the file has ${file.size} bytes instead of ${pieces[0]!.position}, '${file.path}'`
-        throw Object.assign(new Error(text), { code: 'EIO' })
-      }
-      const chunks = pieces.map(({ bytes }) => bytes)
-      // If the device is fast, write a small backlog on the event loop, so that later appends can bypass the queue.
-      // Under steady load the queue would otherwise never empty, as new appends arrive during each asynchronous write.
-      const last = pieces[pieces.length - 1]!
-      const isSmall = last.position + last.bytes.length - file.size <= CATCH_UP_BYTES_MAX
-      if (!this.#context.isFast || !isSmall || this.#lane.length > 1) return threads.append(file, chunks)
-      const startedAt = now()
-      file.append(chunks)
-      this.#context.onInlineAppend(startedAt, now())
-    })
+    try {
+      const { file } = this.stored
+      await (file === null
+        ? this.stored.use(opened => this.#writeTo(opened, pieces, null))
+        : this.#writeTo(file, pieces, writer))
+      this.#onWritten(pieces)
+    } finally {
+      this.#onChanged()
+    }
+  }
+
+  #writeTo(file: File, pieces: readonly Piece[], writer: GroupWriter | null): Promise<void> {
+    const { threads, now, isFast } = this.#context
+    // Refuse to append if the file has an unexpected size: the bytes would land at the wrong position.
+    if (file.size !== pieces[0]!.position) {
+      throw systemError('EIO', `the file has ${file.size} bytes instead of ${pieces[0]!.position}`, file.path)
+    }
+    const chunks = pieces.map(({ bytes }) => bytes)
+    // If the device is fast, write a small backlog on the event loop, so that later appends can bypass the queue.
+    // Under steady load the queue would otherwise never empty, as new appends arrive during each asynchronous write.
+    if (!isFast || lengthOf(pieces) > CATCH_UP_BYTES_MAX || this.#lane.length > 1)
+      return (writer ?? threads).append(file, chunks)
+    const startedAt = now()
+    file.append(chunks)
+    this.#context.onInlineAppend(startedAt, now())
+    return Promise.resolve()
+  }
+
+  #onWritten(pieces: readonly Piece[]): void {
+    const nowMs = this.#context.now()
     const kept = pieces.filter(({ length }) => length > 0)
     this.#pieces.splice(0, kept.length)
     for (const { borrowed } of pieces) if (borrowed !== null) this.#context.buffers!.give(borrowed)
     const { modifiedMs } = this.stored
-    for (const { length } of kept) this.stored.grow(length, now())
+    for (const { length } of kept) this.stored.grow(length, nowMs)
     // `grow` resets the modification time, so restore any time that `setModifiedTime` has set meanwhile.
     this.stored.modifiedMs = modifiedMs
   }
@@ -290,7 +310,14 @@ export class FileState {
   }
 
   #change(kind: QueuedOperation['kind'], run: () => Promise<void>): void {
-    this.#add(this.#operation(kind, run), 0)
+    const runAndCount = async (): Promise<void> => {
+      try {
+        await run()
+      } finally {
+        this.#onChanged()
+      }
+    }
+    this.#add({ kind, run: runAndCount }, 0)
   }
 
   #add(operation: QueuedOperation, bytes: number): void {
@@ -299,17 +326,14 @@ export class FileState {
     this.stored.hold()
   }
 
-  #operation(kind: QueuedOperation['kind'], run: () => Promise<void>): QueuedOperation {
-    return {
-      kind,
-      run: async () => {
-        try {
-          await run()
-        } finally {
-          this.#changes--
-          this.stored.release()
-        }
-      },
-    }
+  #onChanged(): void {
+    this.#changes--
+    this.stored.release()
   }
+}
+
+/** The number of bytes that the pieces of one append write. */
+function lengthOf(pieces: readonly Piece[]): number {
+  const last = pieces[pieces.length - 1]!
+  return last.position + last.bytes.length - pieces[0]!.position
 }

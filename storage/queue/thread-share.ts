@@ -1,3 +1,4 @@
+import type { AppendGroups } from './append-groups.js'
 import { Limiter } from './limiter.js'
 
 /** Runs one kind of disk operation off the event loop with limited concurrency, and times each operation. */
@@ -44,4 +45,6 @@ export interface ThreadShares {
   readonly write: ThreadShare
   readonly read: ThreadShare
   readonly sync: ThreadShare
+  /** Lets appends share one of the threads of `write`. */
+  readonly groups?: AppendGroups
 }

@@ -1,11 +1,15 @@
 import { type Deferred, deferred } from '../control-flow.js'
+import type { GroupWriter } from '../disk.js'
 import type { ThreadShares } from './thread-share.js'
 
 /** One change to a file or folder, waiting in the write queue. */
 export interface QueuedOperation {
   /** Selects the thread limit that applies. A 'wait' only waits for another folder's queue, and needs no thread. */
   readonly kind: 'write' | 'sync' | 'wait'
-  readonly run: () => Promise<unknown>
+  /** Runs the operation. It gets a `writer` only if `fitsGroup` has just returned true, and must use it at once. */
+  readonly run: (writer: GroupWriter | null) => Promise<unknown>
+  /** Whether the operation is an append that can be written together with those of other folders. */
+  readonly fitsGroup?: () => boolean
 }
 
 interface Entry {
@@ -192,15 +196,18 @@ export class WriteQueue {
 
   #run({ shares, isLong }: FolderLane, entry: Entry): Promise<unknown> {
     const { operation } = entry
-    if (operation.kind === 'wait') return operation.run()
-    const start = (): Promise<unknown> => {
+    if (operation.kind === 'wait') return operation.run(null)
+    const start = (writer: GroupWriter | null = null): Promise<unknown> => {
       // Another lane may have failed while this operation waited for a thread.
-      if (this.failure !== null) throw this.failure
+      if (this.failure !== null) return Promise.reject(this.failure)
       entry.isStarted = true
-      return operation.run()
+      return operation.run(writer)
     }
     // This sync blocks the appends behind it in the lane, so it has priority over background syncs.
     if (operation.kind === 'sync') return shares.sync.run(start, true)
+    const { fitsGroup } = operation
+    if (fitsGroup !== undefined && !isLong && shares.groups !== undefined)
+      return shares.groups.run({ fitsGroup, start }, this.#busy.size)
     // Short lanes have priority, so that an append stays fast while thousands of logs roll.
     return shares.write.run(start, !isLong)
   }

@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads'
 import type { CallWorker } from './call-lanes.js'
 
-/** A call to an asynchronous `node:fs` function: the function's name and its arguments. */
+/** A call for a worker: the name of a `node:fs` function, 'prefetch' or 'writeAll', and its arguments. */
 export interface NamedCall {
   readonly name: string
   readonly parameters: readonly unknown[]
@@ -28,7 +28,15 @@ const script = `
 const fs = require('node:fs')
 const { parentPort } = require('node:worker_threads')
 let scratch
+function writeAll(bytes, plan) {
+  for (let index = 0, start = 0; index < plan.length; index += 3) {
+    const descriptor = plan[index], position = plan[index + 1], length = plan[index + 2]
+    for (let done = 0; done < length; ) done += fs.writeSync(descriptor, bytes, start + done, length - done, position + done)
+    start += length
+  }
+}
 function answer(name, parameters) {
+  if (name === 'writeAll') return { result: writeAll(...parameters) }
   if (name === 'prefetch') {
     scratch ??= new Uint8Array(${COPY_BYTES_MAX})
     return { result: fs.readSync(parameters[0], scratch, 0, Math.min(parameters[2], scratch.length), parameters[1]) }

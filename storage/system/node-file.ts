@@ -151,10 +151,10 @@ export class NodeFile implements SystemFile, EvictableFile {
     this.#grow(length)
   }
 
-  appendAsync(chunks: readonly Uint8Array[]): Promise<void> {
+  appendAsync(chunks: readonly Uint8Array[], write = writeOffLoop): Promise<void> {
     return this.#holding(async descriptor => {
       try {
-        this.#grow(await writeOffLoop(descriptor, chunks, this.size))
+        this.#grow(await write(descriptor, chunks, this.size))
       } catch (error) {
         // Remove the partial write. If that fails too, report only the error of the write.
         await offLoop('ftruncate', descriptor, this.size).catch(() => {})

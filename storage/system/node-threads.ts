@@ -4,6 +4,7 @@ import { offLoop } from './node-calls.js'
 import { flagsOf, openOffLoop } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
 import { secondsOf, spaceOf } from './node-files.js'
+import { NodeGroupWriter } from './node-group-writer.js'
 
 /** Creates the asynchronous disk operations that a write queue uses. Opened files are tracked in `table`. */
 export function nodeThreads(table: FileTable): DiskThreads {
@@ -20,6 +21,8 @@ export function nodeThreads(table: FileTable): DiskThreads {
     setModifiedTime: (path, timeMs) => offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)),
     space: async path => spaceOf(await offLoop('statfs', path)),
     probe,
+    // The threads of Deno do not share descriptors.
+    groupWriter: () => (process.versions.deno === undefined ? new NodeGroupWriter() : null),
   }
 }
 

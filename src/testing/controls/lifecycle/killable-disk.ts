@@ -49,6 +49,8 @@ export class KillableDisk {
   #watchedThreads(threads: DiskThreads | null): DiskThreads | null {
     if (threads === null) return null
     const get = (target: DiskThreads, name: keyof DiskThreads) => {
+      // Leave out grouped appends, so that each append passes the check below.
+      if (name === 'groupWriter') return undefined
       if (typeof target[name] !== 'function') return target[name]
       return (...parameters: unknown[]): Promise<unknown> => {
         if (this.#isKilled && name !== 'close') return Promise.reject(killedError())
