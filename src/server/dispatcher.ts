@@ -233,11 +233,10 @@ export class Dispatcher<Services> implements FrameHandler {
   #countResponses(): void {
     if (this.#responded.length === 0) return
     const elapsed = this.#clock.now() - this.#startedAt
-    for (const entry of this.#responded) {
+    for (let entry = this.#responded.pop(); entry !== undefined; entry = this.#responded.pop()) {
       count(entry.counters, entry.responsesNow, elapsed)
       entry.responsesNow = 0
     }
-    this.#responded.length = 0
   }
 
   #runRaw(entry: Entry<Services>, handler: RawHandler<Services>, request: CurrentRequest): void {

@@ -18,6 +18,9 @@ import type { Syncer } from './syncer.js'
 const GATHERED_PIECES_MAX = 1024
 const GATHERED_BYTES_MAX = 64 * 1024 * 1024
 
+/** After a write of more pieces than this, their arrays are freed, so that an idle log needs little memory. */
+const KEPT_PIECES_MAX = 16
+const NO_BYTES = Buffer.alloc(0)
 /** The Appender's leader epoch before any append. It cannot be -1, because legacy batches have that epoch. */
 const NO_EPOCH = -2
 
@@ -42,9 +45,11 @@ export class Appender {
     needsSync: false,
     isQueued: false,
   }
-  readonly #buffers: Buffer[] = []
-  readonly #starts: number[] = []
-  readonly #ends: number[] = []
+  /** The staged byte ranges are the first `#pieces` entries of these arrays. Shortening an array would be slow. */
+  #pieces = 0
+  #buffers: Buffer[] = []
+  #starts: number[] = []
+  #ends: number[] = []
   #bytes = 0
   /** The log end offset after the next write. */
   #stagedEnd = 0
@@ -71,7 +76,7 @@ export class Appender {
     if (environment.failure !== null) throw environment.offlineError()
     if (isClosed) throw this.#state.closedError()
     if (end <= start) throw new Error(`Empty append to ${name}`)
-    if (this.#buffers.length >= GATHERED_PIECES_MAX || this.#bytes >= GATHERED_BYTES_MAX) this.write()
+    if (this.#pieces >= GATHERED_PIECES_MAX || this.#bytes >= GATHERED_BYTES_MAX) this.write()
     if (!this.#isReady) this.#prepare()
     if (this.#bytes === 0) this.#stagedEnd = this.#state.logEndOffset
     try {
@@ -88,7 +93,7 @@ export class Appender {
 
   /** Writes the staged batches. After an error none of them is in the log, and the directory is offline. */
   write(): void {
-    const pieces = this.#buffers.length
+    const pieces = this.#pieces
     if (pieces === 0) return
     const state = this.#state
     const { environment, active: segment } = state
@@ -97,8 +102,7 @@ export class Appender {
       if (environment.failure !== null) throw environment.offlineError()
       if (segment.file.size !== segment.size) throw new Error(`${segment.file.path} does not have the expected size`)
       if (pieces === 1) segment.file.appendFrom(this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
-      else
-        segment.file.append(this.#buffers.map((piece, index) => piece.subarray(this.#starts[index], this.#ends[index])))
+      else segment.file.append(this.#views())
       for (const transaction of this.#aborted) segment.aborted.append(transaction)
     } catch (error) {
       this.#undo(segment)
@@ -246,9 +250,10 @@ export class Appender {
     // Decide now whether the write will be queued. The response is built before the write happens, and must be held
     // back if the write is only queued.
     if (this.#bytes === 0) this.#isQueued = this.#state.active.file.reserveInline?.() === false
-    this.#buffers.push(buffer)
-    this.#starts.push(start)
-    this.#ends.push(end)
+    const index = this.#pieces++
+    this.#buffers[index] = buffer
+    this.#starts[index] = start
+    this.#ends[index] = end
     this.#bytes += end - start
     this.#stagedEnd = stagedEnd
     this.#syncer.noteAppend(nowMs)
@@ -307,10 +312,18 @@ export class Appender {
     return info
   }
 
+  #views(): Uint8Array[] {
+    const views = new Array<Uint8Array>(this.#pieces)
+    for (let index = 0; index < views.length; index++) {
+      views[index] = this.#buffers[index]!.subarray(this.#starts[index], this.#ends[index])
+    }
+    return views
+  }
+
   #clear(): void {
-    this.#buffers.length = 0
-    this.#starts.length = 0
-    this.#ends.length = 0
+    for (let index = 0; index < this.#pieces; index++) this.#buffers[index] = NO_BYTES
+    if (this.#pieces > KEPT_PIECES_MAX) [this.#buffers, this.#starts, this.#ends] = [[], [], []]
+    this.#pieces = 0
     this.#bytes = 0
     this.#epochsBefore = null
     if (this.#aborted.length > 0) this.#aborted = []

@@ -69,7 +69,8 @@ export class GatheredAppends {
       // Check the log itself too, because it may have failed in an earlier write during this event loop turn.
       failed ||= partition.log.failure !== null
     }
-    partitions.length = 0
+    // Setting the length to 0 would be slower, and would free the array's memory in every turn.
+    while (partitions.length > 0) partitions.pop()
     if (failed) this.#correctResponses()
     this.#forget()
   }

@@ -1,3 +1,4 @@
+import { writeSync } from 'node:fs'
 import net from 'node:net'
 import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import type {
@@ -41,6 +42,9 @@ const WAKING_BYTES = 512
 
 /** `write` returns false when at least this many bytes are waiting. */
 const HIGH_WATER_BYTES = 64 * 1024
+
+/** Bun and Deno have sockets of their own, which must not be bypassed. */
+const WRITES_DIRECTLY = process.versions.bun === undefined && process.versions.deno === undefined
 
 export interface NodeNetworkOptions {
   /** Whether accepted connections use the shared buffer, if this Node.js supports it; true by default. */
@@ -352,6 +356,12 @@ class NodeConnection implements Connection {
       this.#files.add(chunks, done)
       return false
     }
+    const sent = chunks.length === 1 ? this.#writeDirectly(chunks[0]!) : 0
+    if (sent > 0 && sent === chunks[0]!.length) {
+      done?.()
+      if (this.#expects) this.#expectRequest()
+      return true
+    }
     this.#written++
     this.#dones.push(done)
     if (this.#closed || socket.destroyed || !socket.writable) {
@@ -360,7 +370,7 @@ class NodeConnection implements Connection {
       return false
     }
     if (chunks.length === 1) {
-      socket.write(this.#wake(chunks[0]!), this.#onWritten)
+      socket.write(sent > 0 ? chunks[0]!.subarray(sent) : this.#wake(chunks[0]!), this.#onWritten)
     } else {
       socket.cork()
       const last = chunks.length - 1
@@ -381,10 +391,30 @@ class NodeConnection implements Connection {
     return false
   }
 
-  takesFiles(): boolean {
+  /**
+   * Writes a small chunk to the socket's descriptor, and returns the number of bytes that the system took. That skips
+   * the stream of Node.js, which creates a request object and a tick for each write.
+   */
+  #writeDirectly(chunk: Uint8Array): number {
+    if (!WRITES_DIRECTLY || chunk.length >= WAKING_BYTES_MIN) return 0
+    const descriptor = this.#idleDescriptor()
+    try {
+      return descriptor < 0 ? 0 : writeSync(descriptor, chunk, 0, chunk.length)
+    } catch {
+      // The socket is full or broken. The stream waits for room, or reports the error.
+      return 0
+    }
+  }
+
+  /** The descriptor of the socket; negative if it has none, is closed, or has writes that must go first. */
+  #idleDescriptor(): number {
     const socket = this.#socket
-    if (this.#closed || !socket.writable || this.bytesWaiting > 0 || this.#released < this.#written) return false
-    return descriptorOf(socket) >= 0 && loadLinuxCalls() !== null
+    if (this.#closed || !socket.writable || this.bytesWaiting > 0 || this.#released < this.#written) return -1
+    return descriptorOf(socket)
+  }
+
+  takesFiles(): boolean {
+    return this.#idleDescriptor() >= 0 && loadLinuxCalls() !== null
   }
 
   writeFiles(parts: readonly (Uint8Array | FileRange)[], done: () => void): void {
