@@ -50,12 +50,14 @@ export interface DirectoryIo {
   /** The disk for all paths in this directory. All changes of its files must go through this object. */
   readonly disk: Disk
   readonly load: IoLoad
-  /** Whether the device is considered slow, as after a slow append. In 'adaptive' mode, appends are then queued. */
-  isSlow: boolean
+  /** What is known about the device. In 'adaptive' mode, appends are queued while it is 'doubtful'. */
+  device: 'fast' | 'busy' | 'doubtful'
   /** Whether the queue has reached its limit. The limit is not enforced: heavy writers must await `whenRoom`. */
   readonly isFull: boolean
-  /** Called with the duration of each operation that ran off the event loop, and of each slow inline append. */
+  /** Called with the duration of each operation that ran off the event loop. */
   onTime: ((kind: IoKind, elapsedMs: number) => void) | null
+  /** Called when an inline append has blocked the event loop. `device` is already 'doubtful'. */
+  onBlocked: ((elapsedMs: number) => void) | null
 
   /** Whether all operations on a folder, such as `PartitionLog.directoryPath`, have completed. */
   isWritten(folder: string): boolean
@@ -106,10 +108,11 @@ export function inlineIo(disk: Disk): DirectoryIo {
     mode: 'inline',
     disk,
     load: idle,
-    isSlow: false,
+    device: 'fast',
     isFull: false,
     mustNotWait: false,
     onTime: null,
+    onBlocked: null,
     isWritten: () => true,
     whenWritten: () => done,
     whenAllWritten: () => done,

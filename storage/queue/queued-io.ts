@@ -2,6 +2,7 @@ import { metaPropertiesName } from '../directory/meta-properties.js'
 import { type BufferSource, ColdRead, type DirectoryIo, type IoKind, type IoLoad } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import { type FileCalls, type FileSteps, runJobOnThreads } from '../file-job.js'
+import { AppendGroups } from './append-groups.js'
 import { Limiter } from './limiter.js'
 import { type QueueContext, systemError } from './queue-context.js'
 import { QueuedDisk } from './queued-disk.js'
@@ -29,10 +30,8 @@ export interface QueuedIoOptions {
 const dataThreads = { write: 4, read: 8, sync: 4 }
 const metadataThreads = { write: 1, read: 1, sync: 2 }
 
-/** An append on the event loop that takes this long marks the directory as slow. */
+/** An append on the event loop that takes this long is reported with `onBlocked`. */
 const SLOW_APPEND_MS = 50
-/** Once a latency probe has been running for this long, appends go through the queue. */
-const LATE_PROBE_MS = 25
 /** How many calls of `read` may be loading at once. More would evict each other's blocks from the cache. */
 const READERS_MAX = 32
 const METADATA_READERS_MAX = 4
@@ -54,9 +53,10 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly buffers: BufferSource | null
   readonly now: () => number
   readonly wallTime: () => number
-  isSlow = false
+  device: DirectoryIo['device'] = 'fast'
   mustNotWait = false
   onTime: DirectoryIo['onTime'] = null
+  onBlocked: DirectoryIo['onBlocked'] = null
   readonly #path: string
   readonly #data: ThreadShares
   readonly #metadata: ThreadShares
@@ -83,7 +83,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.#path = options.path
     this.#metadataPath = `${options.path}/${options.metadataFolder}`
     this.queue = new WriteQueue(options.onFailure)
-    this.#data = this.#newShares(dataThreads)
+    const data = this.#newShares(dataThreads)
+    const writer = this.threads.groupWriter?.() ?? null
+    this.#data = writer === null ? data : { ...data, groups: new AppendGroups(data.write, writer) }
     this.#metadata = this.#newShares(metadataThreads)
     this.#root = { ...this.#data, sync: this.#newShare('sync', 1) }
     this.#prober = this.#newShare('probe', 1)
@@ -133,14 +135,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
    * a sync commits the file system's journal, which would block the append.
    */
   get isFast(): boolean {
-    if (this.mode !== 'adaptive' || this.isSlow) return false
-    // A segment sync delays other syncs and latency probes even on a fast device. The checks below would then wrongly
-    // treat the device as slow, so skip them.
-    if (this.#data.sync.size > 0) return true
-    if (this.#metadata.sync.size + this.#root.sync.size > 0) return false
-    // Start queuing appends as soon as a latency probe is overdue, even before `isSlow` is set. False alarms are cheap.
-    const { busySince } = this.#prober
-    return busySince === Infinity || this.now() - busySince < LATE_PROBE_MS
+    if (this.mode !== 'adaptive' || this.device === 'doubtful') return false
+    // On a busy device, some sync is running most of the time, and it waits for the device more than for the journal.
+    return this.#metadata.sync.size + this.#root.sync.size === 0 || this.device === 'busy'
   }
 
   get isFull(): boolean {
@@ -149,8 +146,8 @@ export class QueuedIo implements DirectoryIo, QueueContext {
 
   onInlineAppend(startedAt: number, endedAt: number): void {
     if (endedAt - startedAt < SLOW_APPEND_MS) return
-    this.isSlow = true
-    this.onTime?.('write', endedAt - startedAt)
+    this.device = 'doubtful'
+    this.onBlocked?.(endedAt - startedAt)
   }
 
   isWritten(folder: string): boolean {

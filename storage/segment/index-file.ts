@@ -134,6 +134,8 @@ export class IndexFile {
     const file = this.#open()
     if (file.size !== length) file.truncate(length)
     if (this.#pendingCount > 0) {
+      // Bypass the queue if possible, because a queued write makes the following appends of the log wait too.
+      file.reserveInline?.()
       file.appendFrom(this.#pending, 0, this.#pendingCount * this.entryBytes)
       this.#stored += this.#pendingCount
       this.#pendingCount = 0

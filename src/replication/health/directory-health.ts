@@ -15,9 +15,9 @@ const TICK_MS: Millis = 50
 const IDLE_TICK_MS: Millis = 1000
 /** A directory is idle after this long without appends and operations. */
 const ACTIVE_MS: Millis = 200
-/** Once an operation has waited this long, appends go through the write queue for the next QUEUEING_MS. */
-const QUEUE_AFTER_MS: Millis = 100
-const QUEUEING_MS: Millis = 1000
+/** After an append has blocked, appends go through the write queue for 20 times as long, but at most for 30 s. */
+const QUEUEING_FACTOR = 20
+const QUEUEING_MS_MAX: Millis = 30_000
 const SLOW_MS: Millis = 250
 const RECOVERY_MS: Millis = 5000
 /** A health check that is this late indicates a busy event loop. Three late checks count as one punctual check. */
@@ -72,16 +72,14 @@ export class DirectoryHealth {
   #completedAt: Millis = 0
   /** When the device last showed progress by completing a slow sync or probe. Other I/O may only hit the page cache. */
   #progressAt: Millis = 0
-  /** The last times at which an I/O wait reached QUEUE_AFTER_MS, SLOW_MS and half the stall timeout, respectively. */
-  #delayedAt: Millis = -Infinity
+  #queuesUntil: Millis = -Infinity
+  /** The last times at which an I/O wait reached SLOW_MS and half the stall timeout, respectively. */
   #slowAt: Millis = -Infinity
   #stuckAt: Millis = -Infinity
   #tickAt: Millis
   #usedAt: Millis = -Infinity
   #nextProbeAt: Millis
   #isIdle = true
-  /** Whether a probe has completed since the directory became active. */
-  #isChecked = false
 
   /** The directory is stalled after `limitMs` without progress. */
   constructor(limitMs: Millis, now: Millis) {
@@ -92,11 +90,12 @@ export class DirectoryHealth {
   }
 
   /**
-   * Whether appends must go through the write queue, because a direct write might block the event loop. After an idle
-   * period the disk's state is unknown, so appends are queued until a probe read has completed.
+   * Whether appends must go through the write queue even if probes are answered in time. The rare probes of an idle
+   * directory prove too little, and a file system that blocks writes may still answer reads.
    */
   get queuesAppends(): boolean {
-    return !this.#isChecked || this.state !== 'healthy' || this.#counted - this.#delayedAt < QUEUEING_MS
+    const blocksWrites = this.#write.ms > 0 || this.#counted < this.#queuesUntil
+    return this.#isIdle || blocksWrites || this.state === 'stalled'
   }
 
   /** How long the oldest pending disk operation has been waiting. */
@@ -118,7 +117,6 @@ export class DirectoryHealth {
     const isWorking = load.writingSince !== Infinity || load.readingSince !== Infinity
     if (hasAppends || isWorking || this.state !== 'healthy') this.#usedAt = now
     this.#isIdle = now - this.#usedAt >= ACTIVE_MS
-    if (this.#isIdle) this.#isChecked = false
     const probes = !isProbing && (!this.#isIdle || now >= this.#nextProbeAt)
     if (probes) this.#nextProbeAt = now + IDLE_TICK_MS
     this.deadline = probes || isProbing ? now + TICK_MS : this.#nextProbeAt
@@ -131,7 +129,6 @@ export class DirectoryHealth {
     // Count only a slow sync or probe as progress of the device. A fast one may never have reached the device.
     const hasWaited = kind === 'sync' ? elapsedMs >= SLOW_MS : this.#probe.sightings >= PUNCTUAL_SIGHTING
     if (hasWaited && (kind === 'sync' || kind === 'probe')) this.#progressAt = this.#counted
-    if (kind === 'probe') this.#isChecked = !this.#isIdle
     if (kind !== 'write' || !this.#isIdle) return false
     // Mark the directory as active. The next tick marks it as idle again unless more records arrive.
     this.#isIdle = false
@@ -142,14 +139,13 @@ export class DirectoryHealth {
 
   /** Records that an append, written directly from the event loop, blocked it for `elapsedMs`. */
   onBlocked(elapsedMs: Millis): void {
-    this.#delayedAt = this.#counted
+    this.#queuesUntil = this.#counted + Math.min(QUEUEING_FACTOR * elapsedMs, QUEUEING_MS_MAX)
     if (elapsedMs >= SLOW_MS) this.#slowAt = this.#counted
   }
 
   #judge(): void {
     const { waitMs } = this
     const counted = this.#counted
-    if (waitMs >= QUEUE_AFTER_MS) this.#delayedAt = counted
     if (waitMs >= SLOW_MS) this.#slowAt = counted
     if (waitMs >= this.#limitMs / 2) this.#stuckAt = counted
     // Keep the state 'stalled' for a while after a stuck operation completes, because the next one may get stuck too.

@@ -2,6 +2,7 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { IoKind } from '#storage/directory-io.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import { DirectoryHealth, type DirectoryState } from './directory-health.js'
+import { InlineGate } from './inline-gate.js'
 
 export type WatchedDirectory = Pick<LogDirectory, 'path' | 'io' | 'offline' | 'isClosed' | 'bytesAppended'>
 
@@ -20,7 +21,7 @@ const SLOW_LOG_MS: Millis = 600_000
 /** The shortest time between two log messages about a stall. */
 const STALL_LOG_MS: Millis = 10_000
 
-/** Runs DirectoryHealth for one log directory: sends the probes, sets `io.isSlow`, and collects metrics. */
+/** Runs DirectoryHealth for one log directory: sends the probes, drives the InlineGate, and collects metrics. */
 export class DirectoryWatch {
   readonly times: Readonly<Record<IoKind, IoTimes>> = {
     write: new IoTimes(),
@@ -34,16 +35,16 @@ export class DirectoryWatch {
   stalls = 0
   readonly #parts: DirectoryWatchParts
   readonly #health: DirectoryHealth
+  readonly #gate: InlineGate
   #timer: Timer | null = null
   #bytesAppended = 0
-  /** The value that this class last gave `io.isSlow`, to notice when the storage layer sets it for a blocked append. */
-  #isSlow = false
   #slowLoggedAt: Millis = -Infinity
   #stallLoggedAt: Millis = -Infinity
 
   constructor(parts: DirectoryWatchParts) {
     this.#parts = parts
     this.#health = new DirectoryHealth(parts.limitMs, parts.clock.now())
+    this.#gate = new InlineGate(parts.directory, parts.clock)
   }
 
   /** How long the oldest pending disk operation has been waiting. */
@@ -53,6 +54,7 @@ export class DirectoryWatch {
 
   start(): void {
     this.#parts.directory.io.onTime = (kind, elapsedMs) => this.#onTime(kind, elapsedMs)
+    this.#parts.directory.io.onBlocked = elapsedMs => this.#onBlocked(elapsedMs)
     this.#tick()
   }
 
@@ -60,18 +62,19 @@ export class DirectoryWatch {
     this.#timer?.cancel()
     this.#timer = null
     this.#parts.directory.io.onTime = null
+    this.#parts.directory.io.onBlocked = null
+    this.#gate.close()
   }
 
   #onTime(kind: IoKind, elapsedMs: Millis): void {
     const { directory, clock } = this.#parts
     this.times[kind].add(elapsedMs)
-    if (directory.io.isSlow && !this.#isSlow) this.#health.onBlocked(elapsedMs)
+    if (kind === 'probe') this.#gate.onAnswer()
     if (this.#health.onCompleted(kind, elapsedMs, clock.now())) {
       this.#bytesAppended = directory.bytesAppended
-      void directory.io.probe()
+      this.#probe()
       this.#arm()
     }
-    this.#steer()
   }
 
   #tick(): void {
@@ -83,18 +86,24 @@ export class DirectoryWatch {
       return
     }
     const { io, bytesAppended } = directory
-    if (io.isSlow && !this.#isSlow) this.#health.onBlocked(0)
     const probes = this.#health.tick(io.load, bytesAppended !== this.#bytesAppended, clock.now())
     this.#bytesAppended = bytesAppended
-    this.#steer()
+    if (this.#health.queuesAppends) this.#gate.close()
     this.#arm()
-    if (probes) void io.probe()
+    if (probes) this.#probe()
     this.#enter(this.#health.state, true)
   }
 
-  #steer(): void {
-    this.#isSlow = this.#health.queuesAppends
-    this.#parts.directory.io.isSlow = this.#isSlow
+  #onBlocked(elapsedMs: Millis): void {
+    this.#health.onBlocked(elapsedMs)
+    this.#gate.close()
+    this.#onTime('write', elapsedMs)
+  }
+
+  #probe(): void {
+    const { io } = this.#parts.directory
+    if (!this.#health.queuesAppends && io.load.probingSince === Infinity) this.#gate.onProbe()
+    void io.probe()
   }
 
   #arm(): void {

@@ -80,8 +80,8 @@ export const IO_MUTANTS: readonly Mutant[] = [
   {
     name: 'lets two directories share one thread for writes',
     file: 'storage/queue/queued-io.js',
-    find: 'this.#data = this.#newShares(dataThreads);',
-    put: 'this.#data = { ...this.#newShares(dataThreads), write: (this.system.one ??= this.#newShare("write", 1)) };',
+    find: 'const data = this.#newShares(dataThreads);',
+    put: 'const data = { ...this.#newShares(dataThreads), write: (this.system.one ??= this.#newShare("write", 1)) };',
     nodes: 1,
     io: 'queued',
     breaks: 'a stalled directory delays only its own requests',

@@ -45,12 +45,12 @@ test('the adaptive mode appends inline only while the directory is fast and the 
   const { io, threads, a, stored } = await stalled('adaptive')
   assert.equal(a.reserveInline!(), true)
   // The reservation holds, because a response may already say that the record is written.
-  io.isSlow = true
+  io.device = 'doubtful'
   a.append([bytes('1')])
   assert.equal(stored('a'), '1')
   assert.equal(a.reserveInline!(), false)
   a.append([bytes('2')])
-  io.isSlow = false
+  io.device = 'fast'
   assert.equal(a.reserveInline!(), false)
   await threads.release()
   assert.deepEqual([stored('a'), a.reserveInline!()], ['12', true])
@@ -58,11 +58,11 @@ test('the adaptive mode appends inline only while the directory is fast and the 
 
 test('under steady load, a directory that is fast again returns to inline appends', async () => {
   const { io, threads, a, stored } = await stalled('adaptive')
-  io.isSlow = true
+  io.device = 'doubtful'
   a.append([bytes('1')])
   await threads.step(() => {
     // The next append arrives while the first one is on its thread.
-    io.isSlow = false
+    io.device = 'fast'
     assert.equal(a.reserveInline!(), false)
     a.append([bytes('2')])
     return 0
@@ -85,24 +85,12 @@ test('appends are queued while the metadata log or a checkpoint is being synced'
   }
 })
 
-test('appends are queued while a probe is late', async () => {
-  const { io, threads, time, a } = await stalled('adaptive')
-  void io.probe()
-  time.now += 24
-  assert.equal(a.reserveInline!(), true)
-  time.now += 1
-  assert.equal(a.reserveInline!(), false)
-  await threads.release()
-  assert.equal(a.reserveInline!(), true)
-})
-
-test('a probe that is late behind the sync of a segment queues no appends', async () => {
-  const { io, disk, threads, time, a, b } = await stalled('adaptive')
+test('on a busy device, a sync of the metadata log queues no appends', async () => {
+  const { io, disk, threads, a, metadata } = await stalled('adaptive')
   disk.holdSyncs()
-  void b.sync()
+  void metadata.sync()
   await threads.step()
-  void io.probe()
-  time.now += 50
+  io.device = 'busy'
   assert.equal(a.reserveInline!(), true)
 })
 
@@ -115,7 +103,7 @@ test('an inline append that takes long marks the directory as slow', async () =>
   }
   a.reserveInline!()
   a.append([bytes('1')])
-  assert.equal(io.isSlow, true)
+  assert.equal(io.device, 'doubtful')
 })
 
 test('after a failed write no later one runs, and all who wait get the error', async () => {

@@ -13,7 +13,7 @@ async function watched() {
   const logger = keepingLogger()
   const running = new Set<{ kind: IoKind; since: number; end: () => void }>()
   const since = (kind: IoKind) => Math.min(...[...running].filter(one => one.kind === kind).map(one => one.since))
-  const device = { probeMs: 1, probes: 0, timersLateMs: 0 }
+  const device = { probeMs: 1, probes: 0, timersLateMs: 0, appendedBytes: 1 }
   const run = (kind: IoKind, ms: number, then = () => {}): void => {
     const end = (): void => {
       if (!running.delete(operation)) return
@@ -48,7 +48,7 @@ async function watched() {
   const watch = new DirectoryWatch({ directory, clock: timers, logger, limitMs: 2000, onStallChange })
   const repeat = (kind: IoKind, ms: number): void => run(kind, ms, () => repeat(kind, ms))
   const append = (): void => {
-    directory.bytesAppended++
+    directory.bytesAppended += device.appendedBytes
     clock.at(clock.now() + 20, append)
   }
   const recover = (): void => {
@@ -69,24 +69,24 @@ async function watched() {
 test('an idle directory is probed once a second, and queues appends until a fresh probe is answered', async () => {
   const { clock, device, io, run } = await watched()
   await clock.advance(5000)
-  assert.deepEqual([device.probes, io.isSlow], [6, true])
+  assert.deepEqual([device.probes, io.device], [6, 'doubtful'])
   run('write', 1)
   await clock.advance(1)
-  assert.deepEqual([device.probes, io.isSlow], [7, true])
+  assert.deepEqual([device.probes, io.device], [7, 'doubtful'])
   await clock.advance(1)
-  assert.equal(io.isSlow, false)
+  assert.equal(io.device, 'fast')
   await clock.advance(500)
-  assert.deepEqual([device.probes, io.isSlow], [7, true])
+  assert.deepEqual([device.probes, io.device], [7, 'doubtful'])
 })
 
-test('a device that stands still makes appends queue within 150 ms, is stalled at the limit, and recovers', async () => {
+test('a device that stands still makes appends queue within 75 ms, is stalled at the limit, and recovers', async () => {
   const { clock, logger, device, io, watch, changes, recover, use } = await watched()
   await use()
-  assert.deepEqual([io.isSlow, watch.state], [false, 'healthy'])
+  assert.deepEqual([io.device, watch.state], ['fast', 'healthy'])
   device.probeMs = Infinity
-  await clock.advance(150)
-  assert.equal(io.isSlow, true)
-  await clock.advance(1800)
+  await clock.advance(75)
+  assert.equal(io.device, 'doubtful')
+  await clock.advance(1875)
   assert.equal(watch.state, 'slow')
   await clock.advance(150)
   assert.equal(watch.state, 'stalled')
@@ -94,9 +94,9 @@ test('a device that stands still makes appends queue within 150 ms, is stalled a
   await clock.advance(1000)
   assert.equal(watch.state, 'stalled')
   await clock.advance(1000)
-  assert.deepEqual([io.isSlow, watch.state], [true, 'slow'])
+  assert.deepEqual([io.device, watch.state], ['fast', 'slow'])
   await clock.advance(4000)
-  assert.deepEqual([io.isSlow, watch.state, changes], [false, 'healthy', ['stalled', 'slow']])
+  assert.deepEqual([io.device, watch.state, changes], ['fast', 'healthy', ['stalled', 'slow']])
   assert.deepEqual(
     logger.lines.map(({ level }) => level),
     ['info', 'warn', 'info'],
@@ -162,7 +162,7 @@ test('a busy or frozen event loop does not look like a slow disk, and does not h
     device.timersLateMs = turnMs
     device.probeMs = 3.5 * turnMs
     await clock.advance(8 * turnMs)
-    assert.deepEqual([watch.state, logger.lines, io.isSlow], ['healthy', [], false])
+    assert.deepEqual([watch.state, logger.lines, io.device], ['healthy', [], 'fast'])
   }
   device.timersLateMs = 300
   device.probeMs = Infinity
@@ -170,15 +170,48 @@ test('a busy or frozen event loop does not look like a slow disk, and does not h
   assert.equal(watch.state, 'stalled')
 })
 
-test('appends stay queued for a second after one has blocked', async () => {
+test('appends stay queued 20 times as long as one has blocked', async () => {
   const { clock, io, watch, use } = await watched()
   await use()
-  io.isSlow = true
-  io.onTime!('write', 60)
+  io.device = 'doubtful'
+  io.onBlocked!(50)
   await clock.advance(900)
-  assert.deepEqual([io.isSlow, watch.state], [true, 'healthy'])
+  assert.deepEqual([io.device, watch.state], ['doubtful', 'healthy'])
   await clock.advance(200)
-  assert.equal(io.isSlow, false)
+  assert.equal(io.device, 'fast')
+})
+
+for (const [traffic, appendedBytes, probeMs, expected] of [
+  ['light', 100_000, 20, 'fast'],
+  ['light', 100_000, 120, 'doubtful'],
+  ['heavy', 1_000_000, 20, 'fast'],
+  ['heavy', 1_000_000, 120, 'busy'],
+  ['heavy', 1_000_000, 600, 'doubtful'],
+] as const) {
+  test(`under ${traffic} traffic, a device whose probes take ${probeMs} ms stays ${expected}`, async () => {
+    const { clock, device, io, use } = await watched()
+    Object.assign(device, { appendedBytes, probeMs })
+    await use()
+    for (let step = 0; step < 500; step++) {
+      await clock.advance(7)
+      assert.equal(io.device, expected)
+    }
+    device.probeMs = Infinity
+    await clock.advance(expected === 'busy' ? 300 : 75)
+    assert.equal(io.device, 'doubtful')
+  })
+}
+
+test('appends are queued while a write hangs, although probes are answered', async () => {
+  const { clock, io, run, use } = await watched()
+  await use()
+  run('write', 1000)
+  await clock.advance(110)
+  assert.equal(io.device, 'doubtful')
+  await clock.advance(880)
+  assert.equal(io.device, 'doubtful')
+  await clock.advance(110)
+  assert.equal(io.device, 'fast')
 })
 
 test('the watch of a directory that fails ends, and with it the stall', async () => {
