@@ -1,6 +1,8 @@
 /**
  * npm run bench -- [options]             compares one broker with Apache Kafka
  * npm run bench -- cluster [options]     compares three nodes with Apache Kafka
+ * npm run bench -- production [options]  compares three nodes with Apache Kafka: TLS, real clients and catch-ups
+ * npm run bench -- volume [options]      compares a node that has 3 GiB with one that has 30 GiB
  * npm run bench -- transactions [options] compares one broker with Apache Kafka, with transactional producers
  * npm run bench -- groups [options]      compares consumer groups, share groups and assignors with Apache Kafka
  * npm run bench -- security [options]    measures TLS, SCRAM, ACLs and quotas
@@ -26,6 +28,7 @@ import { filterBench } from './filter/main.js'
 import { groupsBench } from './groups/main.js'
 import { brokerBench } from './one-broker.js'
 import { plannerBench } from './planner.js'
+import { productionBench } from './production/main.js'
 import { registryBench } from './registry.js'
 import { remoteSegmentsBench } from './remote-segments.js'
 import { scalingBench } from './scaling.js'
@@ -33,6 +36,7 @@ import { securityBench } from './security.js'
 import { testingBench } from './testing/main.js'
 import { tieredBench } from './tiered/main.js'
 import { transactionBench } from './transactions.js'
+import { volumeBench } from './volume/main.js'
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
 
@@ -40,6 +44,8 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(sign
 const args = process.argv.slice(2).filter(arg => arg !== '--write')
 if (args.some(arg => /^--against(=|$)/.test(arg))) await compareWithCommit(args)
 else if (args[0] === 'cluster') await clusterBench(args.slice(1))
+else if (args[0] === 'production') await productionBench(args.slice(1))
+else if (args[0] === 'volume') await volumeBench(args.slice(1))
 else if (args[0] === 'transactions') await transactionBench(args.slice(1))
 else if (args[0] === 'groups') await groupsBench(args.slice(1))
 else if (args[0] === 'security') await securityBench(args.slice(1))

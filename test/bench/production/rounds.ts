@@ -1,0 +1,40 @@
+import { statfsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { Figures, type Row, row } from '../table.js'
+
+export const MIB = 2 ** 20
+
+/** The figures of one round. */
+export type Readings = readonly (readonly [name: string, unit: string, value: number])[]
+
+/** Measures the subjects in turn, in reverse order in every second round. Returns a row of medians for each figure. */
+export async function alternate<Subject extends { readonly name: string }>(
+  work: string,
+  subjects: readonly Subject[],
+  rounds: number,
+  measure: (subject: Subject) => Promise<Readings>,
+): Promise<Row[]> {
+  const figures = new Figures()
+  let readings: Readings = []
+  for (let round = 0; round < rounds; round++) {
+    for (const subject of round % 2 === 0 ? subjects : [...subjects].reverse()) {
+      readings = await measure(subject)
+      for (const [name, , value] of readings) figures.add(name, subject.name, value)
+    }
+  }
+  return readings.map(([name, unit]) => row(work, { name, unit }, figures.of(name)))
+}
+
+export function parsePositive(flag: string, text: string): number {
+  if (Number(text) > 0) return Number(text)
+  throw new Error(`--${flag} must be a positive number, not "${text}"`)
+}
+
+/** Throws unless the temporary folder has room for `mib` MiB. */
+export function requireFreeSpace(mib: number): void {
+  const { bavail, bsize } = statfsSync(tmpdir())
+  const freeMib = (bavail * bsize) / MIB
+  if (freeMib >= mib) return
+  const [needed, free] = [Math.ceil(mib / 1024), Math.floor(freeMib / 1024)]
+  throw new Error(`the benchmark needs ${needed} GiB, but ${tmpdir()} has ${free} GiB free; set TMPDIR to another disk`)
+}
