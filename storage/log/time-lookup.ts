@@ -31,6 +31,7 @@ export function offsetForTime(
       return segment.offsetIndex.lookup(Math.max(indexed, logStartOffset))
     }
     for (const segment of [...state.segments]) {
+      if (segment.isKnownOlderThan(timestamp)) continue
       const from = await state.environment.io.read(() => startIn(segment))
       if (from === -1) continue
       const result = await findRecord(state, segment, from, isBatch, wanted, runJob)

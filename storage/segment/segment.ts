@@ -171,6 +171,11 @@ export class Segment implements IndexOwner {
     return this.#maxTimestampOffset
   }
 
+  /** Whether all batches are older than `timestamp`. Never reads: returns false if the answer is not in memory. */
+  isKnownOlderThan(timestamp: number): boolean {
+    return this.#maxTimestamp >= 0 && this.#maxTimestamp < timestamp
+  }
+
   /** The timestamp that `retention.ms` checks: the max record timestamp, or else the file's modification time. */
   get largestTimestamp(): number {
     const timestamp = this.maxTimestamp

@@ -21,6 +21,18 @@ test('a timestamp is looked up in batches of every codec', async () => {
   assert.deepEqual(await log.offsetOfMaxTimestamp(), { timestamp: 1004, offset: 8, leaderEpoch: 0 })
 })
 
+test('a lookup starts no read for the older segments, even if timestamps are out of order', async context => {
+  const { log } = rig({ segmentBytes: 100 })
+  for (let index = 0; index < 50; index++) put(log, ['a'], { timestamp: index === 20 ? 1030 : 1000 + index })
+  assert.equal(log.state.segments.length, 50)
+  const { mock } = context.mock.method(log.state.environment.io, 'read')
+  assert.equal((await log.offsetForTime(1000, 100))?.offset, 0)
+  const readsOfOneLookup = mock.callCount()
+  assert.equal((await log.offsetForTime(1030, 100))?.offset, 20)
+  assert.equal((await log.offsetForTime(1049, 100))?.offset, 49)
+  assert.equal(mock.callCount(), 3 * readsOfOneLookup)
+})
+
 heapTest('a lookup needs little memory for a batch that inflates to 100 MiB', async () => {
   const { log } = rig({ maxMessageBytes: 10_000_000 })
   const values = Array<string>(100).fill('x'.repeat(1024 * 1024))
