@@ -9,13 +9,13 @@ import { parsePositive } from './rounds.js'
 import { measureTraffic } from './traffic.js'
 
 /*
- * npm run bench -- production [--rounds 3] [--seconds 4] [--warm 50] [--rate 10000] [--mib 2048] [--tls-catch-up]
+ * npm run bench -- production [--rounds 3] [--seconds 4] [--warm 50] [--rate 1000] [--mib 2048] [--tls-catch-up]
  *   [--only WORD,...] [--skip-kafka] [--write]
  *
  * Compares three nodes of Ottla with three of Apache Kafka, with default options and the clients of franz-go.
  *
  * --warm          seconds of work before the rounds of a cluster, for Kafka's compiler; Ottla gets a fifth
- * --rate          records per second of the paced traffic
+ * --rate          records per second of the paced traffic; at a rate that fills all cores, both brokers use the same CPU time
  * --mib           the size of the backlog on which consumers and followers catch up
  * --tls-catch-up  uses TLS for the catch-ups too, so that no broker can use sendfile
  * --only          works whose name contains one of the words: full, paced, alone, without, consumer, follower
@@ -27,7 +27,7 @@ export async function productionBench(args: readonly string[]): Promise<void> {
       rounds: { type: 'string', default: '3' },
       seconds: { type: 'string', default: '4' },
       warm: { type: 'string', default: '50' },
-      rate: { type: 'string', default: '10000' },
+      rate: { type: 'string', default: '1000' },
       mib: { type: 'string', default: '2048' },
       'tls-catch-up': { type: 'boolean', default: false },
       only: { type: 'string', default: '' },

@@ -33,9 +33,11 @@ async function measureRound(deployment: Deployment, rate: number, roundSeconds: 
   await deployment.live.produceDuring(rate, () => pause(RUN_IN_MS))
   const before = deployment.cpuSeconds()
   const { records, seconds, p99Ms } = await deployment.live.produceDuring(rate, () => pause(roundSeconds * 1000))
+  // At full speed, latency only shows the size of the producers' buffers.
   return [
     ['per CPU second of all nodes', '1,000 records', records / 1000 / (deployment.cpuSeconds() - before)],
-    ...(rate === UNLIMITED ? [['throughput', '1,000 records/s', records / 1000 / seconds] as const] : []),
-    ['p99 of producers', 'ms', p99Ms],
+    rate === UNLIMITED
+      ? ['throughput', '1,000 records/s', records / 1000 / seconds]
+      : ['p99 of producers', 'ms', p99Ms],
   ]
 }
