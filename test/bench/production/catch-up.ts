@@ -1,17 +1,17 @@
 import { pause } from '#src/runtime/node/real-time.js'
 import { Backlog } from './backlog.js'
 import { type Setting, withDeployments } from './deployment.js'
-import { alternate, type Readings, requireFreeSpace } from './rounds.js'
+import { measureInTurn, type Readings, requireFreeSpace } from './rounds.js'
 
 /** Records per second of the producers. Almost every record is a request, and the nodes must have time left. */
-const RATE = 500
+const RATE = 250
 
 /** Measures a catch-up alone, because producers would add to its CPU time, and then producers beside catch-ups. */
 export async function measureCatchUps(setting: Setting): Promise<void> {
   const { names, rounds, seconds, backlogMib } = setting
   const works = [
     { name: 'cold follower alone', hasProducers: false, run: replicate },
-    { name: 'producers without a catch-up', hasProducers: true, run: () => pause(seconds * 500).then(() => []) },
+    { name: 'producers without a catch-up', hasProducers: true, run: () => pause((seconds * 1000) / 2).then(() => []) },
     { name: 'producers beside a cold consumer', hasProducers: true, run: consume },
     { name: 'producers beside a cold follower', hasProducers: true, run: replicate },
   ].filter(({ name }) => setting.isWanted(name))
@@ -32,7 +32,7 @@ export async function measureCatchUps(setting: Setting): Promise<void> {
     for (const { name, hasProducers, run } of works) {
       const measure = (backlog: Backlog) =>
         backlog.whileCold(() => (hasProducers ? measureProducers(backlog, run) : run(backlog)))
-      setting.report(await alternate(name, backlogs, rounds, measure))
+      setting.report(await measureInTurn(name, backlogs, rounds, measure))
     }
   })
 }

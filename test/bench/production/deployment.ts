@@ -56,7 +56,7 @@ export class Deployment {
 
   /** The length of a warm-up. The JVM needs much longer than V8 to compile a broker. */
   get warmMs(): number {
-    return (this.#setting.warmSeconds * 1000) / (this.name === 'Kafka' ? 1 : 5)
+    return (this.#setting.warmSeconds * 1000) / (this.name === 'Kafka' ? 1 : 3)
   }
 
   async createLiveTopic(): Promise<void> {

@@ -14,7 +14,7 @@ import { measureTraffic } from './traffic.js'
  *
  * Compares three nodes of Ottla with three of Apache Kafka, with default options and the clients of franz-go.
  *
- * --warm          seconds of work before the rounds of a cluster, for Kafka's compiler; Ottla gets a fifth
+ * --warm          seconds of work before the rounds of a cluster, for Kafka's compiler; Ottla gets a third
  * --rate          records per second of the paced traffic; at a rate that fills all cores, both brokers use the same CPU time
  * --mib           the size of the backlog on which consumers and followers catch up
  * --tls-catch-up  uses TLS for the catch-ups too, so that no broker can use sendfile

@@ -1,5 +1,6 @@
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
+import { turns } from '../alternate.js'
 import { Figures, type Row, row } from '../table.js'
 
 export const MIB = 2 ** 20
@@ -7,8 +8,8 @@ export const MIB = 2 ** 20
 /** The figures of one round. */
 export type Readings = readonly (readonly [name: string, unit: string, value: number])[]
 
-/** Measures the subjects in turn, in reverse order in every second round. Returns a row of medians for each figure. */
-export async function alternate<Subject extends { readonly name: string }>(
+/** Measures the subjects in turn. Returns a row of medians for each figure. */
+export async function measureInTurn<Subject extends { readonly name: string }>(
   work: string,
   subjects: readonly Subject[],
   rounds: number,
@@ -16,11 +17,9 @@ export async function alternate<Subject extends { readonly name: string }>(
 ): Promise<Row[]> {
   const figures = new Figures()
   let readings: Readings = []
-  for (let round = 0; round < rounds; round++) {
-    for (const subject of round % 2 === 0 ? subjects : [...subjects].reverse()) {
-      readings = await measure(subject)
-      for (const [name, , value] of readings) figures.add(name, subject.name, value)
-    }
+  for (const subject of turns(subjects, rounds)) {
+    readings = await measure(subject)
+    for (const [name, , value] of readings) figures.add(name, subject.name, value)
   }
   return readings.map(([name, unit]) => row(work, { name, unit }, figures.of(name)))
 }

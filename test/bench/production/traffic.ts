@@ -1,6 +1,6 @@
 import { pause } from '#src/runtime/node/real-time.js'
 import { type Deployment, type Setting, withDeployments } from './deployment.js'
-import { alternate, type Readings, requireFreeSpace } from './rounds.js'
+import { measureInTurn, type Readings, requireFreeSpace } from './rounds.js'
 
 const GROUPS = 2
 const UNLIMITED = 0
@@ -24,7 +24,9 @@ export async function measureTraffic(setting: Setting): Promise<void> {
       for (const { rate } of [...works].reverse()) await live.produceDuring(rate, () => pause(warmMs / works.length))
     }
     for (const { name, rate } of works) {
-      setting.report(await alternate(name, deployments, rounds, deployment => measureRound(deployment, rate, seconds)))
+      setting.report(
+        await measureInTurn(name, deployments, rounds, deployment => measureRound(deployment, rate, seconds)),
+      )
     }
   })
 }

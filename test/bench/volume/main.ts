@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util'
 import { ottla } from '../brokers.js'
 import { describeRounds, publish } from '../page.js'
-import { alternate, parsePositive, type Readings, requireFreeSpace } from '../production/rounds.js'
+import { measureInTurn, parsePositive, type Readings, requireFreeSpace } from '../production/rounds.js'
 import { compileLoad, formatTable, printRows, type Row, temporaryFolder } from '../table.js'
 import { isSelected } from '../works.js'
 import { FilledNode } from './filled-node.js'
@@ -74,11 +74,11 @@ export async function volumeBench(args: readonly string[]): Promise<void> {
     return readings
   }
   try {
-    report(await alternate(FIRST_CRASH, nodes, 1, fill))
+    report(await measureInTurn(FIRST_CRASH, nodes, 1, fill))
     for (const [name, measure] of works) {
       // The first run is the warm-up.
       for (const node of nodes) await measure(node)
-      report(await alternate(name, nodes, rounds, measure))
+      report(await measureInTurn(name, nodes, rounds, measure))
     }
   } finally {
     for (const node of nodes) await node.stop('SIGKILL')
