@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import vm from 'node:vm'
@@ -28,8 +28,23 @@ const ID_PREFIX = '// '
 const ID_LENGTH = 16
 
 /** The CommonJS wrapper. It has no line break, so that line numbers in stack traces match the file. */
-const OPENING = Buffer.from('(function(exports,require,module,__filename,__dirname){')
-const CLOSING = Buffer.from('\n})')
+const OPENING = '(function(exports,require,module,__filename,__dirname){'
+const CLOSING = '\n})'
+
+/** Fills `target` from the start of a file, and returns it. */
+function readInto(target: Buffer, path: string): Buffer {
+  const descriptor = openSync(path, 'r')
+  try {
+    for (let at = 0; at < target.length; ) {
+      const bytes = readSync(descriptor, target, at, target.length - at, at)
+      if (bytes === 0) throw new Error(`${path} changed while it was read`)
+      at += bytes
+    }
+    return target
+  } finally {
+    closeSync(descriptor)
+  }
+}
 
 /** Loads the scripts of one folder, which `require` each other by './name.cjs'. */
 export class CompiledScripts {
@@ -69,12 +84,19 @@ export class CompiledScripts {
   }
 
   #compile(name: string, path: string): vm.Script {
-    const file = readFileSync(path)
+    // One buffer holds first the text and then the bytecode, because touching new memory takes longer than reading.
+    // The bytecode is about as large as the text. Spare room costs nothing while it is untouched.
+    const end = OPENING.length + statSync(path).size
+    const memory = Buffer.allocUnsafeSlow(2 * end)
+    const file = readInto(memory.subarray(OPENING.length, end), path)
     const id = file.toString('latin1', ID_PREFIX.length, ID_PREFIX.length + ID_LENGTH)
-    const cachePath = path.replace(/cjs$/, `${id}.cache`)
-    const cachedData = existsSync(cachePath) ? readFileSync(cachePath) : undefined
     // Concatenate bytes rather than strings, which V8 would copy into its heap. Scripts are ASCII, so latin1 is safe.
-    const code = Buffer.concat([OPENING, file, CLOSING]).toString('latin1')
+    memory.write(OPENING)
+    const code = memory.toString('latin1', 0, end + memory.write(CLOSING, end))
+    const cachePath = path.replace(/cjs$/, `${id}.cache`)
+    const cacheBytes = statSync(cachePath, { throwIfNoEntry: false })?.size ?? 0
+    const room = cacheBytes <= memory.length ? memory : Buffer.allocUnsafeSlow(cacheBytes)
+    const cachedData = cacheBytes === 0 ? undefined : readInto(room.subarray(0, cacheBytes), cachePath)
     const filename = join(this.#shownFolder, name)
     const script = new vm.Script(code, { filename, ...(cachedData === undefined ? {} : { cachedData }) })
     const isFromCache = cachedData !== undefined && script.cachedDataRejected === false

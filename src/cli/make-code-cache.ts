@@ -1,5 +1,9 @@
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { cachedDataVersionTag, setFlagsFromString } from 'node:v8'
+import { Client } from '../kafka-client/client.js'
+import { getTopics } from '../kafka-client/partitions.js'
+import { Producer } from '../kafka-client/producer.js'
 import { type CompiledScript, CompiledScripts } from './compiled-scripts.js'
 
 // A step of the build: runs a broker from the bundled scripts until it is ready, and saves the bytecode that V8
@@ -16,6 +20,7 @@ await make(new CompiledScripts(folder, 'ottla/dist/bundle', script => compiled.p
 
 async function make(scripts: CompiledScripts): Promise<void> {
   let failure: string | null = 'the broker did not start'
+  const restoreFlags = disableBaselineCompiler()
   const limit = setTimeout(() => {
     giveUp(`the broker was not ready after ${READY_MS_MAX / 1000} s`)
     process.exit()
@@ -23,6 +28,7 @@ async function make(scripts: CompiledScripts): Promise<void> {
   const onReady = async (): Promise<void> => {
     try {
       await runEmbedded(scripts)
+      restoreFlags()
       keep(compiled)
       failure = null
     } catch (error) {
@@ -42,14 +48,53 @@ async function make(scripts: CompiledScripts): Promise<void> {
   if (failure !== null) giveUp(failure)
 }
 
-/** Runs an embedded broker, so that the cache contains its code, too. */
+/**
+ * Turns off Sparkplug, V8's baseline compiler. The cache marks each function that Sparkplug has compiled, and every
+ * start would compile it again at its first call. Returns a function that restores the flags. Call it before saving,
+ * because V8 refuses a cache that was saved with other flags.
+ */
+function disableBaselineCompiler(): () => void {
+  const tag = cachedDataVersionTag()
+  setFlagsFromString('--no-sparkplug')
+  return () => {
+    if (cachedDataVersionTag() !== tag) setFlagsFromString('--sparkplug')
+  }
+}
+
+/** Runs embedded brokers, so that the cache also has their code, and the code for a restart and for a first client. */
 async function runEmbedded(scripts: CompiledScripts): Promise<void> {
   const { startBroker } = scripts.load('library.cjs') as typeof import('../index.js')
-  const broker = await startBroker({ topics: { warm: 1 }, records: { warm: ['record'] } })
+  const seed = { topics: { warm: 1 }, records: { warm: ['record'] } }
+  const broker = await startBroker(seed)
   try {
     await broker.records('warm')
   } finally {
     await broker.close()
+  }
+  // Use the I/O mode of `ottla start`.
+  const options = process.platform === 'win32' ? {} : { 'log.dir.io.mode': 'adaptive' }
+  const restarted = await startBroker({ ...seed, options })
+  try {
+    await restarted.stop()
+    await restarted.start()
+    await produceOverTcp(restarted.port)
+  } finally {
+    await restarted.close()
+  }
+}
+
+/** Writes a record with the unbundled client, whose code therefore stays out of the cache. */
+async function produceOverTcp(port: number): Promise<void> {
+  const bootstrap = [{ host: '127.0.0.1', port }]
+  const security = { tls: null, mechanism: null }
+  const client = new Client({ bootstrap, security, clientId: 'build', timeoutMs: READY_MS_MAX }, () => {})
+  try {
+    const [topic] = await getTopics(client, ['warm'])
+    const producer = await Producer.open(client, topic!, 'none')
+    producer.add({ timestamp: Date.now(), key: null, value: Buffer.from('record') })
+    await producer.flush()
+  } finally {
+    client.close()
   }
 }
 
