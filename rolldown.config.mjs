@@ -36,23 +36,36 @@ const external = ['@node-rs/crc32', 'fs-native-extensions', '@bokuweb/zstd-wasm'
  * are loaded only by the nodes that use them, and so are automatic balancing and tiered storage.
  */
 const brokerModules =
-  /dist\/(protocol|storage)\/|dist\/src\/(?!(cli|kafka-client|object-store|planner|replication\/tiered|serde|services|telemetry|testing|tools)\/|index\.|main\.|broker\/\w+\/start-(balancer|tiering)\.|controller\/balancer\/|security\/(tls|sasl)\/|runtime\/node\/tls)/
+  /dist\/(protocol|storage)\/|dist\/src\/(?!(cli|kafka-client|object-store|planner|replication\/tiered|serde|services|telemetry|testing|tools)\/|index\.|main\.|broker\/\w+\/start-(balancer|tiering)\.|controller\/balancer\/|security\/(tls|sasl)\/|runtime\/(x509\/|node\/(tls|lookup-process)))/
 
 /** Other commands use these, too. As scripts of their own, they would make each start read more files. */
 const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|output|signals)\.js/
 
 /** Small modules that each start needs, but that other scripts use too. */
-const startModules = /dist\/src\/(cli\/node\/(exposure|first-format)|kafka-client\/address|services\/node-servers)\.js/
+const startModules =
+  /dist\/src\/(cli\/node\/(exposure|first-format|host-name|load-config)|kafka-client\/address|services\/node-servers)\.js/
 /** The same for each embedded broker. */
 const dataModules =
   /dist\/src\/(kafka-client\/(leader-requests|partitions)|testing\/controls\/data\/(encoding-input|json-input|operation|record-input|topic-input)|testing\/warnings)\.js/
+
+const EXPORT_GETTER =
+  /^Object\.defineProperty\(exports, "([\w$]+)", \{\s+enumerable: true,\s+get: function\(\) \{\s+return ([\w$]+);\s+\}\s+\}\);$/gm
+const CONSTANT = /(?<=^(?:const|(?:async )?function\*?) )[\w$]+|(?<=^var )[\w$]+(?= = class )/gm
+
+/** Exports constants, functions and classes by assignment. Rolldown defines a getter for each, which slows the start. */
+function withPlainExports(code) {
+  const constants = new Set(code.match(CONSTANT))
+  return code.replace(EXPORT_GETTER, (getter, name, local) =>
+    constants.has(local) ? `exports.${name} = ${local};` : getter,
+  )
+}
 
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {
   name: 'as-scripts',
   generateBundle(_options, bundle) {
     for (const chunk of Object.values(bundle)) {
-      const code = chunk.code.replace(
+      const code = withPlainExports(chunk.code).replace(
         /[\u0080-\uffff]/g,
         character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
       )

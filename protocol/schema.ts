@@ -236,8 +236,30 @@ export interface ApiDefinition<Q extends Fields, R extends Fields> {
   readonly flexible: string
   readonly listeners: readonly ListenerKind[]
   readonly latestVersionUnstable?: boolean
-  readonly request: Q
-  readonly response: R
+  readonly request: () => Q
+  readonly response: () => R
+}
+
+/** A request or response. Its fields are created on first use, because a start needs only a few APIs. */
+class ApiMessage<F extends Fields> implements Message<F> {
+  readonly name: string
+  readonly key: number
+  readonly versions: VersionRange
+  readonly flexible: VersionRange
+  readonly #declare: () => F
+  #fields: F | null = null
+
+  constructor({ name, key, versions, flexible }: Omit<Message, 'fields'>, declare: () => F) {
+    this.name = name
+    this.key = key
+    this.versions = versions
+    this.flexible = flexible
+    this.#declare = declare
+  }
+
+  get fields(): F {
+    return (this.#fields ??= this.#declare())
+  }
 }
 
 /** Declares an API: key, versions, request and response. */
@@ -252,8 +274,8 @@ export function api<const Q extends Fields, const R extends Fields>(definition: 
     flexible,
     listeners: definition.listeners,
     latestVersionUnstable: definition.latestVersionUnstable ?? false,
-    request: { name: `${name}Request`, key, versions, flexible, fields: request },
-    response: { name: `${name}Response`, key, versions, flexible, fields: response },
+    request: new ApiMessage({ name: `${name}Request`, key, versions, flexible }, request),
+    response: new ApiMessage({ name: `${name}Response`, key, versions, flexible }, response),
   }
 }
 

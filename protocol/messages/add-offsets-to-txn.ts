@@ -7,6 +7,6 @@ export const AddOffsetsToTxn = api({
   versions: '0-4',
   flexible: '3+',
   listeners: ['broker'],
-  request: { transactionalId: string, producerId: int64, producerEpoch: int16, groupId: string },
-  response: { throttleTimeMs: int32.default(0), errorCode: int16 },
+  request: () => ({ transactionalId: string, producerId: int64, producerEpoch: int16, groupId: string }),
+  response: () => ({ throttleTimeMs: int32.default(0), errorCode: int16 }),
 })

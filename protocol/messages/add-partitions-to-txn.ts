@@ -16,7 +16,7 @@ export const AddPartitionsToTxn = api({
   versions: '0-5',
   flexible: '3+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     transactions: array(
       struct({
         transactionalId: string,
@@ -30,15 +30,15 @@ export const AddPartitionsToTxn = api({
     v3AndBelowProducerId: int64.versions('0-3'),
     v3AndBelowProducerEpoch: int16.versions('0-3'),
     v3AndBelowTopics: array(AddPartitionsToTxnTopic).versions('0-3'),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16.versions('4+'),
     resultsByTransaction: array(
       struct({ transactionalId: string, topicResults: array(AddPartitionsToTxnTopicResult) }),
     ).versions('4+'),
     resultsByTopicV3AndBelow: array(AddPartitionsToTxnTopicResult).versions('0-3'),
-  },
+  }),
 })
 
 export interface AddPartitionsToTxnRequest extends RequestOf<typeof AddPartitionsToTxn> {}

@@ -19,15 +19,15 @@ export const AddRaftVoter = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['controller', 'broker'],
-  request: {
+  request: () => ({
     clusterId: string.nullable(),
     timeoutMs: int32,
     voterId: int32,
     voterDirectoryId: uuid,
     listeners: array(struct({ name: string, host: string, port: uint16 })),
     ackWhenCommitted: bool.versions('1+').default(true),
-  },
-  response: { throttleTimeMs: int32.default(0), errorCode: int16, errorMessage: string.nullable() },
+  }),
+  response: () => ({ throttleTimeMs: int32.default(0), errorCode: int16, errorMessage: string.nullable() }),
 })
 
 export interface AddRaftVoterRequest extends RequestOf<typeof AddRaftVoter> {}

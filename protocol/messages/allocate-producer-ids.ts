@@ -7,8 +7,13 @@ export const AllocateProducerIds = api({
   versions: '0',
   flexible: '0+',
   listeners: ['controller'],
-  request: { brokerId: int32, brokerEpoch: int64.default(-1) },
-  response: { throttleTimeMs: int32.default(0), errorCode: int16, producerIdStart: int64, producerIdLen: int32 },
+  request: () => ({ brokerId: int32, brokerEpoch: int64.default(-1) }),
+  response: () => ({
+    throttleTimeMs: int32.default(0),
+    errorCode: int16,
+    producerIdStart: int64,
+    producerIdLen: int32,
+  }),
 })
 
 export interface AllocateProducerIdsRequest extends RequestOf<typeof AllocateProducerIds> {}

@@ -7,7 +7,7 @@ export const AlterClientQuotas = api({
   versions: '0-1',
   flexible: '1+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     entries: array(
       struct({
         entity: array(struct({ entityType: string, entityName: string.nullable() })),
@@ -15,8 +15,8 @@ export const AlterClientQuotas = api({
       }),
     ),
     validateOnly: bool,
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     entries: array(
       struct({
@@ -25,7 +25,7 @@ export const AlterClientQuotas = api({
         entity: array(struct({ entityType: string, entityName: string.nullable() })),
       }),
     ),
-  },
+  }),
 })
 
 export interface AlterClientQuotasRequest extends RequestOf<typeof AlterClientQuotas> {}

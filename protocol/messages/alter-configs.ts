@@ -7,7 +7,7 @@ export const AlterConfigs = api({
   versions: '0-2',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     resources: array(
       struct({
         resourceType: int8,
@@ -16,13 +16,13 @@ export const AlterConfigs = api({
       }),
     ),
     validateOnly: bool,
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     responses: array(
       struct({ errorCode: int16, errorMessage: string.nullable(), resourceType: int8, resourceName: string }),
     ),
-  },
+  }),
 })
 
 export interface AlterConfigsRequest extends RequestOf<typeof AlterConfigs> {}

@@ -7,7 +7,7 @@ export const AlterPartitionReassignments = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     timeoutMs: int32.default(60000),
     allowReplicationFactorChange: bool.versions('1+').default(true),
     topics: array(
@@ -16,8 +16,8 @@ export const AlterPartitionReassignments = api({
         partitions: array(struct({ partitionIndex: int32, replicas: array(int32).nullable().default(null) })),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     allowReplicationFactorChange: bool.versions('1+').default(true),
     errorCode: int16,
@@ -28,7 +28,7 @@ export const AlterPartitionReassignments = api({
         partitions: array(struct({ partitionIndex: int32, errorCode: int16, errorMessage: string.nullable() })),
       }),
     ),
-  },
+  }),
 })
 
 export interface AlterPartitionReassignmentsRequest extends RequestOf<typeof AlterPartitionReassignments> {}

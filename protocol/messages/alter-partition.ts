@@ -7,7 +7,7 @@ export const AlterPartition = api({
   versions: '2-3',
   flexible: '0+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     brokerId: int32,
     brokerEpoch: int64.default(-1),
     topics: array(
@@ -25,8 +25,8 @@ export const AlterPartition = api({
         ),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     topics: array(
@@ -45,7 +45,7 @@ export const AlterPartition = api({
         ),
       }),
     ),
-  },
+  }),
 })
 
 export interface AlterPartitionRequest extends RequestOf<typeof AlterPartition> {}

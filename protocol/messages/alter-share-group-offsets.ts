@@ -7,13 +7,13 @@ export const AlterShareGroupOffsets = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     topics: array(
       struct({ topicName: string, partitions: array(struct({ partitionIndex: int32, startOffset: int64 })) }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable().default(null),
@@ -26,5 +26,5 @@ export const AlterShareGroupOffsets = api({
         ),
       }),
     ),
-  },
+  }),
 })

@@ -7,14 +7,14 @@ export const AlterUserScramCredentials = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     deletions: array(struct({ name: string, mechanism: int8 })),
     upsertions: array(struct({ name: string, mechanism: int8, iterations: int32, salt: bytes, saltedPassword: bytes })),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     results: array(struct({ user: string, errorCode: int16, errorMessage: string.nullable() })),
-  },
+  }),
 })
 
 export interface AlterUserScramCredentialsRequest extends RequestOf<typeof AlterUserScramCredentials> {}

@@ -7,13 +7,13 @@ export const ApiVersions = api({
   versions: '0-5',
   flexible: '3+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     clientSoftwareName: string.versions('3+'),
     clientSoftwareVersion: string.versions('3+'),
     clusterId: string.nullable().versions('5+').default(null),
     nodeId: int32.versions('5+').default(-1),
-  },
-  response: {
+  }),
+  response: () => ({
     errorCode: int16,
     apiKeys: array(struct({ apiKey: int16, minVersion: int16, maxVersion: int16 })),
     throttleTimeMs: int32.versions('1+'),
@@ -25,7 +25,7 @@ export const ApiVersions = api({
       .versions('3+')
       .tagged(2),
     zkMigrationReady: bool.versions('3+').tagged(3).default(false),
-  },
+  }),
 })
 
 export interface ApiVersionsRequest extends RequestOf<typeof ApiVersions> {}

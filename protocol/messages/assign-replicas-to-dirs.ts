@@ -7,7 +7,7 @@ export const AssignReplicasToDirs = api({
   versions: '0',
   flexible: '0+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     brokerId: int32,
     brokerEpoch: int64.default(-1),
     directories: array(
@@ -16,8 +16,8 @@ export const AssignReplicasToDirs = api({
         topics: array(struct({ topicId: uuid, partitions: array(struct({ partitionIndex: int32 })) })),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     directories: array(
@@ -28,7 +28,7 @@ export const AssignReplicasToDirs = api({
         ),
       }),
     ),
-  },
+  }),
 })
 
 export interface AssignReplicasToDirsRequest extends RequestOf<typeof AssignReplicasToDirs> {}

@@ -7,7 +7,7 @@ export const BeginQuorumEpoch = api({
   versions: '0-1',
   flexible: '1+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     clusterId: string.nullable().default(null),
     voterId: int32.versions('1+').default(-1),
     topics: array(
@@ -19,8 +19,8 @@ export const BeginQuorumEpoch = api({
       }),
     ),
     leaderEndpoints: array(struct({ name: string, host: string, port: uint16 })).versions('1+'),
-  },
-  response: {
+  }),
+  response: () => ({
     errorCode: int16,
     topics: array(
       struct({
@@ -31,7 +31,7 @@ export const BeginQuorumEpoch = api({
     nodeEndpoints: array(struct({ nodeId: int32, host: string, port: uint16 }))
       .versions('1+')
       .tagged(0),
-  },
+  }),
 })
 
 export interface BeginQuorumEpochRequest extends RequestOf<typeof BeginQuorumEpoch> {}

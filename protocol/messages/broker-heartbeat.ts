@@ -7,7 +7,7 @@ export const BrokerHeartbeat = api({
   versions: '0-2',
   flexible: '0+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     brokerId: int32,
     brokerEpoch: int64.default(-1),
     currentMetadataOffset: int64,
@@ -15,14 +15,14 @@ export const BrokerHeartbeat = api({
     wantShutDown: bool,
     offlineLogDirs: array(uuid).versions('1+').tagged(0),
     cordonedLogDirs: array(uuid).nullable().versions('2+').tagged(1).default(null),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     isCaughtUp: bool.default(false),
     isFenced: bool.default(true),
     shouldShutDown: bool,
-  },
+  }),
 })
 
 export interface BrokerHeartbeatRequest extends RequestOf<typeof BrokerHeartbeat> {}

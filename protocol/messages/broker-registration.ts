@@ -20,7 +20,7 @@ export const BrokerRegistration = api({
   versions: '0-4',
   flexible: '0+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     brokerId: int32,
     clusterId: string,
     incarnationId: uuid,
@@ -30,8 +30,8 @@ export const BrokerRegistration = api({
     isMigratingZkBroker: bool.versions('1+').default(false),
     logDirs: array(uuid).versions('2+'),
     previousBrokerEpoch: int64.versions('3+').default(-1),
-  },
-  response: { throttleTimeMs: int32.default(0), errorCode: int16, brokerEpoch: int64.default(-1) },
+  }),
+  response: () => ({ throttleTimeMs: int32.default(0), errorCode: int16, brokerEpoch: int64.default(-1) }),
 })
 
 export interface BrokerRegistrationRequest extends RequestOf<typeof BrokerRegistration> {}

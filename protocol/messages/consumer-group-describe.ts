@@ -11,8 +11,8 @@ export const ConsumerGroupDescribe = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['broker'],
-  request: { groupIds: array(string), includeAuthorizedOperations: bool },
-  response: {
+  request: () => ({ groupIds: array(string), includeAuthorizedOperations: bool }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     groups: array(
       struct({
@@ -41,5 +41,5 @@ export const ConsumerGroupDescribe = api({
         authorizedOperations: int32.default(-2147483648),
       }),
     ),
-  },
+  }),
 })

@@ -9,7 +9,7 @@ export const ConsumerGroupHeartbeat = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     memberId: string,
     memberEpoch: int32,
@@ -22,8 +22,8 @@ export const ConsumerGroupHeartbeat = api({
     topicPartitions: array(struct({ topicId: uuid, partitions: array(int32) }))
       .nullable()
       .default(null),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable().default(null),
@@ -33,7 +33,7 @@ export const ConsumerGroupHeartbeat = api({
     assignment: struct({ topicPartitions: array(TopicPartitions) })
       .nullable()
       .default(null),
-  },
+  }),
 })
 
 export interface ConsumerGroupHeartbeatRequest extends RequestOf<typeof ConsumerGroupHeartbeat> {}

@@ -19,14 +19,14 @@ export const ControllerRegistration = api({
   versions: '0',
   flexible: '0+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     controllerId: int32,
     incarnationId: uuid,
     zkMigrationReady: bool,
     listeners: array(struct({ name: string, host: string, port: uint16, securityProtocol: int16 })),
     features: array(struct({ name: string, minSupportedVersion: int16, maxSupportedVersion: int16 })),
-  },
-  response: { throttleTimeMs: int32.default(0), errorCode: int16, errorMessage: string.nullable() },
+  }),
+  response: () => ({ throttleTimeMs: int32.default(0), errorCode: int16, errorMessage: string.nullable() }),
 })
 
 export interface ControllerRegistrationRequest extends RequestOf<typeof ControllerRegistration> {}

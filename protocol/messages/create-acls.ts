@@ -7,7 +7,7 @@ export const CreateAcls = api({
   versions: '1-3',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     creations: array(
       struct({
         resourceType: int8,
@@ -19,11 +19,11 @@ export const CreateAcls = api({
         permissionType: int8,
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     results: array(struct({ errorCode: int16, errorMessage: string.nullable() })),
-  },
+  }),
 })
 
 export interface CreateAclsRequest extends RequestOf<typeof CreateAcls> {}

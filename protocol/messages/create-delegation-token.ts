@@ -7,13 +7,13 @@ export const CreateDelegationToken = api({
   versions: '1-3',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     ownerPrincipalType: string.nullable().versions('3+'),
     ownerPrincipalName: string.nullable().versions('3+'),
     renewers: array(struct({ principalType: string, principalName: string })),
     maxLifetimeMs: int64Unbounded,
-  },
-  response: {
+  }),
+  response: () => ({
     errorCode: int16,
     principalType: string,
     principalName: string,
@@ -25,5 +25,5 @@ export const CreateDelegationToken = api({
     tokenId: string,
     hmac: bytes,
     throttleTimeMs: int32.default(0),
-  },
+  }),
 })

@@ -7,17 +7,17 @@ export const CreatePartitions = api({
   versions: '0-3',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     topics: array(
       struct({ name: string, count: int32, assignments: array(struct({ brokerIds: array(int32) })).nullable() }),
     ),
     timeoutMs: int32,
     validateOnly: bool,
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     results: array(struct({ name: string, errorCode: int16, errorMessage: string.nullable().default(null) })),
-  },
+  }),
 })
 
 export interface CreatePartitionsRequest extends RequestOf<typeof CreatePartitions> {}

@@ -19,7 +19,7 @@ export const CreateTopics = api({
   versions: '2-7',
   flexible: '5+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     topics: array(
       struct({
         name: string,
@@ -31,8 +31,8 @@ export const CreateTopics = api({
     ),
     timeoutMs: int32.default(60000),
     validateOnly: bool.default(false),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     topics: array(
       struct({
@@ -56,7 +56,7 @@ export const CreateTopics = api({
           .versions('5+'),
       }),
     ),
-  },
+  }),
 })
 
 export interface CreateTopicsRequest extends RequestOf<typeof CreateTopics> {}

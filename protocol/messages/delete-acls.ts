@@ -7,7 +7,7 @@ export const DeleteAcls = api({
   versions: '1-3',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     filters: array(
       struct({
         resourceTypeFilter: int8,
@@ -19,8 +19,8 @@ export const DeleteAcls = api({
         permissionType: int8,
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     filterResults: array(
       struct({
@@ -41,7 +41,7 @@ export const DeleteAcls = api({
         ),
       }),
     ),
-  },
+  }),
 })
 
 export interface DeleteAclsRequest extends RequestOf<typeof DeleteAcls> {}

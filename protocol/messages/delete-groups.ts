@@ -7,11 +7,11 @@ export const DeleteGroups = api({
   versions: '0-3',
   flexible: '2+',
   listeners: ['broker'],
-  request: { groupsNames: array(string) },
-  response: {
+  request: () => ({ groupsNames: array(string) }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     results: array(
       struct({ groupId: string, errorCode: int16, errorMessage: string.nullable().versions('3+').default(null) }),
     ),
-  },
+  }),
 })

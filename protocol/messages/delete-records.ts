@@ -7,11 +7,11 @@ export const DeleteRecords = api({
   versions: '0-2',
   flexible: '2+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     topics: array(struct({ name: string, partitions: array(struct({ partitionIndex: int32, offset: int64 })) })),
     timeoutMs: int32,
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     topics: array(
       struct({
@@ -19,7 +19,7 @@ export const DeleteRecords = api({
         partitions: array(struct({ partitionIndex: int32, lowWatermark: int64, errorCode: int16 })),
       }),
     ),
-  },
+  }),
 })
 
 export interface DeleteRecordsRequest extends RequestOf<typeof DeleteRecords> {}

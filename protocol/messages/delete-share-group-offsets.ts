@@ -7,13 +7,13 @@ export const DeleteShareGroupOffsets = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: { groupId: string, topics: array(struct({ topicName: string })) },
-  response: {
+  request: () => ({ groupId: string, topics: array(struct({ topicName: string })) }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable().default(null),
     responses: array(
       struct({ topicName: string, topicId: uuid, errorCode: int16, errorMessage: string.nullable().default(null) }),
     ),
-  },
+  }),
 })

@@ -7,11 +7,11 @@ export const DeleteShareGroupState = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     topics: array(struct({ topicId: uuid, partitions: array(struct({ partition: int32 })) })),
-  },
-  response: {
+  }),
+  response: () => ({
     results: array(
       struct({
         topicId: uuid,
@@ -20,5 +20,5 @@ export const DeleteShareGroupState = api({
         ),
       }),
     ),
-  },
+  }),
 })

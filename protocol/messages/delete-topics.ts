@@ -7,12 +7,12 @@ export const DeleteTopics = api({
   versions: '1-6',
   flexible: '4+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     topics: array(struct({ name: string.nullable().default(null), topicId: uuid })).versions('6+'),
     topicNames: array(string).versions('0-5'),
     timeoutMs: int32,
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     responses: array(
       struct({
@@ -22,7 +22,7 @@ export const DeleteTopics = api({
         errorMessage: string.nullable().versions('5+').default(null),
       }),
     ),
-  },
+  }),
 })
 
 export interface DeleteTopicsRequest extends RequestOf<typeof DeleteTopics> {}

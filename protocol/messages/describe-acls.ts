@@ -7,7 +7,7 @@ export const DescribeAcls = api({
   versions: '1-3',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     resourceTypeFilter: int8,
     resourceNameFilter: string.nullable(),
     patternTypeFilter: int8.default(3),
@@ -15,8 +15,8 @@ export const DescribeAcls = api({
     hostFilter: string.nullable(),
     operation: int8,
     permissionType: int8,
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable(),
@@ -28,7 +28,7 @@ export const DescribeAcls = api({
         acls: array(struct({ principal: string, host: string, operation: int8, permissionType: int8 })),
       }),
     ),
-  },
+  }),
 })
 
 export interface DescribeAclsRequest extends RequestOf<typeof DescribeAcls> {}

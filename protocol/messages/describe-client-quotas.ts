@@ -7,11 +7,11 @@ export const DescribeClientQuotas = api({
   versions: '0-1',
   flexible: '1+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     components: array(struct({ entityType: string, matchType: int8, match: string.nullable() })),
     strict: bool,
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable(),
@@ -21,7 +21,7 @@ export const DescribeClientQuotas = api({
         values: array(struct({ key: string, value: float64 })),
       }),
     ).nullable(),
-  },
+  }),
 })
 
 export interface DescribeClientQuotasRequest extends RequestOf<typeof DescribeClientQuotas> {}

@@ -7,12 +7,12 @@ export const DescribeCluster = api({
   versions: '0-2',
   flexible: '0+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     includeClusterAuthorizedOperations: bool,
     endpointType: int8.versions('1+').default(1),
     includeFencedBrokers: bool.versions('2+'),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable().default(null),
@@ -29,7 +29,7 @@ export const DescribeCluster = api({
       }),
     ),
     clusterAuthorizedOperations: int32.default(-2147483648),
-  },
+  }),
 })
 
 export interface DescribeClusterResponse extends ResponseOf<typeof DescribeCluster> {}

@@ -7,12 +7,12 @@ export const DescribeConfigs = api({
   versions: '1-4',
   flexible: '4+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     resources: array(struct({ resourceType: int8, resourceName: string, configurationKeys: array(string).nullable() })),
     includeSynonyms: bool.default(false),
     includeDocumentation: bool.versions('3+').default(false),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     results: array(
       struct({
@@ -34,7 +34,7 @@ export const DescribeConfigs = api({
         ),
       }),
     ),
-  },
+  }),
 })
 
 export interface DescribeConfigsRequest extends RequestOf<typeof DescribeConfigs> {}

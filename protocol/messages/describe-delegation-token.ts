@@ -7,8 +7,8 @@ export const DescribeDelegationToken = api({
   versions: '1-3',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: { owners: array(struct({ principalType: string, principalName: string })).nullable() },
-  response: {
+  request: () => ({ owners: array(struct({ principalType: string, principalName: string })).nullable() }),
+  response: () => ({
     errorCode: int16,
     tokens: array(
       struct({
@@ -25,5 +25,5 @@ export const DescribeDelegationToken = api({
       }),
     ),
     throttleTimeMs: int32.default(0),
-  },
+  }),
 })

@@ -7,8 +7,8 @@ export const DescribeGroups = api({
   versions: '0-6',
   flexible: '5+',
   listeners: ['broker'],
-  request: { groups: array(string), includeAuthorizedOperations: bool.versions('3+') },
-  response: {
+  request: () => ({ groups: array(string), includeAuthorizedOperations: bool.versions('3+') }),
+  response: () => ({
     throttleTimeMs: int32.versions('1+'),
     groups: array(
       struct({
@@ -31,5 +31,5 @@ export const DescribeGroups = api({
         authorizedOperations: int32.versions('3+').default(-2147483648),
       }),
     ),
-  },
+  }),
 })

@@ -7,8 +7,8 @@ export const DescribeLogDirs = api({
   versions: '1-5',
   flexible: '2+',
   listeners: ['broker'],
-  request: { topics: array(struct({ topic: string, partitions: array(int32) })).nullable() },
-  response: {
+  request: () => ({ topics: array(struct({ topic: string, partitions: array(int32) })).nullable() }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16.versions('3+'),
     results: array(
@@ -28,7 +28,7 @@ export const DescribeLogDirs = api({
         isCordoned: bool.versions('5+').default(false),
       }),
     ),
-  },
+  }),
 })
 
 export interface DescribeLogDirsRequest extends RequestOf<typeof DescribeLogDirs> {}

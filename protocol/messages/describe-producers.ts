@@ -7,8 +7,8 @@ export const DescribeProducers = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: { topics: array(struct({ name: string, partitionIndexes: array(int32) })) },
-  response: {
+  request: () => ({ topics: array(struct({ name: string, partitionIndexes: array(int32) })) }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     topics: array(
       struct({
@@ -32,7 +32,7 @@ export const DescribeProducers = api({
         ),
       }),
     ),
-  },
+  }),
 })
 
 export interface DescribeProducersResponse extends ResponseOf<typeof DescribeProducers> {}

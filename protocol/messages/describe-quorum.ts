@@ -27,8 +27,10 @@ export const DescribeQuorum = api({
   versions: '0-2',
   flexible: '0+',
   listeners: ['broker', 'controller'],
-  request: { topics: array(struct({ topicName: string, partitions: array(struct({ partitionIndex: int32 })) })) },
-  response: {
+  request: () => ({
+    topics: array(struct({ topicName: string, partitions: array(struct({ partitionIndex: int32 })) })),
+  }),
+  response: () => ({
     errorCode: int16,
     errorMessage: string.nullable().versions('2+'),
     topics: array(
@@ -51,7 +53,7 @@ export const DescribeQuorum = api({
     nodes: array(
       struct({ nodeId: int32, listeners: array(struct({ name: string, host: string, port: uint16 })) }),
     ).versions('2+'),
-  },
+  }),
 })
 
 export interface DescribeQuorumRequest extends RequestOf<typeof DescribeQuorum> {}

@@ -7,12 +7,12 @@ export const DescribeShareGroupOffsets = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groups: array(
       struct({ groupId: string, topics: array(struct({ topicName: string, partitions: array(int32) })).nullable() }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     groups: array(
       struct({
@@ -37,7 +37,7 @@ export const DescribeShareGroupOffsets = api({
         errorMessage: string.nullable().default(null),
       }),
     ),
-  },
+  }),
 })
 
 export interface DescribeShareGroupOffsetsRequest extends RequestOf<typeof DescribeShareGroupOffsets> {}

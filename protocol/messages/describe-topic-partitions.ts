@@ -7,12 +7,12 @@ export const DescribeTopicPartitions = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     topics: array(struct({ name: string })),
     responsePartitionLimit: int32.default(2000),
     cursor: struct({ topicName: string, partitionIndex: int32 }).nullable().default(null),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     topics: array(
       struct({
@@ -37,7 +37,7 @@ export const DescribeTopicPartitions = api({
       }),
     ),
     nextCursor: struct({ topicName: string, partitionIndex: int32 }).nullable().default(null),
-  },
+  }),
 })
 
 export interface DescribeTopicPartitionsRequest extends RequestOf<typeof DescribeTopicPartitions> {}

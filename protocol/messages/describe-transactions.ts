@@ -7,8 +7,8 @@ export const DescribeTransactions = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: { transactionalIds: array(string) },
-  response: {
+  request: () => ({ transactionalIds: array(string) }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     transactionStates: array(
       struct({
@@ -22,5 +22,5 @@ export const DescribeTransactions = api({
         topics: array(struct({ topic: string, partitions: array(int32) })),
       }),
     ),
-  },
+  }),
 })

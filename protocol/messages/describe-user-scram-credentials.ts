@@ -7,8 +7,8 @@ export const DescribeUserScramCredentials = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker', 'controller'],
-  request: { users: array(struct({ name: string })).nullable() },
-  response: {
+  request: () => ({ users: array(struct({ name: string })).nullable() }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable(),
@@ -20,5 +20,5 @@ export const DescribeUserScramCredentials = api({
         credentialInfos: array(struct({ mechanism: int8, iterations: int32 })),
       }),
     ),
-  },
+  }),
 })

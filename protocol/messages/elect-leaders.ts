@@ -7,12 +7,12 @@ export const ElectLeaders = api({
   versions: '0-2',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     electionType: int8.versions('1+'),
     topicPartitions: array(struct({ topic: string, partitions: array(int32) })).nullable(),
     timeoutMs: int32.default(60000),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16.versions('1+'),
     replicaElectionResults: array(
@@ -21,7 +21,7 @@ export const ElectLeaders = api({
         partitionResult: array(struct({ partitionId: int32, errorCode: int16, errorMessage: string.nullable() })),
       }),
     ),
-  },
+  }),
 })
 
 export interface ElectLeadersRequest extends RequestOf<typeof ElectLeaders> {}

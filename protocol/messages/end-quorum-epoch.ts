@@ -7,7 +7,7 @@ export const EndQuorumEpoch = api({
   versions: '0-1',
   flexible: '1+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     clusterId: string.nullable().default(null),
     topics: array(
       struct({
@@ -24,8 +24,8 @@ export const EndQuorumEpoch = api({
       }),
     ),
     leaderEndpoints: array(struct({ name: string, host: string, port: uint16 })).versions('1+'),
-  },
-  response: {
+  }),
+  response: () => ({
     errorCode: int16,
     topics: array(
       struct({
@@ -36,7 +36,7 @@ export const EndQuorumEpoch = api({
     nodeEndpoints: array(struct({ nodeId: int32, host: string, port: uint16 }))
       .versions('1+')
       .tagged(0),
-  },
+  }),
 })
 
 export interface EndQuorumEpochRequest extends RequestOf<typeof EndQuorumEpoch> {}

@@ -7,11 +7,11 @@ export const EndTxn = api({
   versions: '0-5',
   flexible: '3+',
   listeners: ['broker'],
-  request: { transactionalId: string, producerId: int64, producerEpoch: int16, committed: bool },
-  response: {
+  request: () => ({ transactionalId: string, producerId: int64, producerEpoch: int16, committed: bool }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     producerId: int64.versions('5+').default(-1),
     producerEpoch: int16.versions('5+').default(-1),
-  },
+  }),
 })

@@ -7,8 +7,8 @@ export const Envelope = api({
   versions: '0',
   flexible: '0+',
   listeners: ['controller'],
-  request: { requestData: bytes, requestPrincipal: bytes.nullable(), clientHostAddress: bytes },
-  response: { responseData: bytes.nullable().default(null), errorCode: int16 },
+  request: () => ({ requestData: bytes, requestPrincipal: bytes.nullable(), clientHostAddress: bytes }),
+  response: () => ({ responseData: bytes.nullable().default(null), errorCode: int16 }),
 })
 
 export interface EnvelopeRequest extends RequestOf<typeof Envelope> {}

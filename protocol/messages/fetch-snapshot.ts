@@ -20,7 +20,7 @@ export const FetchSnapshot = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     clusterId: string.nullable().tagged(0).default(null),
     replicaId: int32.default(-1),
     maxBytes: int32.default(2147483647),
@@ -38,8 +38,8 @@ export const FetchSnapshot = api({
         ),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     topics: array(
@@ -61,7 +61,7 @@ export const FetchSnapshot = api({
     nodeEndpoints: array(struct({ nodeId: int32, host: string, port: uint16 }))
       .versions('1+')
       .tagged(0),
-  },
+  }),
 })
 
 export interface FetchSnapshotRequest extends RequestOf<typeof FetchSnapshot> {}

@@ -21,7 +21,7 @@ export const Fetch = api({
   versions: '4-18',
   flexible: '12+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     clusterId: string.nullable().versions('12+').tagged(0).default(null),
     replicaId: int32.versions('0-14').default(-1),
     replicaState: struct({ replicaId: int32.default(-1), replicaEpoch: int64.default(-1) })
@@ -55,8 +55,8 @@ export const Fetch = api({
       struct({ topic: string.versions('7-12'), topicId: uuid.versions('13+'), partitions: array(int32) }),
     ).versions('7+'),
     rackId: string.versions('11+').default(''),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16.versions('7+'),
     sessionId: int32.versions('7+').default(0),
@@ -90,7 +90,7 @@ export const Fetch = api({
     nodeEndpoints: array(struct({ nodeId: int32, host: string, port: int32, rack: string.nullable().default(null) }))
       .versions('16+')
       .tagged(0),
-  },
+  }),
 })
 
 export interface FetchRequest extends RequestOf<typeof Fetch> {}

@@ -7,12 +7,12 @@ export const FindCoordinator = api({
   versions: '0-6',
   flexible: '3+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     key: string.versions('0-3'),
     keyType: int8.versions('1+').default(0),
     coordinatorKeys: array(string).versions('4+'),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.versions('1+'),
     errorCode: int16.versions('0-3'),
     errorMessage: string.nullable().versions('1-3'),
@@ -29,5 +29,5 @@ export const FindCoordinator = api({
         errorMessage: string.nullable(),
       }),
     ).versions('4+'),
-  },
+  }),
 })

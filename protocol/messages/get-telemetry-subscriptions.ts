@@ -7,8 +7,8 @@ export const GetTelemetrySubscriptions = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: { clientInstanceId: uuid },
-  response: {
+  request: () => ({ clientInstanceId: uuid }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     clientInstanceId: uuid,
@@ -18,7 +18,7 @@ export const GetTelemetrySubscriptions = api({
     telemetryMaxBytes: int32,
     deltaTemporality: bool,
     requestedMetrics: array(string),
-  },
+  }),
 })
 
 export interface GetTelemetrySubscriptionsResponse extends ResponseOf<typeof GetTelemetrySubscriptions> {}

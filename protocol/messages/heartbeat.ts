@@ -7,11 +7,11 @@ export const Heartbeat = api({
   versions: '0-4',
   flexible: '4+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     generationId: int32,
     memberId: string,
     groupInstanceId: string.nullable().versions('3+').default(null),
-  },
-  response: { throttleTimeMs: int32.versions('1+'), errorCode: int16 },
+  }),
+  response: () => ({ throttleTimeMs: int32.versions('1+'), errorCode: int16 }),
 })

@@ -8,20 +8,20 @@ export const InitProducerId = api({
   flexible: '2+',
   listeners: ['broker'],
   latestVersionUnstable: true,
-  request: {
+  request: () => ({
     transactionalId: string.nullable(),
     transactionTimeoutMs: int32,
     producerId: int64.versions('3+').default(-1),
     producerEpoch: int16.versions('3+').default(-1),
     enable2Pc: bool.versions('6+').default(false),
     keepPreparedTxn: bool.versions('6+').default(false),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     producerId: int64.default(-1),
     producerEpoch: int16,
     ongoingTxnProducerId: int64.versions('6+').default(-1),
     ongoingTxnProducerEpoch: int16.versions('6+').default(-1),
-  },
+  }),
 })

@@ -7,13 +7,13 @@ export const InitializeShareGroupState = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     topics: array(
       struct({ topicId: uuid, partitions: array(struct({ partition: int32, stateEpoch: int32, startOffset: int64 })) }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     results: array(
       struct({
         topicId: uuid,
@@ -22,5 +22,5 @@ export const InitializeShareGroupState = api({
         ),
       }),
     ),
-  },
+  }),
 })

@@ -7,7 +7,7 @@ export const JoinGroup = api({
   versions: '0-9',
   flexible: '6+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     sessionTimeoutMs: int32,
     rebalanceTimeoutMs: int32.versions('1+').default(-1),
@@ -16,8 +16,8 @@ export const JoinGroup = api({
     protocolType: string,
     protocols: array(struct({ name: string, metadata: bytes })),
     reason: string.nullable().versions('8+').default(null),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.versions('2+'),
     errorCode: int16,
     generationId: int32.default(-1),
@@ -29,5 +29,5 @@ export const JoinGroup = api({
     members: array(
       struct({ memberId: string, groupInstanceId: string.nullable().versions('5+').default(null), metadata: bytes }),
     ),
-  },
+  }),
 })

@@ -7,7 +7,7 @@ export const LeaveGroup = api({
   versions: '0-5',
   flexible: '4+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     memberId: string.versions('0-2'),
     members: array(
@@ -17,10 +17,10 @@ export const LeaveGroup = api({
         reason: string.nullable().versions('5+').default(null),
       }),
     ).versions('3+'),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.versions('1+'),
     errorCode: int16,
     members: array(struct({ memberId: string, groupInstanceId: string.nullable(), errorCode: int16 })).versions('3+'),
-  },
+  }),
 })

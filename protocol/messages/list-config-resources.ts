@@ -7,10 +7,10 @@ export const ListConfigResources = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['broker'],
-  request: { resourceTypes: array(int8).versions('1+') },
-  response: {
+  request: () => ({ resourceTypes: array(int8).versions('1+') }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     configResources: array(struct({ resourceName: string, resourceType: int8.versions('1+').default(16) })),
-  },
+  }),
 })

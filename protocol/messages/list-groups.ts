@@ -7,8 +7,8 @@ export const ListGroups = api({
   versions: '0-5',
   flexible: '3+',
   listeners: ['broker'],
-  request: { statesFilter: array(string).versions('4+'), typesFilter: array(string).versions('5+') },
-  response: {
+  request: () => ({ statesFilter: array(string).versions('4+'), typesFilter: array(string).versions('5+') }),
+  response: () => ({
     throttleTimeMs: int32.versions('1+'),
     errorCode: int16,
     groups: array(
@@ -19,5 +19,5 @@ export const ListGroups = api({
         groupType: string.versions('5+'),
       }),
     ),
-  },
+  }),
 })

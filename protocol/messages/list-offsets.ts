@@ -7,7 +7,7 @@ export const ListOffsets = api({
   versions: '1-11',
   flexible: '6+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     replicaId: int32,
     isolationLevel: int8.versions('2+'),
     topics: array(
@@ -23,8 +23,8 @@ export const ListOffsets = api({
       }),
     ),
     timeoutMs: int32.versions('10+'),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.versions('2+'),
     topics: array(
       struct({
@@ -40,7 +40,7 @@ export const ListOffsets = api({
         ),
       }),
     ),
-  },
+  }),
 })
 
 export interface ListOffsetsRequest extends RequestOf<typeof ListOffsets> {}

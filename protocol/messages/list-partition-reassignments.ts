@@ -7,13 +7,13 @@ export const ListPartitionReassignments = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     timeoutMs: int32.default(60000),
     topics: array(struct({ name: string, partitionIndexes: array(int32) }))
       .nullable()
       .default(null),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable(),
@@ -30,7 +30,7 @@ export const ListPartitionReassignments = api({
         ),
       }),
     ),
-  },
+  }),
 })
 
 export interface ListPartitionReassignmentsRequest extends RequestOf<typeof ListPartitionReassignments> {}

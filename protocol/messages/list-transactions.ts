@@ -7,16 +7,16 @@ export const ListTransactions = api({
   versions: '0-2',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     stateFilters: array(string),
     producerIdFilters: array(int64),
     durationFilter: int64.versions('1+').default(-1),
     transactionalIdPattern: string.nullable().versions('2+').default(null),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     unknownStateFilters: array(string),
     transactionStates: array(struct({ transactionalId: string, producerId: int64, transactionState: string })),
-  },
+  }),
 })

@@ -7,13 +7,13 @@ export const Metadata = api({
   versions: '0-13',
   flexible: '9+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     topics: array(struct({ topicId: uuid.versions('10+'), name: string.nullable('10+') })).nullable('1+'),
     allowAutoTopicCreation: bool.versions('4+').default(true),
     includeClusterAuthorizedOperations: bool.versions('8-10'),
     includeTopicAuthorizedOperations: bool.versions('8+'),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.versions('3+'),
     brokers: array(
       struct({ nodeId: int32, host: string, port: int32, rack: string.nullable().versions('1+').default(null) }),
@@ -42,7 +42,7 @@ export const Metadata = api({
     ),
     clusterAuthorizedOperations: int32.versions('8-10').default(-2147483648),
     errorCode: int16.versions('13+'),
-  },
+  }),
 })
 
 export interface MetadataRequest extends RequestOf<typeof Metadata> {}

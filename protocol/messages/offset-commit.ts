@@ -7,7 +7,7 @@ export const OffsetCommit = api({
   versions: '2-10',
   flexible: '8+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     generationIdOrMemberEpoch: int32.default(-1),
     memberId: string,
@@ -27,8 +27,8 @@ export const OffsetCommit = api({
         ),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.versions('3+'),
     topics: array(
       struct({
@@ -37,5 +37,5 @@ export const OffsetCommit = api({
         partitions: array(struct({ partitionIndex: int32, errorCode: int16 })),
       }),
     ),
-  },
+  }),
 })

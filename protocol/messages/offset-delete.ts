@@ -7,13 +7,13 @@ export const OffsetDelete = api({
   versions: '0',
   flexible: 'none',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     topics: array(struct({ name: string, partitions: array(struct({ partitionIndex: int32 })) })),
-  },
-  response: {
+  }),
+  response: () => ({
     errorCode: int16,
     throttleTimeMs: int32.default(0),
     topics: array(struct({ name: string, partitions: array(struct({ partitionIndex: int32, errorCode: int16 })) })),
-  },
+  }),
 })

@@ -7,7 +7,7 @@ export const OffsetFetch = api({
   versions: '1-10',
   flexible: '6+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string.versions('0-7'),
     topics: array(struct({ name: string, partitionIndexes: array(int32) }))
       .nullable('2-7')
@@ -23,8 +23,8 @@ export const OffsetFetch = api({
       }),
     ).versions('8+'),
     requireStable: bool.versions('7+').default(false),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.versions('3+'),
     topics: array(
       struct({
@@ -62,5 +62,5 @@ export const OffsetFetch = api({
         errorCode: int16.default(0),
       }),
     ).versions('8+'),
-  },
+  }),
 })

@@ -7,7 +7,7 @@ export const OffsetForLeaderEpoch = api({
   versions: '2-4',
   flexible: '4+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     replicaId: int32.versions('3+').default(-2),
     topics: array(
       struct({
@@ -15,8 +15,8 @@ export const OffsetForLeaderEpoch = api({
         partitions: array(struct({ partition: int32, currentLeaderEpoch: int32.default(-1), leaderEpoch: int32 })),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     topics: array(
       struct({
@@ -26,5 +26,5 @@ export const OffsetForLeaderEpoch = api({
         ),
       }),
     ),
-  },
+  }),
 })

@@ -7,7 +7,7 @@ export const Produce = api({
   versions: '3-13',
   flexible: '9+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     transactionalId: string.nullable().default(null),
     acks: int16,
     timeoutMs: int32,
@@ -18,8 +18,8 @@ export const Produce = api({
         partitionData: array(struct({ index: int32, records: records.nullable() })),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     responses: array(
       struct({
         name: string.versions('0-12'),
@@ -46,5 +46,5 @@ export const Produce = api({
     nodeEndpoints: array(struct({ nodeId: int32, host: string, port: int32, rack: string.nullable().default(null) }))
       .versions('10+')
       .tagged(0),
-  },
+  }),
 })

@@ -7,8 +7,14 @@ export const PushTelemetry = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: { clientInstanceId: uuid, subscriptionId: int32, terminating: bool, compressionType: int8, metrics: bytes },
-  response: { throttleTimeMs: int32.default(0), errorCode: int16 },
+  request: () => ({
+    clientInstanceId: uuid,
+    subscriptionId: int32,
+    terminating: bool,
+    compressionType: int8,
+    metrics: bytes,
+  }),
+  response: () => ({ throttleTimeMs: int32.default(0), errorCode: int16 }),
 })
 
 export interface PushTelemetryRequest extends RequestOf<typeof PushTelemetry> {}

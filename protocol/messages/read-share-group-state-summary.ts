@@ -7,11 +7,11 @@ export const ReadShareGroupStateSummary = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     topics: array(struct({ topicId: uuid, partitions: array(struct({ partition: int32, leaderEpoch: int32 })) })),
-  },
-  response: {
+  }),
+  response: () => ({
     results: array(
       struct({
         topicId: uuid,
@@ -28,5 +28,5 @@ export const ReadShareGroupStateSummary = api({
         ),
       }),
     ),
-  },
+  }),
 })

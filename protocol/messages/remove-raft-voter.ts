@@ -7,8 +7,8 @@ export const RemoveRaftVoter = api({
   versions: '0',
   flexible: '0+',
   listeners: ['controller', 'broker'],
-  request: { clusterId: string.nullable(), voterId: int32, voterDirectoryId: uuid },
-  response: { throttleTimeMs: int32.default(0), errorCode: int16, errorMessage: string.nullable() },
+  request: () => ({ clusterId: string.nullable(), voterId: int32, voterDirectoryId: uuid }),
+  response: () => ({ throttleTimeMs: int32.default(0), errorCode: int16, errorMessage: string.nullable() }),
 })
 
 export interface RemoveRaftVoterRequest extends RequestOf<typeof RemoveRaftVoter> {}

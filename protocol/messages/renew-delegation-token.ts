@@ -7,6 +7,6 @@ export const RenewDelegationToken = api({
   versions: '1-2',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: { hmac: bytes, renewPeriodMs: int64Unbounded },
-  response: { errorCode: int16, expiryTimestampMs: int64Unbounded, throttleTimeMs: int32.default(0) },
+  request: () => ({ hmac: bytes, renewPeriodMs: int64Unbounded }),
+  response: () => ({ errorCode: int16, expiryTimestampMs: int64Unbounded, throttleTimeMs: int32.default(0) }),
 })

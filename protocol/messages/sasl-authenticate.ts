@@ -7,13 +7,13 @@ export const SaslAuthenticate = api({
   versions: '0-2',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: { authBytes: bytes },
-  response: {
+  request: () => ({ authBytes: bytes }),
+  response: () => ({
     errorCode: int16,
     errorMessage: string.nullable(),
     authBytes: bytes,
     sessionLifetimeMs: int64.versions('1+').default(0),
-  },
+  }),
 })
 
 export interface SaslAuthenticateResponse extends ResponseOf<typeof SaslAuthenticate> {}

@@ -7,8 +7,8 @@ export const SaslHandshake = api({
   versions: '0-1',
   flexible: 'none',
   listeners: ['broker', 'controller'],
-  request: { mechanism: string },
-  response: { errorCode: int16, mechanisms: array(string) },
+  request: () => ({ mechanism: string }),
+  response: () => ({ errorCode: int16, mechanisms: array(string) }),
 })
 
 export interface SaslHandshakeResponse extends ResponseOf<typeof SaslHandshake> {}

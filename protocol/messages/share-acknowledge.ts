@@ -20,7 +20,7 @@ export const ShareAcknowledge = api({
   versions: '1-2',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string.nullable().default(null),
     memberId: string.nullable(),
     shareSessionEpoch: int32,
@@ -38,8 +38,8 @@ export const ShareAcknowledge = api({
         ),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable().default(null),
@@ -58,7 +58,7 @@ export const ShareAcknowledge = api({
       }),
     ),
     nodeEndpoints: array(struct({ nodeId: int32, host: string, port: int32, rack: string.nullable().default(null) })),
-  },
+  }),
 })
 
 export interface ShareAcknowledgeRequest extends RequestOf<typeof ShareAcknowledge> {}

@@ -21,7 +21,7 @@ export const ShareFetch = api({
   versions: '1-2',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string.nullable().default(null),
     memberId: string.nullable(),
     shareSessionEpoch: int32,
@@ -47,8 +47,8 @@ export const ShareFetch = api({
       }),
     ),
     forgottenTopicsData: array(struct({ topicId: uuid, partitions: array(int32) })),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable().default(null),
@@ -71,7 +71,7 @@ export const ShareFetch = api({
       }),
     ),
     nodeEndpoints: array(struct({ nodeId: int32, host: string, port: int32, rack: string.nullable().default(null) })),
-  },
+  }),
 })
 
 export interface ShareFetchRequest extends RequestOf<typeof ShareFetch> {}

@@ -11,8 +11,8 @@ export const ShareGroupDescribe = api({
   versions: '1',
   flexible: '0+',
   listeners: ['broker'],
-  request: { groupIds: array(string), includeAuthorizedOperations: bool },
-  response: {
+  request: () => ({ groupIds: array(string), includeAuthorizedOperations: bool }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     groups: array(
       struct({
@@ -37,7 +37,7 @@ export const ShareGroupDescribe = api({
         authorizedOperations: int32.default(-2147483648),
       }),
     ),
-  },
+  }),
 })
 
 export interface ShareGroupDescribeResponse extends ResponseOf<typeof ShareGroupDescribe> {}

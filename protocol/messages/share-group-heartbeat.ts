@@ -9,14 +9,14 @@ export const ShareGroupHeartbeat = api({
   versions: '1',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     memberId: string,
     memberEpoch: int32,
     rackId: string.nullable().default(null),
     subscribedTopicNames: array(string).nullable().default(null),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable().default(null),
@@ -26,7 +26,7 @@ export const ShareGroupHeartbeat = api({
     assignment: struct({ topicPartitions: array(TopicPartitions) })
       .nullable()
       .default(null),
-  },
+  }),
 })
 
 export interface ShareGroupHeartbeatRequest extends RequestOf<typeof ShareGroupHeartbeat> {}

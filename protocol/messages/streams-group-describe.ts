@@ -55,12 +55,12 @@ export const StreamsGroupDescribe = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupIds: array(string),
     includeAuthorizedOperations: bool,
     includeTopologyDescription: bool.versions('1+').default(false),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     groups: array(
       struct({
@@ -111,7 +111,7 @@ export const StreamsGroupDescribe = api({
         assignorName: string.nullable().versions('1+').default(null),
       }),
     ),
-  },
+  }),
 })
 
 export interface StreamsGroupDescribeResponse extends ResponseOf<typeof StreamsGroupDescribe> {}

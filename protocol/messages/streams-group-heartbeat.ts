@@ -34,7 +34,7 @@ export const StreamsGroupHeartbeat = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     memberId: string,
     memberEpoch: int32,
@@ -73,8 +73,8 @@ export const StreamsGroupHeartbeat = api({
     taskOffsets: array(TaskOffset).nullable().default(null),
     taskEndOffsets: array(TaskOffset).nullable().default(null),
     shutdownApplication: bool.default(false),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable().default(null),
@@ -99,7 +99,7 @@ export const StreamsGroupHeartbeat = api({
     )
       .nullable()
       .default(null),
-  },
+  }),
 })
 
 export interface StreamsGroupHeartbeatRequest extends RequestOf<typeof StreamsGroupHeartbeat> {}

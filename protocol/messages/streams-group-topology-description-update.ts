@@ -25,8 +25,17 @@ export const StreamsGroupTopologyDescriptionUpdate = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker'],
-  request: { groupId: string, memberId: string, topologyEpoch: int32, topologyDescription: TopologyDescription },
-  response: { throttleTimeMs: int32.default(0), errorCode: int16, errorMessage: string.nullable().default(null) },
+  request: () => ({
+    groupId: string,
+    memberId: string,
+    topologyEpoch: int32,
+    topologyDescription: TopologyDescription,
+  }),
+  response: () => ({
+    throttleTimeMs: int32.default(0),
+    errorCode: int16,
+    errorMessage: string.nullable().default(null),
+  }),
 })
 
 export interface StreamsGroupTopologyDescriptionUpdateRequest

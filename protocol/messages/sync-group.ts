@@ -7,7 +7,7 @@ export const SyncGroup = api({
   versions: '0-5',
   flexible: '4+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     generationId: int32,
     memberId: string,
@@ -15,12 +15,12 @@ export const SyncGroup = api({
     protocolType: string.nullable().versions('5+').default(null),
     protocolName: string.nullable().versions('5+').default(null),
     assignments: array(struct({ memberId: string, assignment: bytes })),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.versions('1+'),
     errorCode: int16,
     protocolType: string.nullable().versions('5+').default(null),
     protocolName: string.nullable().versions('5+').default(null),
     assignment: bytes,
-  },
+  }),
 })

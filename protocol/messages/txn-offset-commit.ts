@@ -7,7 +7,7 @@ export const TxnOffsetCommit = api({
   versions: '0-6',
   flexible: '3+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     transactionalId: string,
     groupId: string,
     producerId: int64,
@@ -29,8 +29,8 @@ export const TxnOffsetCommit = api({
         ),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     topics: array(
       struct({
@@ -39,5 +39,5 @@ export const TxnOffsetCommit = api({
         partitions: array(struct({ partitionIndex: int32, errorCode: int16 })),
       }),
     ),
-  },
+  }),
 })

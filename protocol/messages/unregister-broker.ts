@@ -7,6 +7,6 @@ export const UnregisterBroker = api({
   versions: '0',
   flexible: '0+',
   listeners: ['broker', 'controller'],
-  request: { brokerId: int32 },
-  response: { throttleTimeMs: int32.default(0), errorCode: int16, errorMessage: string.nullable() },
+  request: () => ({ brokerId: int32 }),
+  response: () => ({ throttleTimeMs: int32.default(0), errorCode: int16, errorMessage: string.nullable() }),
 })

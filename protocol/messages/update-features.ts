@@ -7,7 +7,7 @@ export const UpdateFeatures = api({
   versions: '0-2',
   flexible: '0+',
   listeners: ['broker', 'controller'],
-  request: {
+  request: () => ({
     timeoutMs: int32.default(60000),
     featureUpdates: array(
       struct({
@@ -18,13 +18,13 @@ export const UpdateFeatures = api({
       }),
     ),
     validateOnly: bool.versions('1+').default(false),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     errorMessage: string.nullable(),
     results: array(struct({ feature: string, errorCode: int16, errorMessage: string.nullable() })).versions('0-1'),
-  },
+  }),
 })
 
 export interface UpdateFeaturesRequest extends RequestOf<typeof UpdateFeatures> {}

@@ -7,15 +7,15 @@ export const UpdateRaftVoter = api({
   versions: '0',
   flexible: '0+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     clusterId: string.nullable(),
     currentLeaderEpoch: int32,
     voterId: int32,
     voterDirectoryId: uuid,
     listeners: array(struct({ name: string, host: string, port: uint16 })),
     kRaftVersionFeature: struct({ minSupportedVersion: int16, maxSupportedVersion: int16 }),
-  },
-  response: {
+  }),
+  response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
     currentLeader: struct({
@@ -24,7 +24,7 @@ export const UpdateRaftVoter = api({
       host: string,
       port: int32,
     }).tagged(0),
-  },
+  }),
 })
 
 export interface UpdateRaftVoterRequest extends RequestOf<typeof UpdateRaftVoter> {}

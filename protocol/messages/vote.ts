@@ -20,7 +20,7 @@ export const Vote = api({
   versions: '0-2',
   flexible: '0+',
   listeners: ['controller'],
-  request: {
+  request: () => ({
     clusterId: string.nullable().default(null),
     voterId: int32.versions('1+').default(-1),
     topics: array(
@@ -40,8 +40,8 @@ export const Vote = api({
         ),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     errorCode: int16,
     topics: array(
       struct({
@@ -54,7 +54,7 @@ export const Vote = api({
     nodeEndpoints: array(struct({ nodeId: int32, host: string, port: uint16 }))
       .versions('1+')
       .tagged(0),
-  },
+  }),
 })
 
 export interface VoteRequest extends RequestOf<typeof Vote> {}

@@ -7,7 +7,7 @@ export const WriteShareGroupState = api({
   versions: '0-1',
   flexible: '0+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     groupId: string,
     topics: array(
       struct({
@@ -26,8 +26,8 @@ export const WriteShareGroupState = api({
         ),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     results: array(
       struct({
         topicId: uuid,
@@ -36,7 +36,7 @@ export const WriteShareGroupState = api({
         ),
       }),
     ),
-  },
+  }),
 })
 
 export interface WriteShareGroupStateRequest extends RequestOf<typeof WriteShareGroupState> {}

@@ -19,7 +19,7 @@ export const WriteTxnMarkers = api({
   versions: '1-2',
   flexible: '1+',
   listeners: ['broker'],
-  request: {
+  request: () => ({
     markers: array(
       struct({
         producerId: int64,
@@ -30,15 +30,15 @@ export const WriteTxnMarkers = api({
         transactionVersion: int8.versions('2+').default(0),
       }),
     ),
-  },
-  response: {
+  }),
+  response: () => ({
     markers: array(
       struct({
         producerId: int64,
         topics: array(struct({ name: string, partitions: array(struct({ partitionIndex: int32, errorCode: int16 })) })),
       }),
     ),
-  },
+  }),
 })
 
 export interface WriteTxnMarkersRequest extends RequestOf<typeof WriteTxnMarkers> {}

@@ -51,6 +51,7 @@ export class CompiledScripts {
   readonly #folder: string
   readonly #shownFolder: string
   readonly #onCompiled: (script: CompiledScript) => void
+  readonly #requirePackage: NodeJS.Require
   readonly #modules = new Map<string, { exports: Exports }>()
 
   /**
@@ -62,6 +63,7 @@ export class CompiledScripts {
     this.#folder = folder
     this.#shownFolder = shownFolder
     this.#onCompiled = onCompiled
+    this.#requirePackage = createRequire(join(folder, 'main.cjs'))
   }
 
   /** Whether the script exists. It does not when Ottla runs from unbundled sources. */
@@ -74,8 +76,7 @@ export class CompiledScripts {
     const known = this.#modules.get(name)
     if (known !== undefined) return known.exports
     const path = join(this.#folder, name)
-    const requirePackage = createRequire(path)
-    const require = (id: string): unknown => (id.startsWith('./') ? this.load(id.slice(2)) : requirePackage(id))
+    const require = (id: string): unknown => (id.startsWith('./') ? this.load(id.slice(2)) : this.#requirePackage(id))
     const module = { exports: {} }
     const run = this.#compile(name, path).runInThisContext()
     this.#modules.set(name, module)

@@ -87,8 +87,8 @@ const profile = () => new Option('--profile <profile>', 'a cluster of `ottla pro
 const service = (flag: string, description: string, port: number) =>
   new Option(`--${flag} [address]`, description).preset(String(port)).argParser(httpAddress(`--${flag}`))
 
-/** Defines the command line, except for the admin commands, which are loaded on demand. */
-export function createProgram(around: ProgramContext): { program: Command; cluster: Command } {
+/** Defines a command line that has only `start`. */
+function createStartProgram(around: ProgramContext): Command {
   const program = new Command('ottla')
     .description('A broker compatible with Apache Kafka: same protocol, same files')
     .version(version(around.root))
@@ -96,6 +96,12 @@ export function createProgram(around: ProgramContext): { program: Command; clust
     // Subcommands inherit this exit status for usage errors.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : USAGE_STATUS))
   addStart(program, around)
+  return program
+}
+
+/** Defines the command line, except for the admin commands, which are loaded on demand. */
+export function createProgram(around: ProgramContext): { program: Command; cluster: Command } {
+  const program = createStartProgram(around)
   const cluster = addCluster(program, around)
   addContainer(program)
   addConsole(program)
@@ -105,16 +111,23 @@ export function createProgram(around: ProgramContext): { program: Command; clust
   return { program, cluster }
 }
 
-/** Runs a command line, and sets the exit status of the process. */
-export async function run(args: readonly string[], around: ProgramContext): Promise<void> {
+/** Defines the commands that `args` may need. Leaving out the others lets nodes and health checks start faster. */
+async function createProgramFor(args: readonly string[], around: ProgramContext): Promise<Command> {
+  const wantsHelp = args.includes('--help') || args.includes('-h')
+  if (args[0] === 'start' && !wantsHelp) return createStartProgram(around)
   const { program, cluster } = createProgram(around)
-  // Load the admin commands only if needed, so that nodes and health checks start faster.
   const isOwn = program.commands.some(command => command !== cluster && command.name() === args[0])
   // The help needs the admin module too, because it holds the examples of all commands.
-  if (!isOwn || args.includes('--help') || args.includes('-h')) {
+  if (!isOwn || wantsHelp) {
     const { addAdminCommands } = await import('./admin/commands.js')
     addAdminCommands(program, cluster, process)
   }
+  return program
+}
+
+/** Runs a command line, and sets the exit status of the process. */
+export async function run(args: readonly string[], around: ProgramContext): Promise<void> {
+  const program = await createProgramFor(args, around)
   // Leave --version to the subcommand. Otherwise `schemas get orders-value --version 2` would print Ottla's version.
   if (args[0] === 'schemas') program.enablePositionalOptions()
   await program.parseAsync(args, { from: 'user' })

@@ -24,36 +24,43 @@ import { groupOptions } from './group-options.js'
 import type { AnyOption, OptionScope, OptionTable, ValueOfOption } from './option.js'
 import { topicOptions } from './topic-options.js'
 
+type Merged<Tables> = Tables extends [infer First, ...infer Rest] ? First & Merged<Rest> : unknown
+
+/** Merges tables into an object without a prototype, which V8 fills much faster than an object literal with spreads. */
+function mergeTables<Tables extends OptionTable[]>(...tables: Tables): Merged<Tables> {
+  return Object.assign(Object.create(null), ...tables)
+}
+
 /**
  * All broker options, in the order in which Kafka declares them. DescribeConfigs uses this order for options in the
  * same hash bucket.
  */
-export const brokerOptions = {
-  ...tieredOptions,
-  ...serverOptions,
-  ...kraftOptions,
-  ...metadataOptions,
-  ...networkOptions,
-  ...replicationOptions,
-  ...groupsOptions,
-  ...shareStreamsGroupsOptions,
-  ...logOptions,
-  ...shareCoordinatorOptions,
-  ...transactionOptions,
-  ...quorumOptions,
-  ...metricsOptions,
-  ...quotaOptions,
-  ...securityOptions,
-  ...sslOptions,
-  ...saslOptions,
-  ...oauthOptions,
-  ...throttleOptions,
-  ...consoleOptions,
-  ...httpOptions,
-  ...registryOptions,
-  ...noWaitingOptions,
-  ...autoBalanceOptions,
-}
+export const brokerOptions = mergeTables(
+  tieredOptions,
+  serverOptions,
+  kraftOptions,
+  metadataOptions,
+  networkOptions,
+  replicationOptions,
+  groupsOptions,
+  shareStreamsGroupsOptions,
+  logOptions,
+  shareCoordinatorOptions,
+  transactionOptions,
+  quorumOptions,
+  metricsOptions,
+  quotaOptions,
+  securityOptions,
+  sslOptions,
+  saslOptions,
+  oauthOptions,
+  throttleOptions,
+  consoleOptions,
+  httpOptions,
+  registryOptions,
+  noWaitingOptions,
+  autoBalanceOptions,
+)
 
 type BrokerOptions = typeof brokerOptions
 

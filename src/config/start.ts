@@ -95,8 +95,8 @@ function adviceFor({ option }: Problem): string {
 /** Errors for invalid values and missing required options. */
 function valueProblems(staticConfig: ConfigMap): readonly Problem[] {
   const found: Problem[] = []
-  for (const [name, option] of Object.entries(brokerOptions)) {
-    if (option.required && !staticConfig.has(name)) {
+  for (const name in brokerOptions) {
+    if (brokerOptions[name as keyof typeof brokerOptions].required && !staticConfig.has(name)) {
       found.push(problem(name, null, `Missing required configuration "${name}" which has no default value.`))
     }
   }

@@ -19,7 +19,7 @@ export interface ServedApi<Services> {
   readonly versionMax: number
   readonly flexibleFrom: number
   /** Whether the request has byte fields. They point into the frame, so the frame is copied before decoding. */
-  readonly hasByteFields: boolean
+  readonly hasByteFields: () => boolean
 }
 
 /** One entry of an ApiVersions response. */
@@ -64,13 +64,14 @@ export function servedApis<Services>(
     const { api } = handler
     if (served[api.key] !== undefined) throw new Error(`${api.name} is listed twice among the ${kind} handlers`)
     if (!api.listeners.includes(kind)) throw new Error(`${api.name} is not an API of a ${kind} listener`)
+    let hasByteFields: boolean | undefined
     served[api.key] = {
       api,
       handler,
       versionMin: api.versions.from,
       versionMax: versionMaxOf(api, unstableVersions),
       flexibleFrom: api.flexible.from > api.flexible.to ? Infinity : api.flexible.from,
-      hasByteFields: hasBytes(api.request.fields),
+      hasByteFields: () => (hasByteFields ??= hasBytes(api.request.fields)),
     }
   }
   return served

@@ -258,7 +258,7 @@ export class Dispatcher<Services> implements FrameHandler {
     const { responses } = channel
     const frameBytes = request.end - request.start
     const decodedBytes = channel.gate === null ? frameBytes * DECODED_BYTES_PER_BYTE : frameBytes
-    const kept = frameBytes < LARGE_FRAME_BYTES && !entry.hasByteFields ? 0 : decodedBytes
+    const kept = frameBytes < LARGE_FRAME_BYTES && !entry.hasByteFields() ? 0 : decodedBytes
     const body = this.#decode(entry, request)
     if (body === undefined) return
     const outcome = this.#runner.run(entry, this.#services, body, request.context(), entry.counters)
@@ -286,7 +286,7 @@ export class Dispatcher<Services> implements FrameHandler {
     const { channel, apiVersion } = request
     try {
       let { buffer, start, end } = request
-      if (entry.hasByteFields) {
+      if (entry.hasByteFields()) {
         // Copy the frame: decoded byte fields are views of it, and the receive buffer is valid only during this call.
         buffer = Buffer.from(buffer.subarray(start, end))
         start = 0

@@ -1,5 +1,5 @@
-import { constants, gunzipSync, gzipSync } from 'node:zlib'
 import { corrupt, InvalidRecordError, tooLarge } from '../error.js'
+import { loadZlib } from '../zlib.js'
 import { enableKeptDecoders, hasKeptDecoder, inflateKept, type RuntimeVersions } from './kept-decoders.js'
 import { LZ4_LEVEL_FAST, lz4Deflate, lz4DeflatedBytesMax, lz4Inflate } from './lz4.js'
 import { decompressInPieces } from './pieces.js'
@@ -73,7 +73,7 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
   }
   const chunkSize = Math.max(64, Math.min(hint + 1, source.length * 1032, bytesMax, SCRATCH_BYTES_MAX))
   try {
-    const plain = gunzipSync(source, { maxOutputLength: Math.max(1, bytesMax), chunkSize })
+    const plain = loadZlib().gunzipSync(source, { maxOutputLength: Math.max(1, bytesMax), chunkSize })
     if (plain.length <= bytesMax) return plain
   } catch (error) {
     if ((error as { code?: string }).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge('gzip', bytesMax)
@@ -171,7 +171,7 @@ export function compress(type: CompressionType, source: Uint8Array, level?: numb
       return asBuffer(source)
     case 'gzip': {
       const gzipLevel = clamp(level, compressionLevels.gzip)
-      return gzipSync(source, { level: gzipLevel === -1 ? constants.Z_DEFAULT_COMPRESSION : gzipLevel })
+      return loadZlib().gzipSync(source, { level: gzipLevel })
     }
     case 'snappy': {
       const target = takeScratch(snappyDeflatedBytesMax(source.length))

@@ -1,4 +1,4 @@
-import * as zlib from 'node:zlib'
+import { loadZlib } from '../zlib.js'
 
 /**
  * Decompresses gzip and zstd into the caller's buffer, reusing native node:zlib decoders between calls.
@@ -24,10 +24,11 @@ interface Stream {
   destroy(): void
 }
 
-const { createGunzip, createZstdDecompress } = zlib as unknown as Record<string, (() => Stream) | undefined>
-const creators = { gzip: createGunzip, zstd: createZstdDecompress }
+const creatorNames = { gzip: 'createGunzip', zstd: 'createZstdDecompress' }
+const findCreator = (type: KeptType) => (loadZlib() as unknown as Record<string, () => Stream>)[creatorNames[type]]
+const Z_FINISH = 4
 /** The flush modes. Z_FINISH rejects incomplete gzip data; zstd frames are checked by the caller. */
-const flushes = { gzip: zlib.constants.Z_FINISH, zstd: 0 }
+const flushes = { gzip: Z_FINISH, zstd: 0 }
 const streams: Record<KeptType, Stream | null> = { gzip: null, zstd: null }
 let isEnabled = false
 
@@ -41,7 +42,7 @@ export function enableKeptDecoders({ node = '', bun, deno }: RuntimeVersions): v
 
 /** Whether `inflateKept` may be called for this type. */
 export function hasKeptDecoder(type: KeptType): boolean {
-  return isEnabled && creators[type] !== undefined
+  return isEnabled && findCreator(type) !== undefined
 }
 
 /**
@@ -51,7 +52,7 @@ export function hasKeptDecoder(type: KeptType): boolean {
 export function inflateKept(type: KeptType, source: Uint8Array, target: Uint8Array, room: number): number {
   let stream = streams[type]
   if (stream === null) {
-    stream = streams[type] = creators[type]!()
+    stream = streams[type] = findCreator(type)!()
     stream.on('error', () => {})
   }
   // Reset only gzip. The zstd decoder resets itself after a frame, and `reset` would allocate it again.

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
-import * as zlib from 'node:zlib'
 import { corrupt, InvalidRecordError, tooLarge } from '../error.js'
 import { webAssembly } from '../wasm.js'
+import { loadZlib } from '../zlib.js'
 import { hasKeptDecoder, inflateKept } from './kept-decoders.js'
 import { isScratch, takeScratch } from './scratch.js'
 
@@ -58,7 +58,7 @@ interface WasmPackage {
   readonly module: WasmZstdModule
 }
 
-const builtIn = zlib as unknown as ZlibWithZstd
+const builtIn = () => loadZlib() as unknown as ZlibWithZstd
 let wasm: WasmPackage | null = null
 let loading: Promise<void> | null = null
 let readFile: ((path: string) => Uint8Array) | null = null
@@ -73,12 +73,12 @@ export function loadZstdWhenNeeded(read: (path: string) => Uint8Array): void {
 
 /** Whether zstd can be used now. Loads it if that is possible without waiting. */
 export function isZstdLoaded(): boolean {
-  return wasm !== null || loadAtOnce() || builtIn.zstdDecompressSync !== undefined
+  return wasm !== null || loadAtOnce() || builtIn().zstdDecompressSync !== undefined
 }
 
 /** Whether zstd is loaded or can be loaded synchronously. Does not load it. */
 export function isZstdAtHand(): boolean {
-  return wasm !== null || readFile !== null || builtIn.zstdDecompressSync !== undefined
+  return wasm !== null || readFile !== null || builtIn().zstdDecompressSync !== undefined
 }
 
 /** The path of a file next to the main file of the package. */
@@ -137,7 +137,7 @@ async function load(): Promise<void> {
   try {
     found = requirePackage(createRequire(import.meta.url))
   } catch (cause) {
-    if (builtIn.zstdDecompressSync !== undefined) return
+    if (builtIn().zstdDecompressSync !== undefined) return
     throw new Error(missingZstd, { cause })
   }
   await found.api.init()
@@ -268,7 +268,7 @@ function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: 
   const target = Math.max(Math.min(frame.bound, room), 1)
   try {
     if (wasm !== null || loadAtOnce()) return inflateWithPackage(wasm!.module, bytes, target)
-    return builtIn.zstdDecompressSync!(bytes, { maxOutputLength: target })
+    return builtIn().zstdDecompressSync!(bytes, { maxOutputLength: target })
   } catch (error) {
     if (frame.bound > room) throw tooLarge('zstd', bytesMax)
     throw corrupt('zstd', error instanceof Error ? error.message : String(error))
@@ -316,9 +316,10 @@ export function zstdInflate(source: Uint8Array, bytesMax: number): Uint8Array {
 /** Compresses `source` into one frame. `level` is from -131072 (fastest) to 22 (smallest). */
 export function zstdDeflate(source: Uint8Array, level: number): Uint8Array {
   if (!isZstdLoaded()) throw new InvalidRecordError('UNSUPPORTED_COMPRESSION_TYPE', missingZstd)
-  const parameter = builtIn.constants.ZSTD_c_compressionLevel
-  if (builtIn.zstdCompressSync !== undefined && parameter !== undefined) {
-    return builtIn.zstdCompressSync(source, { params: { [parameter]: level } })
+  const zlib = builtIn()
+  const parameter = zlib.constants.ZSTD_c_compressionLevel
+  if (zlib.zstdCompressSync !== undefined && parameter !== undefined) {
+    return zlib.zstdCompressSync(source, { params: { [parameter]: level } })
   }
   return wasm!.api.compress(source, level)
 }

@@ -1,5 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
-import { readdir, rm } from 'node:fs/promises'
+import { mkdirSync, mkdtempSync, promises, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -56,7 +55,7 @@ export function makeTemporaryDirectory(): TemporaryDirectory {
 
 async function remove(root: string): Promise<void> {
   // Retry, because on Windows a virus scanner may briefly hold a file open.
-  await rm(root, { recursive: true, force: true, maxRetries: 3 }).catch(() => {})
+  await promises.rm(root, { recursive: true, force: true, maxRetries: 3 }).catch(() => {})
   await cleaning
   directories.delete(root)
   if (directories.size === 0) process.off('exit', removeAll)
@@ -75,11 +74,11 @@ function removeAll(): void {
 async function removeAbandonedDirectories(): Promise<void> {
   const pidSpace = currentPidSpace()
   if (pidSpace === null) return
-  const names = await readdir(tmpdir())
+  const names = await promises.readdir(tmpdir())
   const roots = names.filter(name => name.startsWith(PREFIX)).map(name => join(tmpdir(), name))
   const abandoned = roots.filter(root => isAbandoned(root, pidSpace))
   // Ignore errors, because another user may own the directory.
-  await Promise.all(abandoned.map(root => rm(root, { recursive: true, force: true }).catch(() => {})))
+  await Promise.all(abandoned.map(root => promises.rm(root, { recursive: true, force: true }).catch(() => {})))
 }
 
 /** Whether the directory is ours and its owner process has exited. Returns false when in doubt. */

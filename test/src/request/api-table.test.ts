@@ -52,6 +52,6 @@ test('the schema tells whether a request has byte fields', () => {
     members: [],
   }))
   const served = servedApis<never>([joinGroup, ...table] as never, 'broker', false)
-  assert.equal(served[11]!.hasByteFields, true)
-  assert.equal(served[12]!.hasByteFields, false)
+  assert.equal(served[11]!.hasByteFields(), true)
+  assert.equal(served[12]!.hasByteFields(), false)
 })
