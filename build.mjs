@@ -38,13 +38,13 @@ async function step(name, input, output, make) {
 }
 
 /** Runs a script, and exits if it fails. Its output goes to stderr, because `npm pack --json` owns stdout. */
-function node(...args) {
-  const { status } = spawnSync(process.execPath, args, { stdio: ['ignore', 2, 2] })
+function node(args, stdout = 2) {
+  const { status } = spawnSync(process.execPath, args, { stdio: ['ignore', stdout, 2] })
   if (status !== 0) process.exit(status ?? 1)
 }
 
 function tsc(...args) {
-  node(join(createRequire(import.meta.url).resolve('typescript/package.json'), '../bin/tsc'), ...args)
+  node([join(createRequire(import.meta.url).resolve('typescript/package.json'), '../bin/tsc'), ...args])
 }
 
 const [target = 'all'] = process.argv.slice(2)
@@ -69,5 +69,5 @@ await step('bundle', source + fingerprint('web', 'rolldown.config.mjs'), 'dist/b
 })
 // V8 accepts only bytecode that the same version has compiled.
 await step('code-cache', fingerprint('dist/.bundle.stamp') + process.version, 'dist/bundle', () =>
-  node('dist/src/cli/make-code-cache.js', 'dist/bundle'),
+  node(['dist/src/cli/make-code-cache.js', 'dist/bundle'], 'ignore'),
 )

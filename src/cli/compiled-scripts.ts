@@ -1,7 +1,7 @@
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import vm from 'node:vm'
+import { Script } from 'node:vm'
 
 /*
  * Most of the time between the start of a process and its first response is spent on compiling. So the build runs the
@@ -14,7 +14,7 @@ import vm from 'node:vm'
  */
 
 export interface CompiledScript {
-  readonly script: vm.Script
+  readonly script: Script
   /** The path of the script's bytecode file, which may not exist. */
   readonly cachePath: string
   /** Whether the cached bytecode was used. False if there is none, or if it comes from a different V8. */
@@ -77,14 +77,15 @@ export class CompiledScripts {
     if (known !== undefined) return known.exports
     const path = join(this.#folder, name)
     const require = (id: string): unknown => (id.startsWith('./') ? this.load(id.slice(2)) : this.#requirePackage(id))
-    const module = { exports: {} }
+    // An object that begins without a prototype is a hash table in V8, which takes hundreds of exports faster.
+    const module = { exports: Object.setPrototypeOf(Object.create(null), Object.prototype) }
     const run = this.#compile(name, path).runInThisContext()
     this.#modules.set(name, module)
     run(module.exports, require, module, path, this.#folder)
     return module.exports
   }
 
-  #compile(name: string, path: string): vm.Script {
+  #compile(name: string, path: string): Script {
     // One buffer holds first the text and then the bytecode, because touching new memory takes longer than reading.
     // The bytecode is about as large as the text. Spare room costs nothing while it is untouched.
     const end = OPENING.length + statSync(path).size
@@ -99,7 +100,7 @@ export class CompiledScripts {
     const room = cacheBytes <= memory.length ? memory : Buffer.allocUnsafeSlow(cacheBytes)
     const cachedData = cacheBytes === 0 ? undefined : readInto(room.subarray(0, cacheBytes), cachePath)
     const filename = join(this.#shownFolder, name)
-    const script = new vm.Script(code, { filename, ...(cachedData === undefined ? {} : { cachedData }) })
+    const script = new Script(code, { filename, ...(cachedData === undefined ? {} : { cachedData }) })
     const isFromCache = cachedData !== undefined && script.cachedDataRejected === false
     this.#onCompiled({ script, cachePath, isFromCache })
     return script

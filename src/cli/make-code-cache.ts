@@ -39,7 +39,7 @@ async function make(scripts: CompiledScripts): Promise<void> {
   }
   try {
     const program = scripts.load('program.cjs') as typeof import('./program.js')
-    const args = ['start', '--ephemeral', '--port', '0', '--http', '0', '--log-level', 'silent']
+    const args = ['start', '--ephemeral', '--port', '0', '--http', '0', '--log-format', 'json']
     await program.run(args, { root: new URL('../../../', import.meta.url), onReady: () => void onReady() })
   } catch (error) {
     failure = messageOf(error)
