@@ -60,12 +60,17 @@ function withPlainExports(code) {
   )
 }
 
+/** Lets the namespace of a module of Node.js inherit from the module. Rolldown defines a getter for each member. */
+function withPlainNamespaces(code) {
+  return code.replace(/^(node_\w+) = \w+\.__toESM\(\1, 1\);$/gm, '$1 = { __proto__: $1, default: $1 };')
+}
+
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {
   name: 'as-scripts',
   generateBundle(_options, bundle) {
     for (const chunk of Object.values(bundle)) {
-      const code = withPlainExports(chunk.code).replace(
+      const code = withPlainNamespaces(withPlainExports(chunk.code)).replace(
         /[\u0080-\uffff]/g,
         character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
       )

@@ -19,14 +19,18 @@ export function imageDifference(before: MetadataImage, after: MetadataImage): Me
     controllers: entryChanges(before.cluster.controllers, after.cluster.controllers),
     configs: configChanges(before, after),
     features: featureChanges(before.features, after.features),
-    clientQuotasChanged: !isDeepStrictEqual([...before.clientQuotas.all()], [...after.clientQuotas.all()]),
+    clientQuotasChanged: differ([...before.clientQuotas.all()], [...after.clientQuotas.all()]),
     producerIdsChanged: before.producerIds.nextProducerId !== after.producerIds.nextProducerId,
-    aclsChanged: !isDeepStrictEqual(before.acls.entries, after.acls.entries),
-    scramChanged: [1, 2].some(
-      mechanism => !isDeepStrictEqual(before.scram.users(mechanism), after.scram.users(mechanism)),
-    ),
-    delegationTokensChanged: !isDeepStrictEqual(before.delegationTokens.tokens, after.delegationTokens.tokens),
+    aclsChanged: differ(before.acls.entries, after.acls.entries),
+    scramChanged: [1, 2].some(mechanism => differ(before.scram.users(mechanism), after.scram.users(mechanism))),
+    delegationTokensChanged: differ(before.delegationTokens.tokens, after.delegationTokens.tokens),
   }
+}
+
+/** Compares the sizes first. A start then needs no deep comparison, whose code Node.js loads on first use. */
+function differ<T extends ReadonlyMap<string, unknown> | unknown[]>(before: T, after: T): boolean {
+  const count = (items: T): number => (Array.isArray(items) ? items.length : items.size)
+  return count(before) !== count(after) || (count(before) > 0 && !isDeepStrictEqual(before, after))
 }
 
 function topicChanges(before: TopicsImage, after: TopicsImage): ReadonlyMap<string, TopicDelta> {
@@ -62,7 +66,7 @@ function entryChanges<Entry>(
   for (const [id, entry] of before) if (!after.has(id)) changes.set(id, { before: entry, after: null })
   for (const [id, entry] of after) {
     const old = before.get(id) ?? null
-    if (!isDeepStrictEqual(old, entry)) changes.set(id, { before: old, after: entry })
+    if (old === null || !isDeepStrictEqual(old, entry)) changes.set(id, { before: old, after: entry })
   }
   return changes
 }
@@ -72,7 +76,7 @@ function configChanges(before: MetadataImage, after: MetadataImage): readonly Co
   for (const type of Object.values(ResourceType)) {
     const names = new Set([...before.configs.resourceNames(type), ...after.configs.resourceNames(type)])
     for (const name of names) {
-      if (!isDeepStrictEqual(before.configs.of(type, name), after.configs.of(type, name))) changes.push({ type, name })
+      if (differ(before.configs.of(type, name), after.configs.of(type, name))) changes.push({ type, name })
     }
   }
   return changes

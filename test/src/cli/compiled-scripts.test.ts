@@ -107,6 +107,22 @@ test('a node that starts from the cache writes its log as text', async () => {
   assert.equal(code, 0, said)
 })
 
+test('loading the program does not load the modules of Node.js that a start does not need', () => {
+  const script = `
+    const before = process.moduleLoadList.length
+    require(${JSON.stringify(join(bundle, 'start.cjs'))})
+    console.log(JSON.stringify(process.moduleLoadList.slice(before)))`
+  const modules: string[] = JSON.parse(spawnSync(process.execPath, ['-e', script], { encoding: 'utf8' }).stdout)
+  assert.ok(modules.includes('NativeModule v8'))
+  for (const name of ['zlib', 'fs/promises', 'readline']) assert.ok(!modules.includes(`NativeModule ${name}`), name)
+})
+
+test('scripts export constants as values, and variables as getters', () => {
+  const exported = Object.getOwnPropertyDescriptors(new CompiledScripts(bundle).load('broker.cjs'))
+  assert.equal(typeof exported.createBroker?.value, 'function')
+  assert.equal(typeof exported.startTimer?.get, 'function')
+})
+
 test('sources that were not bundled have no scripts', () => {
   assert.equal(new CompiledScripts(resolve('dist/src')).has('program.cjs'), false)
 })

@@ -19,7 +19,7 @@ function makeCache(preload: string) {
   return { status, lines: stderr.trim().split('\n'), caches: readdirSync(folder).filter(name => /\.cache/.test(name)) }
 }
 
-test('the build creates the code cache and prints nothing', () => {
+test('the build creates the code cache and reports no problem', () => {
   const { status, lines, caches } = makeCache('')
   assert.deepEqual([status, lines], [0, ['']])
   assert.ok(caches.some(name => name.startsWith('broker.')))
