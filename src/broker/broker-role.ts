@@ -15,6 +15,7 @@ import type { MetadataImage } from '../metadata/image.js'
 import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
 import { BrokerLifecycle } from '../metadata/registration/broker-lifecycle.js'
+import { PauseWatch } from '../metadata/registration/pause-watch.js'
 import { reportingFeature } from '../metadata/registration/recovery-features.js'
 import { registryFeatures } from '../metadata/registration/registry-topics.js'
 import { registeredFeatures } from '../metadata/supported-features.js'
@@ -106,6 +107,7 @@ export class BrokerRole {
   readonly #producerIds: ProducerIdBlocks
   readonly #coordinators: CoordinatorLeadership
   readonly #logEnds: LogEndReporter
+  readonly #pauses: PauseWatch
   readonly #topicMaker: TopicMaker
   readonly #tiering = new TieringSwitch()
   #cordonedIds: readonly string[] = []
@@ -152,6 +154,7 @@ export class BrokerRole {
     })
     const wallTime = () => clock.wallTime()
     this.#coordinators = new CoordinatorLeadership(this.groups, this.transactions.coordinator, wallTime)
+    this.#pauses = this.#makePauseWatch()
     this.replicas = this.#makeReplicas(options)
     this.#logEnds = this.#makeLogEnds()
     this.lifecycle = this.#makeLifecycle()
@@ -235,6 +238,7 @@ export class BrokerRole {
 
   controllerChanged(): void {
     this.#logEnds.reportAgain()
+    this.#pauses.controllerChanged()
     this.lifecycle.controllerChanged()
   }
 
@@ -255,12 +259,14 @@ export class BrokerRole {
 
   /** Writes the remaining records and checkpoints. */
   closeReplicas(): Promise<void> {
+    this.#pauses.close()
     // If a log is damaged, store no broker epoch, so that the shutdown counts as unclean. The next process could not
     // detect the damage itself.
     return this.replicas.close(this.#logEnds.hasDamage ? -1 : this.lifecycle.epoch)
   }
 
   abandon(): void {
+    this.#pauses.close()
     this.lifecycle.close()
     this.#tiering.close()
     this.closeCoordinators()
@@ -288,6 +294,7 @@ export class BrokerRole {
 
   #onRegistration({ brokers }: MetadataDelta, image: MetadataImage): void {
     if (image.features.hasMetadataVersion) this.#clusterKnown.resolve()
+    if (image.cluster.brokers.size > 1) this.#pauses.start()
     const { incarnationId, config } = this.#parts
     const { nodeId } = config.node
     for (const { before, after } of brokers.values()) {
@@ -322,21 +329,49 @@ export class BrokerRole {
     }))
   }
 
-  #makeProducerIds(): ProducerIdBlocks {
+  async #allocateProducerIds() {
     const { controllerChannel, config, ports } = this.#parts
-    const { nodeId: brokerId } = config.node
-    const allocate = async () => {
-      const request = { brokerId, brokerEpoch: this.lifecycle.epoch }
-      const deadline = ports.clock.now() + PRODUCER_IDS_MS_MAX
-      const { errorCode, ...block } = await controllerChannel.call(AllocateProducerIds, request, deadline)
-      if (errorCode !== ErrorCode.NONE) throw new ApiError(errorCode as ErrorCode)
-      return block
+    const request = { brokerId: config.node.nodeId, brokerEpoch: this.lifecycle.epoch }
+    const deadline = ports.clock.now() + PRODUCER_IDS_MS_MAX
+    const { errorCode, ...block } = await controllerChannel.call(AllocateProducerIds, request, deadline)
+    if (errorCode !== ErrorCode.NONE) throw new ApiError(errorCode as ErrorCode)
+    return block
+  }
+
+  /**
+   * Has the controller commit a record, and waits until this broker has applied it. A read would prove less, because a
+   * deposed controller, such as this node after a pause, still answers reads and heartbeats. The record is a block of
+   * producer ids: every broker may ask for one, also of Kafka's controllers, and an unused block does no harm.
+   */
+  async #catchUpWithQuorum(): Promise<void> {
+    const { publisher } = this.#parts
+    const { producerIdStart } = await this.#allocateProducerIds()
+    while (publisher.image.producerIds.nextProducerId <= producerIdStart) {
+      await publisher.waitFor(publisher.publishedOffset + 1)
     }
+    // The image has a record before the replicas have acted on it.
+    await publisher.waitFor(publisher.image.offset)
+  }
+
+  #makePauseWatch(): PauseWatch {
+    const { config, ports } = this.#parts
+    return new PauseWatch({
+      clock: ports.clock,
+      logger: ports.logger,
+      heartbeatIntervalMs: config.get('broker.heartbeat.interval.ms'),
+      renewSession: () => this.lifecycle.renewSession(),
+      catchUp: () => this.#catchUpWithQuorum(),
+      onConfirmed: () => this.replicas.onConfirmed(),
+    })
+  }
+
+  #makeProducerIds(): ProducerIdBlocks {
+    const { ports } = this.#parts
     const onNoBlock = (error: unknown): void => {
       const reason = error instanceof ApiError ? errorName(error.code) : String(error)
       ports.logger.warn({ reason }, 'cannot get producer ids from the controller: clients must retry InitProducerId')
     }
-    return new ProducerIdBlocks(allocate, onNoBlock)
+    return new ProducerIdBlocks(() => this.#allocateProducerIds(), onNoBlock)
   }
 
   #makeReplicas(options: () => BrokerConfig): ReplicaManager {
@@ -347,6 +382,7 @@ export class BrokerRole {
       nodeId: config.node.nodeId,
       directories: directories.data,
       watches: this.#parts.watches,
+      pauses: this.#pauses,
       isCordoned: this.#isCordoned,
       logger: logger.child({ component: 'replicas' }),
       turn,

@@ -70,6 +70,7 @@ export class ClusterReplication {
         const announced = this.#announcements.get(partition)
         const isMoving = announced !== undefined && announced.directory === partition.future?.directory
         this.#report(partition, isMoving ? announced : { directory: partition.directory, done: undefined }, done)
+        partition.onConfirmed()
       },
       elect: partitions => void electPreferred({ controller: cluster.controller, clock, logger }, partitions),
       stopFetching: partition => this.fetchers.stop(partition),

@@ -7,6 +7,7 @@ import { inSlices } from '../base/slices.js'
 import type { PartitionVerifier } from '../coordinator/transaction/partition-verifier.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
+import type { PauseWatch } from '../metadata/registration/pause-watch.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import { ParkingPlace } from '../runtime/parked.js'
@@ -33,6 +34,7 @@ import type { LeaderHint } from './partition/leader-hint.js'
 import type { Partition, PartitionHost } from './partition/partition.js'
 import type { PartitionConfig } from './partition/partition-config.js'
 import { createFetchChecks, createProduceChecks } from './permission-checks.js'
+import { Acknowledgements } from './produce/acknowledgements.js'
 import { GatheredAppends } from './produce/gathered-appends.js'
 import { ProduceHandler } from './produce/produce-handler.js'
 import { type SchemaCheck, withoutRegistry } from './produce/schema-check.js'
@@ -65,6 +67,8 @@ export interface ReplicaManagerOptions {
   readonly authorizer?: Authorizer | null
   /** Reports the health of the log directories. By default, all directories count as healthy. */
   readonly watches?: Pick<DirectoryWatches, 'stateOf' | 'unlessStalled'>
+  /** Notices pauses of this process. By default, none is noticed. */
+  readonly pauses?: Pick<PauseWatch, 'check' | 'isInDoubt'> | undefined
   /** Whether `cordoned.log.dirs` names a directory. By default, no directory is cordoned. */
   readonly isCordoned?: (directory: LogDirectory) => boolean
   /** The link to the controller and the other brokers. Null or omitted if there are no other brokers. */
@@ -131,7 +135,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.appends = new GatheredAppends((partition, error) => this.#onWriteFailure(partition, error))
     const work = new WorkBudget(clock)
     this.runJob = batchJobRunner(options.batchThreads, work, logger)
-    this.produceHandler = this.#createProduceHandler(work)
+    const acknowledgements = new Acknowledgements(this, this.parking, turn)
+    this.produceHandler = this.#createProduceHandler(work, acknowledgements)
     this.fetchHandler = this.#createFetchHandler()
     this.housekeeping = new Housekeeping(clock, logger)
     this.retention = new LogRetention(this, logger)
@@ -161,6 +166,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       onLeadership: (partition, isLeader) => options.onLeadership?.(partition, isLeader),
     })
     turn.add('write', () => this.appends.write())
+    turn.add('write', () => acknowledgements.check())
     turn.add('wake', () => this.#wake())
   }
 
@@ -179,11 +185,12 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     })
   }
 
-  #createProduceHandler(work: WorkBudget): ProduceHandler {
+  #createProduceHandler(work: WorkBudget, acknowledgements: Acknowledgements): ProduceHandler {
     const { clock, dataClock, logger, turn, config, verifier = NO_TRANSACTIONS } = this.#options
     return new ProduceHandler({
       topics: this.topics,
       appends: this.appends,
+      acknowledgements,
       parking: this.parking,
       clock: dataClock === undefined ? clock : { ...clock, wallTime: () => dataClock.wallTime() },
       turn,
@@ -341,6 +348,21 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     // Go offline, which fails the requests that are waiting for the sync.
     if (!partition.isOffline) partition.goOffline()
     this.#options.turn.request()
+  }
+
+  /* ---- Leaderships that are in doubt ---- */
+
+  checkForPause(): void {
+    this.#options.pauses?.check()
+  }
+
+  mayBeDeposed(partition: Partition): boolean {
+    return this.#options.pauses?.isInDoubt === true || this.cluster?.handOver?.isAway(partition) === true
+  }
+
+  /** Call this when the metadata is up to date again after a pause. */
+  onConfirmed(): void {
+    for (const partition of this.onlinePartitions()) partition.onConfirmed()
   }
 
   /* ---- The end of a turn ---- */

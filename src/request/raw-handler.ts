@@ -99,6 +99,8 @@ export interface Responses {
   sendFiles?(place: Response | null, parts: readonly (Uint8Array | FileRange)[], release: () => void): void
   /** Reserves a queue slot for a deferred response. The request holds `keptBytes` of memory until it is answered. */
   defer(order: RequestOrder, keptBytes: number): Response
+  /** Keeps all unsent responses back until the returned function is called. Meanwhile their bytes may be changed. */
+  hold?(): () => void
 }
 
 /** A response that comes later. Call either `send` or `sendNothing`, once. */

@@ -73,6 +73,7 @@ export class ResponseQueue implements Responses {
   #chunks: Uint8Array[] = []
   #releases: (() => void)[] = []
   #readyBytes = 0
+  #holds = 0
 
   readonly #slots: Slot[] = []
   #head = 0
@@ -267,9 +268,16 @@ export class ResponseQueue implements Responses {
     if (ready) this.#events.onReady()
   }
 
+  hold(): () => void {
+    this.#holds++
+    return () => {
+      if (--this.#holds === 0 && !this.#closed) this.#events.onReady()
+    }
+  }
+
   /** Sends all ready responses with one write. */
   flush(): void {
-    if (this.#readyBytes === 0 || this.#closed) return
+    if (this.#readyBytes === 0 || this.#closed || this.#holds > 0) return
     this.#readyBytes = 0
     const out = this.#out
     if (this.#chunks.length === 0 && out !== null) {

@@ -72,6 +72,7 @@ const WANTED: readonly string[] = [
   'quorum leader elected',
   'leader elected',
   'leader elected again',
+  'leader replaced during its pause',
   'leader elected uncleanly',
   'leader elected from the ELR',
   'unclean election requested with all replicas back',

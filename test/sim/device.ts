@@ -92,7 +92,7 @@ export class Device {
     const here = Math.max(process.busyUntil, this.#scheduler.now)
     const end = this.#isHeld(need) ? this.#stalledUntil : here + this.#slowness(need)
     if (end <= here) return
-    process.busyUntil = end
+    process.block(this.#scheduler.now, end)
     this.blockedUntil = end
   }
 }

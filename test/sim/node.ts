@@ -267,7 +267,8 @@ export class SimNode {
     const { process } = this
     if (process === null) return
     this.#world.note(`n${this.id}`, `SIGSTOP for ${Math.round(ms)} ms`)
-    process.busyUntil = Math.max(process.busyUntil, this.#world.scheduler.now + ms)
+    const { now } = this.#world.scheduler
+    process.block(now, now + ms)
   }
 
   #die(process: SimProcess, how: string): void {
@@ -359,7 +360,7 @@ export class SimNode {
           })
         }),
       blockOnDevice: () => {
-        process.busyUntil = Math.max(process.busyUntil, scheduler.now) + deviceMs()
+        process.block(scheduler.now, Math.max(process.busyUntil, scheduler.now) + deviceMs())
       },
       changed: (change: DiskChange) => {
         scheduler.mix(change.path.length)

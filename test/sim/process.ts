@@ -12,6 +12,8 @@ export class SimProcess implements Owner {
   readonly name: string
   isDead = false
   busyUntil: Millis = 0
+  /** The start of the pause that ends at `busyUntil`. */
+  busySince: Millis = 0
   /** The latest time that its clock has returned. */
   told: Millis = 0
   /** Number of visible effects: writes to disk and network. */
@@ -23,6 +25,12 @@ export class SimProcess implements Owner {
   constructor(name: string, onDeath: () => void) {
     this.name = name
     this.#onDeath = onDeath
+  }
+
+  /** Handles no event before `until`. */
+  block(now: Millis, until: Millis): void {
+    if (this.busyUntil <= now) this.busySince = now
+    this.busyUntil = Math.max(this.busyUntil, until)
   }
 
   /** Continues at `now`, but not before a time that the process has already seen. */

@@ -9,6 +9,7 @@ import { History, type PartitionHistory, Violation } from './checkers/history.js
 import { LogWatcher, splitPartition } from './checkers/logs.js'
 import { LossChecker } from './checkers/losses.js'
 import { METADATA_PARTITION, MetadataTruth } from './checkers/metadata.js'
+import { PauseChecker } from './checkers/pauses.js'
 import { PromiseChecker } from './checkers/promises.js'
 import { SegmentTruth } from './checkers/remote-segments.js'
 import { ReplicaChecker } from './checkers/replicas.js'
@@ -39,6 +40,7 @@ export class World {
   readonly logs = new LogWatcher()
   readonly truth: MetadataTruth
   readonly replicas = new ReplicaChecker(this)
+  readonly pauses = new PauseChecker(this)
   readonly losses = new LossChecker(this)
   /** Null in runs without tiered storage. */
   readonly bucket: SimBucket | null
@@ -82,7 +84,10 @@ export class World {
       this.replicas.changed(delta)
       this.onCommitted(delta)
     })
-    this.truth.beforeReplay = record => this.replicas.checkHandOver(record)
+    this.truth.beforeReplay = record => {
+      this.replicas.checkHandOver(record)
+      this.pauses.committing(record)
+    }
     this.logs.directoryOf = (nodeId, partition) => this.#directoryOf(nodeId, partition)
     this.logs.events = {
       written: (nodeId, partition, found, bytes, position) => {

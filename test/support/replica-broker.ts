@@ -10,6 +10,7 @@ import { listOffsets } from '#src/handlers/list-offsets.js'
 import { offsetForLeaderEpoch } from '#src/handlers/offset-for-leader-epoch.js'
 import { produce } from '#src/handlers/produce.js'
 import type { MetadataSubscriber } from '#src/metadata/delta.js'
+import type { PauseWatch } from '#src/metadata/registration/pause-watch.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import type { ClusterLink } from '#src/replication/cluster-replication.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
@@ -44,6 +45,7 @@ export interface ReplicaBrokerOptions {
   readonly logDirs: readonly string[]
   /** The default is inline. */
   readonly ioMode?: IoMode
+  readonly pauses?: PauseWatch
   readonly config?: Partial<ReplicationConfig>
   readonly limits?: Partial<ServerLimits>
   readonly memoryBytesMax?: number
@@ -139,6 +141,7 @@ export class ReplicaBroker {
       nodeId,
       cluster: options.cluster ?? null,
       directories: this.directories,
+      pauses: options.pauses,
       clock,
       logger,
       random,

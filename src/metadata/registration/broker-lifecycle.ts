@@ -80,6 +80,7 @@ export class BrokerLifecycle {
   #stopAttempts = 0
   #giveUpAt: Millis = Number.POSITIVE_INFINITY
   #onRunning: (() => void)[] = []
+  readonly #onRenewed: (() => void)[] = []
   #onStopped: ((released: boolean) => void)[] = []
 
   constructor(parts: BrokerLifecycleParts) {
@@ -112,6 +113,14 @@ export class BrokerLifecycle {
     })
     this.#sendSoon()
     return running
+  }
+
+  /** Resolves when the controller has answered a heartbeat that was sent after this call. */
+  renewSession(): Promise<void> {
+    return new Promise(resolve => {
+      this.#onRenewed.push(resolve)
+      this.#sendSoon()
+    })
   }
 
   /** Reports failed log directories. The controller removes their replicas from the ISRs. */
@@ -273,6 +282,7 @@ export class BrokerLifecycle {
     const logs = logEnds?.take(this.#state === 'running') ?? { ends: [], damaged: [] }
     const wantFence = !this.#isReady || this.#isWithdrawn || logs.damaged.length > 0
     const wantsUnfence = !wantFence && !this.#wantsStop
+    const renewals = this.#onRenewed.length
     const response = await controller.heartbeat({
       brokerId: this.#parts.registration().brokerId,
       brokerEpoch: this.#epoch,
@@ -285,6 +295,7 @@ export class BrokerLifecycle {
     })
     if (response.errorCode !== ErrorCode.NONE) throw new ApiError(response.errorCode as ErrorCode)
     logEnds?.confirm(logs)
+    for (const resolve of this.#onRenewed.splice(0, renewals)) resolve()
     if (this.#state === 'stopping') {
       if (response.shouldShutDown) this.#end(true)
       return Math.min(backOffMs(STOP_BACK_OFF, this.#stopAttempts++), heartbeatIntervalMs)

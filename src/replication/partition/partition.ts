@@ -17,7 +17,7 @@ import { Durability } from './durability.js'
 import type { IsrOutcome, IsrProposal, IsrResponse } from './isr.js'
 import { LeaderState } from './leader.js'
 import { LeaderAppender } from './leader-appender.js'
-import type { OffsetWaiter } from './offset-waiters.js'
+import { type OffsetWaiter, OffsetWaiters } from './offset-waiters.js'
 import { buildAppendPolicy, type PartitionConfig } from './partition-config.js'
 import { WaitingRequests } from './waiting-requests.js'
 
@@ -36,6 +36,10 @@ export interface PartitionHost {
   readonly tier?: Pick<Tier, 'reader'> | null
   /** Monotonic time. */
   now(): Millis
+  /** Reads the clock, so that `mayBeDeposed` knows of a pause of this process that has just ended. */
+  checkForPause(): void
+  /** Whether another broker may lead the partition although the metadata does not show it: after a pause or a stall. */
+  mayBeDeposed(partition: Partition): boolean
   /** Asks the host to call `appender.write` at the end of the turn, to write the gathered batches. */
   markGathered(partition: Partition): void
   /** Asks the host to wake the partition's waiting fetches, after this event loop turn's responses are sent. */
@@ -400,6 +404,12 @@ export class Partition {
     const { leader } = this
     if (leader === null || this.isOffline) return
     const storedEnd = this.durability.storedEnd(this.highWatermark)
+    if (storedEnd <= this.highWatermark) return
+    // Followers keep a deposed leader from committing, because they stop fetching. An ISR of one lacks that protection.
+    if (!leader.isAlone && leader.isr.maximalSize === 1) {
+      this.#host.checkForPause()
+      if (this.#host.mayBeDeposed(this)) return
+    }
     this.#setHighWatermark(leader.highWatermark(this.highWatermark, storedEnd, this.#host.now()))
   }
 
@@ -410,6 +420,7 @@ export class Partition {
     this.highWatermark = highWatermark
     if (!this.isHighWatermarkMoved) this.#host.markHighWatermarkMoved(this)
     this.waiting.commits.advance(highWatermark)
+    this.waiting.confirmations?.advance(highWatermark)
     this.wakeLater()
   }
 
@@ -425,6 +436,26 @@ export class Partition {
     if (this.durability.isStored(waiter.endOffset)) waiter.onReached()
     else if (this.leader === null || this.isOffline) waiter.onLost(this.#lossCode)
     else this.waiting.stores.add(waiter)
+  }
+
+  /** Whether the records before `endOffset` could be lost if another replica had become the leader meanwhile. */
+  dependsOnLeadership(endOffset: number): boolean {
+    const { leader } = this
+    return leader !== null && !leader.isAlone && (endOffset > this.highWatermark || leader.isr.maximalSize === 1)
+  }
+
+  /** While the leadership is in doubt, calls the waiter when it is confirmed or in-sync followers have the records. */
+  whenConfirmed(waiter: OffsetWaiter): void {
+    if (this.leader === null || this.isOffline) waiter.onLost(this.#lossCode)
+    else if (!this.dependsOnLeadership(waiter.endOffset)) waiter.onReached()
+    else (this.waiting.confirmations ??= new OffsetWaiters()).add(waiter)
+  }
+
+  /** Completes what has waited for a confirmation, unless the leadership is still in doubt for another reason. */
+  onConfirmed(): void {
+    if (this.#host.mayBeDeposed(this)) return
+    this.waiting.confirmations?.advance(Infinity)
+    this.advanceHighWatermark()
   }
 
   get #lossCode(): ErrorCode {

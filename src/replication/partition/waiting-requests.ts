@@ -15,6 +15,8 @@ export class WaitingRequests {
   readonly commits = new OffsetWaiters()
   /** Writes with acks=1 that wait until their records are stored. Empty unless this broker leads the partition. */
   readonly stores = new OffsetWaiters()
+  /** Acknowledgements that wait while the leadership is in doubt. Null until the first one. */
+  confirmations: OffsetWaiters | null = null
   /** Callbacks for when this broker stops leading the partition, or its log directory fails. */
   readonly lossListeners = new Set<() => void>()
   /** True while a wake-up of the partition's fetches is scheduled for the end of the turn. */
@@ -29,6 +31,7 @@ export class WaitingRequests {
   failWrites(code: ErrorCode): void {
     this.stores.lose(code)
     this.commits.lose(code)
+    this.confirmations?.lose(code)
     for (const listener of this.lossListeners) listener()
   }
 

@@ -1,9 +1,11 @@
 import { ErrorCode } from '#protocol/errors.js'
-import type { Response } from '../../request/raw-handler.js'
+import type { Channel, Response } from '../../request/raw-handler.js'
 import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
 import type { Millis } from '../../runtime/ports.js'
+import type { LeaderState } from '../partition/leader.js'
 import type { OffsetWaiter } from '../partition/offset-waiters.js'
 import type { Partition } from '../partition/partition.js'
+import type { Acknowledgements } from './acknowledgements.js'
 import { changeErrorCode } from './produce-response.js'
 
 /**
@@ -17,6 +19,11 @@ export function lostLeadershipCode(needsAll: boolean): ErrorCode {
   return needsAll ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.REQUEST_TIMED_OUT
 }
 
+interface DelayedProduceParts {
+  readonly parking: ParkingPlace
+  readonly acknowledgements: Acknowledgements
+}
+
 /**
  * A Produce request that waits for replication (acks=all) or for a disk sync (`flush.messages`). Its response is
  * encoded in advance. If a partition fails, the error code is patched into that response.
@@ -25,14 +32,27 @@ export class DelayedProduce implements Parkable {
   readonly deadline: Millis
   parkedAt = -1
   readonly #parking: ParkingPlace
+  readonly #acknowledgements: Acknowledgements
+  readonly #channel: Channel
+  readonly #timeoutMs: Millis
   readonly #response: Response
   readonly #frame: Buffer
   readonly #parts: DelayedPartition[] = []
   #left = 0
   #isDone = false
 
-  constructor(parking: ParkingPlace, response: Response, frame: Buffer, deadline: Millis) {
-    this.#parking = parking
+  constructor(
+    parts: DelayedProduceParts,
+    channel: Channel,
+    response: Response,
+    frame: Buffer,
+    deadline: Millis,
+    timeoutMs: Millis,
+  ) {
+    this.#parking = parts.parking
+    this.#acknowledgements = parts.acknowledgements
+    this.#channel = channel
+    this.#timeoutMs = timeoutMs
     this.#response = response
     this.#frame = frame
     this.deadline = deadline
@@ -60,6 +80,10 @@ export class DelayedProduce implements Parkable {
     changeErrorCode(this.#frame, errorAt, code)
   }
 
+  acknowledge(partition: Partition, endOffset: number, errorAt: number): void {
+    this.#acknowledgements.add(partition, endOffset, this.#channel, this.#frame, errorAt, this.#timeoutMs)
+  }
+
   onDeadline(): void {
     for (const part of this.#parts) part.expire()
   }
@@ -68,6 +92,7 @@ export class DelayedProduce implements Parkable {
     if (this.#isDone) return
     this.#isDone = true
     this.#parking.leave(this)
+    for (const part of this.#parts) part.beforeResponse()
     this.#response.send([this.#frame])
   }
 }
@@ -78,6 +103,8 @@ class DelayedPartition implements OffsetWaiter {
   readonly #partition: Partition
   readonly #errorAt: number
   readonly #needsAll: boolean
+  /** The leadership on which a successful result depends; null if there is no such result. */
+  #leader: LeaderState | null = null
   #isDone = false
 
   constructor(produce: DelayedProduce, partition: Partition, endOffset: number, errorAt: number, needsAll: boolean) {
@@ -99,7 +126,15 @@ class DelayedPartition implements OffsetWaiter {
 
   onReached(): void {
     const isShort = this.#needsAll && this.#partition.leader?.isMaximalIsrUnderMin === true
+    if (!isShort && this.#partition.dependsOnLeadership(this.endOffset)) this.#leader = this.#partition.leader
     this.#settle(isShort ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND : ErrorCode.NONE)
+  }
+
+  /** Checks a successful result again, because the leadership may have moved while other partitions were waiting. */
+  beforeResponse(): void {
+    if (this.#leader === null) return
+    if (this.#leader !== this.#partition.leader) this.#produce.fail(this.#errorAt, lostLeadershipCode(this.#needsAll))
+    else this.#produce.acknowledge(this.#partition, this.endOffset, this.#errorAt)
   }
 
   onLost(code: ErrorCode): void {

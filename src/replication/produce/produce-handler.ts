@@ -22,6 +22,7 @@ import type { Partition } from '../partition/partition.js'
 import type { ProduceChecks } from '../permission-checks.js'
 import { errorCodeOf, isExpectedError } from '../replication-error.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
+import type { Acknowledgements } from './acknowledgements.js'
 import { DelayedProduce, lostLeadershipCode } from './delayed-produce.js'
 import { DirectoryWait, prepareAppend } from './directory-wait.js'
 import type { GatheredAppends } from './gathered-appends.js'
@@ -76,6 +77,7 @@ interface Findings {
 export interface ProduceHandlerOptions {
   readonly topics: TopicIndex
   readonly appends: GatheredAppends
+  readonly acknowledgements: Acknowledgements
   readonly parking: ParkingPlace
   readonly clock: Clock
   readonly turn: Turn
@@ -592,6 +594,13 @@ export class ProduceHandler {
     const end = writeResponse(target, responses.at, apiVersion, correlationId, buffer, this.#request, this.#results)
     responses.commit(end)
     this.#note(raw, target)
+    const { acknowledgements } = this.#options
+    const { count, errorAt } = this.#results
+    for (let i = 0; i < count; i++) {
+      const partition = this.#partitions[i]!
+      if (partition === null || !partition.dependsOnLeadership(this.#ends[i]!)) continue
+      acknowledgements.add(partition, this.#ends[i]!, raw.channel, target, errorAt[i]!, this.#request.timeoutMs)
+    }
   }
 
   /** Responds to a request whose appends took several event loop turns. */
@@ -614,14 +623,15 @@ export class ProduceHandler {
   }
 
   #respondLater(raw: RawRequest, response = raw.channel.responses.defer('free', 0)): void {
-    const { clock, parking } = this.#options
+    const { clock } = this.#options
     const request = this.#request
     const results = this.#results
     const { apiVersion, correlationId, buffer } = raw
     const target = Buffer.allocUnsafe(responseBytesMax(request, results))
     const end = writeResponse(target, 0, apiVersion, correlationId, buffer, request, results)
     const deadline = this.#timeoutAt ?? clock.now() + Math.max(this.#timeoutMsMin(), request.timeoutMs)
-    const delayed = new DelayedProduce(parking, response, target.subarray(0, end), deadline)
+    const frame = target.subarray(0, end)
+    const delayed = new DelayedProduce(this.#options, raw.channel, response, frame, deadline, request.timeoutMs)
     for (let i = 0; i < results.count; i++) {
       const partition = this.#partitions[i]!
       if (partition !== null) delayed.add(partition, this.#ends[i]!, results.errorAt[i]!, request.acks === ACKS_ALL)

@@ -9,6 +9,7 @@ import { largeBatches } from './batches.js'
 import type { Subject } from './cluster.js'
 import { coldConsumer, coldSpeed, emptyReplica } from './cold.js'
 import { deadName } from './dead-name.js'
+import { frozenFileSystem, stoppedProcess } from './frozen.js'
 import { type Case, Report } from './report.js'
 import { rollingPartitions } from './roll.js'
 import { stalledDirectory, stalledOnlyDisk } from './stall.js'
@@ -18,6 +19,8 @@ const CASES: readonly Case[] = [
   emptyReplica,
   stalledDirectory,
   stalledOnlyDisk,
+  frozenFileSystem,
+  stoppedProcess,
   largeBatches,
   rollingPartitions,
   deadName,

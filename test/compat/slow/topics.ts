@@ -3,8 +3,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
+import { batchPositions } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
+import { readRecords } from '#protocol/records/reader.js'
 import type { Peer } from '#src/peers/peer.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
@@ -68,4 +71,22 @@ export async function produce(peer: Peer, name: string, partitions: readonly num
     if (errorCode !== ErrorCode.NONE) throw new Error(`Produce to ${name}-${index} returned ${errorCode}`)
   }
   return results[0]!.baseOffset
+}
+
+/** The keys of the committed records of a partition, by offset. */
+export async function readKeys({ client }: SlowCluster, topic: string, partition: number): Promise<string[]> {
+  client.forget()
+  const peer = await client.leader(topic, partition)
+  const keys: string[] = []
+  for (let end = Infinity; keys.length < end; ) {
+    const topics = [{ topic, partitions: [{ partition, fetchOffset: keys.length, partitionMaxBytes: 8 << 20 }] }]
+    const data = (await peer.send(Fetch, 11, { maxWaitMs: 500, minBytes: 1, topics })).responses[0]!.partitions[0]!
+    assert.equal(data.errorCode, ErrorCode.NONE, `Fetch of ${topic}-${partition} returned ${data.errorCode}`)
+    end = Math.min(end, data.highWatermark)
+    const records = Buffer.from(data.records ?? [])
+    for (const position of batchPositions(records)) {
+      for (const { offset, key } of readRecords(records, position)) keys[offset] = Buffer.from(key ?? []).toString()
+    }
+  }
+  return keys
 }

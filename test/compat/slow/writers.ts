@@ -1,9 +1,5 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { ErrorCode } from '#protocol/errors.js'
-import { Fetch } from '#protocol/messages/fetch.js'
-import { batchPositions } from '#protocol/records/batch.js'
-import { readRecords } from '#protocol/records/reader.js'
 import { GapMeter } from '../../chaos/gaps.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
@@ -12,7 +8,7 @@ import { compileJava, kafkaClasspath, startJava } from '../java.js'
 import { Program } from '../program.js'
 import { versions } from '../versions.js'
 import { SETTLE_MS, type SlowCluster } from './cluster.js'
-import { range } from './topics.js'
+import { range, readKeys } from './topics.js'
 
 export const CLIENTS = ['Java', 'librdkafka'] as const
 type Client = (typeof CLIENTS)[number]
@@ -82,7 +78,7 @@ export class Writers {
     let count = 0
     for (const [partition, growing] of this.#acknowledged.entries()) {
       const acknowledged = [...growing]
-      const keys = await eventually(() => this.#readKeys(partition), SETTLE_MS)
+      const keys = await eventually(() => readKeys(this.#cluster, this.#topic, partition), SETTLE_MS)
       for (const [offset, key] of acknowledged) {
         const lost = `${key} was acknowledged at offset ${offset} of partition ${partition}, where ${keys[offset]} is`
         if (keys[offset] !== key) throw new Error(lost)
@@ -90,24 +86,6 @@ export class Writers {
       count += acknowledged.length
     }
     return count
-  }
-
-  async #readKeys(partition: number): Promise<string[]> {
-    const [{ client }, topic] = [this.#cluster, this.#topic]
-    client.forget()
-    const peer = await client.leader(topic, partition)
-    const keys: string[] = []
-    for (let end = Infinity; keys.length < end; ) {
-      const topics = [{ topic, partitions: [{ partition, fetchOffset: keys.length, partitionMaxBytes: 8 << 20 }] }]
-      const data = (await peer.send(Fetch, 11, { maxWaitMs: 500, minBytes: 1, topics })).responses[0]!.partitions[0]!
-      assert.equal(data.errorCode, ErrorCode.NONE, `Fetch of ${topic}-${partition} returned ${data.errorCode}`)
-      end = Math.min(end, data.highWatermark)
-      const records = Buffer.from(data.records ?? [])
-      for (const position of batchPositions(records)) {
-        for (const { offset, key } of readRecords(records, position)) keys[offset] = Buffer.from(key!).toString()
-      }
-    }
-    return keys
   }
 
   #hear(client: Client, line: string): void {

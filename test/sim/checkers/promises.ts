@@ -71,7 +71,10 @@ export class PromiseChecker {
     const version = frame.readInt16BE(2)
     const correlationId = frame.readInt32BE(4)
     if (key === Produce.key) {
-      asked.set(correlationId, (node, bytes) => this.#produced(node, decodeResponse(Produce, version, bytes).response))
+      const { acks } = bodyOf(Produce, version, frame)
+      asked.set(correlationId, (node, bytes) =>
+        this.#produced(node, acks, decodeResponse(Produce, version, bytes).response),
+      )
     } else if (key === Fetch.key) {
       if (sender !== undefined) this.#fetching(sender, bodyOf(Fetch, version, frame))
       asked.set(correlationId, (node, bytes) => this.#fetched(node, decodeResponse(Fetch, version, bytes).response))
@@ -93,11 +96,12 @@ export class PromiseChecker {
     throw new Violation(`only written data counts: ${text}`)
   }
 
-  #produced(node: SimNode, { responses }: ResponseOf<typeof Produce>): void {
+  #produced(node: SimNode, acks: number, { responses }: ResponseOf<typeof Produce>): void {
     for (const { name, topicId, partitionResponses } of responses) {
       for (const { index, errorCode, baseOffset } of partitionResponses) {
         if (errorCode !== ErrorCode.NONE) continue
         this.#expectWritten(node, 'acknowledges', this.#nameOf(name, topicId, index), baseOffset + 1)
+        if (acks === 1 && name) this.#world.pauses.acknowledging(node, name, index, baseOffset)
       }
     }
   }

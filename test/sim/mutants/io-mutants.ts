@@ -19,6 +19,17 @@ export const IO_MUTANTS: readonly Mutant[] = [
     focus: ['--fault-ms', '500', ...PLAIN],
   },
   {
+    name: 'acknowledges after a pause without a confirmation',
+    seed: 207,
+    file: 'src/replication/produce/acknowledgements.js',
+    find: 'if (host.mayBeDeposed(entry.partition))',
+    put: 'if (false)',
+    nodes: 3,
+    io: 'adaptive',
+    breaks: 'a paused leader confirms',
+    focus: ['--faults', 'pause', '--fault-ms', '25000', ...PLAIN],
+  },
+  {
     name: 'advances the high watermark over records that are still in the queue',
     file: 'src/replication/partition/partition.js',
     find: 'this.durability.storedEnd(this.highWatermark)',

@@ -2,6 +2,7 @@ import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { type BatchOptions, buildBatch } from '#protocol/records/build.js'
 import type { PartitionVerifier } from '#src/coordinator/transaction/partition-verifier.js'
+import type { PauseWatch } from '#src/metadata/registration/pause-watch.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import type { AnyHandler } from '#src/request/api-table.js'
@@ -18,6 +19,7 @@ import { WireClient } from '../../support/wire-client.js'
 export interface BrokerSettingOptions {
   readonly logDirs?: readonly string[]
   readonly ioMode?: IoMode
+  readonly pauses?: PauseWatch
   readonly config?: Partial<ReplicationConfig>
   readonly limits?: Partial<ServerLimits>
   readonly memoryBytesMax?: number

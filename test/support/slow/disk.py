@@ -115,6 +115,11 @@ def unmount(path):
         run('umount', '--lazy', path)
 
 
+def thaw_if_frozen(path):
+    with contextlib.suppress(OSError):
+        run('fsfreeze', '--unfreeze', path)
+
+
 def loop_control(request, number):
     with open('/dev/loop-control') as control:
         return fcntl.ioctl(control, request, number)
@@ -160,6 +165,7 @@ def create(cleanup, size_mib, throttle):
     run('mount', device, f'{folder}/disk')
     cleanup.callback(unmount, f'{folder}/disk')
     os.rmdir(f'{folder}/disk/lost+found')
+    cleanup.callback(thaw_if_frozen, f'{folder}/disk')
     cleanup.callback(throttle.set)
     cleanup.callback(throttle.is_running.set)
     return f'{folder}/disk', number
@@ -200,6 +206,8 @@ def main():
             'throttle': throttle.set,
             'stall': throttle.is_running.clear,
             'resume': throttle.is_running.set,
+            'freeze': lambda: run('fsfreeze', '--freeze', path),
+            'thaw': lambda: run('fsfreeze', '--unfreeze', path),
             'counts': lambda: throttle.counts,
             'evict': lambda prefix: evict(path, prefix),
             'limitDirty': lambda mib: limit_dirty(number, mib),

@@ -89,6 +89,15 @@ export class SlowDisk {
     return this.#ask('resume')
   }
 
+  /** Blocks all writes until `thaw`, as tools for volume snapshots do. Reads go on. */
+  freeze(): Promise<void> {
+    return this.#ask('freeze')
+  }
+
+  thaw(): Promise<void> {
+    return this.#ask('thaw')
+  }
+
   /** Writes all changes, and drops the files in folders whose names begin so from the page cache. Not during a stall. */
   evict(prefix = ''): Promise<void> {
     return this.#ask('evict', { prefix })

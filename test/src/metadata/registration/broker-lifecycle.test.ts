@@ -284,3 +284,19 @@ test('each reason for a failure is logged once until the next success, rejected 
   await clock.advance(2000)
   assert.equal(told()[0], 'info REQUEST_TIMED_OUT')
 })
+
+test('the response to an earlier heartbeat does not count as a renewal of the session', async () => {
+  const { clock, controller, lifecycle } = begin()
+  lifecycle.start()
+  await lifecycle.setReady()
+  await settled()
+  lifecycle.logEndsChanged()
+  controller.failure = ErrorCode.NOT_CONTROLLER
+  let isRenewed = false
+  lifecycle.renewSession().then(() => (isRenewed = true))
+  await clock.advance(100)
+  assert.equal(isRenewed, false)
+  controller.failure = null
+  await clock.advance(2000)
+  assert.equal(isRenewed, true)
+})
