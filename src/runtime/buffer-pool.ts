@@ -4,15 +4,17 @@ const SMALLEST_LOG2 = 14
 const LARGEST_LOG2 = 22
 const CLASSES = LARGEST_LOG2 - SMALLEST_LOG2 + 1
 
-/** Limits the number and the total bytes of the unused buffers of one size. */
-const KEPT_MAX = 32
-const KEPT_BYTES_MAX = 16 * 1024 * 1024
+/** Limits the number of unused buffers of one size, and the bytes of all. A fetch response of 50 MiB must fit. */
+const KEPT_MAX = 64
+const KEPT_BYTES_MAX = 64 * 1024 * 1024
 
 /**
  * A pool of reusable buffers. A fresh buffer of 128 KiB or more takes a page fault on every page, which costs more than
  * reading the data into it.
  */
 export class BufferPool {
+  /** Bytes of all unused buffers. */
+  idleBytes = 0
   readonly #free: Buffer[][] = Array.from({ length: CLASSES }, () => [])
   /** For each size class, the lowest count of free buffers since the last `trim`. */
   readonly #idle: number[] = new Array<number>(CLASSES).fill(0)
@@ -25,6 +27,7 @@ export class BufferPool {
     const buffer = free.pop()
     if (buffer === undefined) return Buffer.allocUnsafeSlow(capacityOf(index))
     if (free.length < this.#idle[index]!) this.#idle[index] = free.length
+    this.idleBytes -= buffer.length
     return buffer
   }
 
@@ -33,7 +36,10 @@ export class BufferPool {
     const index = classOf(buffer.length)
     if (index >= CLASSES || buffer.length !== capacityOf(index)) return
     const free = this.#free[index]!
-    if (free.length < KEPT_MAX && (free.length + 1) * buffer.length <= KEPT_BYTES_MAX) free.push(buffer)
+    // Always keep one buffer of a size, so that other sizes cannot crowd it out.
+    if (free.length >= KEPT_MAX || (free.length > 0 && this.idleBytes + buffer.length > KEPT_BYTES_MAX)) return
+    free.push(buffer)
+    this.idleBytes += buffer.length
   }
 
   /** Frees half of the buffers that were not needed since the last call. Called regularly. */
@@ -42,13 +48,9 @@ export class BufferPool {
       const free = this.#free[index]!
       const drop = Math.ceil(Math.min(this.#idle[index]!, free.length) / 2)
       if (drop > 0) free.length -= drop
+      this.idleBytes -= drop * capacityOf(index)
       this.#idle[index] = free.length
     }
-  }
-
-  /** Bytes of all unused buffers. */
-  get idleBytes(): number {
-    return this.#free.reduce((sum, free) => sum + free.reduce((bytes, buffer) => bytes + buffer.length, 0), 0)
   }
 }
 

@@ -263,6 +263,11 @@ export class PartitionLog {
     return this.#reader.readIntoAsync(location, target, at)
   }
 
+  /** Like `locate`, but reads only the index. The result is good only for `prefetch`. */
+  locateRoughly(offset: number, maxBytes: number, into: ReadLocation): void {
+    this.#reader.locateRoughly(offset, maxBytes, into)
+  }
+
   /** Brings the located bytes into the page cache, off the event loop. Resolves with false if that is not possible. */
   prefetch(location: ReadLocation): Promise<boolean> {
     return this.#reader.prefetch(location)

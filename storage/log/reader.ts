@@ -7,6 +7,9 @@ import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { ReadLocation, ReadResult } from './log-types.js'
 
+/** A batch usually begins within this distance after its index entry. */
+const INDEX_SLACK_BYTES = 32 * 1024
+
 /** Creates an empty location for `locate`. */
 export function readLocation(): ReadLocation {
   return { segment: null, truncations: 0, position: 0, length: 0, firstBatchOffset: 0, isRecent: false }
@@ -24,6 +27,7 @@ export function outdatedError({ name }: LogState): LogError {
 interface KnownBatch extends Readonly<FoundBatch> {
   readonly segment: Segment
   readonly truncations: number
+  /** The last offset that is known to be in the batch. */
   readonly lastOffset: number
 }
 
@@ -45,6 +49,22 @@ export class LogReader {
     if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, into)) return false
     into.isRecent = this.#isCached(into)
     return true
+  }
+
+  /** Estimates the range for a fetch from the offset index alone. It begins at or before the batch of `offset`. */
+  locateRoughly(offset: number, maxBytes: number, into: ReadLocation): void {
+    const segment = this.#state.segments[Math.max(0, this.#state.segmentIndexOf(offset))]!
+    const found =
+      segment.size <= INDEX_SLACK_BYTES
+        ? 0
+        : (this.#knownBatch(segment, offset)?.position ?? segment.offsetIndex.lookup(offset))
+    // Keep the position within the segment, because only `locate` checks and repairs an index.
+    const position = Math.max(0, Math.min(found, segment.size))
+    into.segment = segment
+    into.truncations = segment.truncations
+    into.position = position
+    into.length = Math.min(maxBytes + INDEX_SLACK_BYTES, segment.size - position)
+    into.isRecent = false
   }
 
   /** Whether the slice is in the page cache. Uses an estimate if the operating system cannot tell. */
@@ -84,6 +104,10 @@ export class LogReader {
     }
     const segment = segments[index]!
     const { position, size, baseOffset } = found
+    // Remember an old batch: a fetch that has to wait for the disk locates it several times.
+    if (segment.size - position > maxBytes) {
+      this.#known = { segment, truncations: segment.truncations, position, size, baseOffset, lastOffset: offset }
+    }
     const end = this.#endPosition(index, limit)
     const wanted = minOneBatch ? Math.max(maxBytes, size) : maxBytes
     const length = Math.min(wanted, end - position)
@@ -117,13 +141,18 @@ export class LogReader {
         return true
       }
     }
-    const known = this.#known
-    if (known?.segment !== segment || known.truncations !== segment.truncations) return segment.find(offset, into)
-    if (offset < known.baseOffset || offset > known.lastOffset) return segment.find(offset, into)
+    const known = this.#knownBatch(segment, offset)
+    if (known === null) return segment.find(offset, into)
     into.position = known.position
     into.size = known.size
     into.baseOffset = known.baseOffset
     return true
+  }
+
+  #knownBatch(segment: Segment, offset: number): KnownBatch | null {
+    const known = this.#known
+    if (known?.segment !== segment || known.truncations !== segment.truncations) return null
+    return offset >= known.baseOffset && offset <= known.lastOffset ? known : null
   }
 
   /** Returns the file position where the batches below the offset `limit` end. Overwrites `#found`. */

@@ -12,6 +12,9 @@ export class IndexPageCache {
   readonly #pagesMax: number
   readonly #pages = new Map<number, Buffer>()
   #nextOwner = 0
+  /** The result of the last `peek`. A binary search asks for the same page many times in a row. */
+  #lastKey = -1
+  #last: Buffer | undefined
 
   constructor(pagesMax: number) {
     this.#pagesMax = pagesMax
@@ -27,13 +30,17 @@ export class IndexPageCache {
    * which happens if the file has grown since the page was read.
    */
   peek(owner: number, page: number, bytes: number): Buffer | null {
-    const cached = this.#pages.get(owner * PAGES_PER_OWNER + page)
+    const key = owner * PAGES_PER_OWNER + page
+    if (key !== this.#lastKey) this.#last = this.#pages.get(key)
+    this.#lastKey = key
+    const cached = this.#last
     return cached !== undefined && cached.length >= bytes ? cached : null
   }
 
   /** Reads a page from the file and caches it. `bytes` is the page's size. The next call may reuse the buffer. */
   load(owner: number, page: number, position: number, bytes: number, read: PageReader): Buffer {
     const key = owner * PAGES_PER_OWNER + page
+    this.#lastKey = -1
     this.#pages.delete(key)
     const fresh = this.#take(bytes)
     read(fresh, position)

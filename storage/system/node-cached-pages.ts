@@ -19,16 +19,21 @@ const AHEAD_BYTES_MAX = 16 * 1024 * 1024
 const FILLING_MS = 2000
 /** The most bytes that one prefetch covers, unless the caller asks for more. */
 const STEP_BYTES_MAX = 4 * 1024 * 1024
+/** A prefetch covers at most what its reader will need in this time. */
+const STEP_MS = 500
 /** How many prefetched ranges of a file are remembered, which is one per reader, and for how long. */
 const PREFETCHED_MAX = 16
 const PREFETCHED_MS = 10_000
 /** A position beyond the end of every file. */
 const BEHIND_END = 2 ** 40
 
-/** A range that a thread has read through, ending at the time `at`. */
+/** A range that threads have read through. Its latest prefetch began at `position`, at the time `at`. */
 interface Prefetched {
   readonly from: number
   readonly until: number
+  /** Where the reader began to read sequentially. */
+  readonly origin: number
+  readonly position: number
   readonly at: number
 }
 
@@ -100,9 +105,7 @@ export class CachedPages {
     if (calls === null) return null
     const hasNoWait = this.#takesNoWait(calls, descriptor)
     const isFilling = this.#deviceReads > 0 || now - this.#deviceReadAt <= FILLING_MS
-    const prefetched = this.#prefetched?.find(
-      each => each.from <= position && end <= each.until && now - each.at < PREFETCHED_MS,
-    )
+    const prefetched = this.#prefetchedWith(position, end, now)
     const isWide = prefetched !== undefined || (hasNoWait && !isFilling) || (continues && end > this.#confirmedUntil)
     const until = isWide ? Math.min(prefetched?.until ?? size, size, Math.max(end, position + WINDOW_BYTES)) : end
     const limit = prefetched === undefined ? Math.min(size, until + AHEAD_BYTES_MAX) : until
@@ -117,6 +120,10 @@ export class CachedPages {
       // its own cache, which mincore cannot see.
       return isResident === false && hasNoWait ? false : null
     }
+    return this.#confirm(position, until, now)
+  }
+
+  #confirm(position: number, until: number, now: number): true {
     this.#confirmedFrom = position
     this.#confirmedUntil = until
     this.#confirmedAt = now
@@ -124,9 +131,8 @@ export class CachedPages {
   }
 
   /**
-   * Lets a thread read through the range, and returns whether `has` confirms it afterwards. The thread goes on through
-   * the pages that the kernel has read ahead. So a sequential reader needs few prefetches, and a random one causes no
-   * extra I/O.
+   * Lets a thread read through the range, and returns whether `has` confirms it afterwards. Hand-overs to threads are
+   * expensive, so the thread goes on through the pages that are cached already, and ahead of a sequential reader.
    */
   async prefetch(descriptor: number, size: number, position: number, length: number): Promise<boolean> {
     const calls = loadLinuxCalls()
@@ -139,13 +145,16 @@ export class CachedPages {
       Math.min(size, position + STEP_BYTES_MAX),
       hasNoWait,
     )
-    const until = Math.min(size, Math.max(position + length, cachedEnd))
+    const at = uptimeMs()
+    const earlier = this.#prefetchedWith(position, position, at)
+    const aheadBytes = earlier === undefined ? 0 : computeAheadBytes(earlier, position, at)
+    const until = Math.min(size, Math.max(position + length, cachedEnd, position + aheadBytes))
     this.beginDeviceRead()
     try {
-      for (let at = position; at < until; ) {
-        const count = await offLoop('prefetch', descriptor, at, until - at)
+      for (let next = position; next < until; ) {
+        const count = await offLoop('prefetch', descriptor, next, until - next)
         if (count === 0) return false
-        at += count
+        next += count
       }
     } catch {
       // The caller falls back to an ordinary read, which reports any real error.
@@ -153,20 +162,18 @@ export class CachedPages {
     } finally {
       this.endDeviceRead()
     }
-    this.#remember(position, until)
+    // Replace the reader's earlier range, but keep its end: the search for an offset begins at an index entry before it.
+    const from = Math.max(earlier?.from ?? position, position - STEP_BYTES_MAX)
+    const others = this.#prefetched?.filter(each => each !== earlier).slice(0, PREFETCHED_MAX - 1) ?? []
+    this.#prefetched = [{ from, until, origin: earlier?.origin ?? position, position, at }, ...others]
+    if (hasNoWait) return this.#confirm(position, until, uptimeMs())
     const isCached = this.has(descriptor, size, position, length)
     this.#hasOwnCache = isCached === null
     return isCached === true
   }
 
-  /** Remembers a prefetched range. It replaces the range that it continues, so each reader needs only one. */
-  #remember(position: number, until: number): void {
-    const at = uptimeMs()
-    const ranges = this.#prefetched?.filter(each => at - each.at < PREFETCHED_MS) ?? []
-    const earlier = ranges.find(each => each.from <= position && position <= each.until && each.until <= until)
-    // Keep the end of the earlier range: the search for an offset begins at an index entry before it.
-    const from = earlier === undefined ? position : Math.max(earlier.from, position - STEP_BYTES_MAX)
-    this.#prefetched = [{ from, until, at }, ...ranges.filter(each => each !== earlier).slice(0, PREFETCHED_MAX - 1)]
+  #prefetchedWith(position: number, end: number, now: number): Prefetched | undefined {
+    return this.#prefetched?.find(({ from, until, at }) => from <= position && end <= until && now - at < PREFETCHED_MS)
   }
 
   /** Reads a range that `has` reported as cached. Returns 0 if its first page has since been evicted. */
@@ -199,6 +206,15 @@ export class CachedPages {
     }
     return this.#hasNoWait
   }
+}
+
+/**
+ * Decides how far to prefetch for a sequential reader. The distance is at most a quarter of what the reader has read, so
+ * little is wasted if it stops. It also follows the reader's pace, so many slow readers do not flood the page cache.
+ */
+function computeAheadBytes(earlier: Prefetched, position: number, now: number): number {
+  const bytesPerMs = (position - earlier.position) / Math.max(1, now - earlier.at)
+  return Math.floor(Math.min((position - earlier.origin) / 4, bytesPerMs * STEP_MS, STEP_BYTES_MAX))
 }
 
 /** Spot-checks whether the pages in `[end, limit)` are cached. `isThere` tests one position. */

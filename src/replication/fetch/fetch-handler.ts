@@ -437,15 +437,12 @@ export class FetchHandler {
   }
 }
 
-/**
- * Whether to send large ranges from the page cache to the socket with zero-copy. Followers are excluded because they
- * also fetch uncommitted records. A truncation could overwrite those pages while the socket still references them.
- */
-function sendsFiles({ parameters, response, channel }: FetchOperation, partitions: readonly FetchPartition[]): boolean {
+/** Whether to send the large ranges of committed records from the page cache to the socket, without a copy. */
+function sendsFiles({ response, channel }: FetchOperation, partitions: readonly FetchPartition[]): boolean {
   // Small responses are faster from the read-ahead buffer than from the file.
-  if (!isConsumer(parameters.replicaId) || totalBytes(partitions) <= AHEAD_BYTES_MAX) return false
+  if (totalBytes(partitions) <= AHEAD_BYTES_MAX) return false
   return (
-    partitions.some(({ bytes, load, remote }) => bytes >= RANGE_BYTES_MIN && load === null && remote === null) &&
+    partitions.some(({ bytes, isCommitted }) => bytes >= RANGE_BYTES_MIN && isCommitted) &&
     channel.responses.takesFiles?.(response) === true
   )
 }

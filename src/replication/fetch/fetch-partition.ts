@@ -55,6 +55,11 @@ export class FetchPartition implements WaitingFetch {
   remoteNextOffset = -1
   /** True if the records come from the remote storage, or the fetch waits for a background read of this log. */
   isLoading = false
+  /**
+   * Whether the records are at `location` and are all committed. Only such records are sent from their file: a socket
+   * refers to the file's pages, which a truncation could overwrite.
+   */
+  isCommitted = false
   /** True if the fetch offset is not validated yet, because the log's epochs and producer state are not loaded. */
   isUnchecked = false
   /** The read limit: only records before this offset are readable. */
@@ -106,6 +111,7 @@ export class FetchPartition implements WaitingFetch {
     this.load = null
     this.remote = null
     this.isLoading = false
+    this.isCommitted = false
     this.isUnchecked = false
     this.boundOffset = -1
   }

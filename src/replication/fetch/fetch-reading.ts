@@ -68,7 +68,7 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
 export function locateRecords(
   asked: FetchPartition,
   log: PartitionLog,
-  { isReadCommitted }: FetchParameters,
+  { isReadCommitted, replicaId }: FetchParameters,
   limit: number,
   minOneBatch: boolean,
 ): boolean {
@@ -84,9 +84,15 @@ export function locateRecords(
   // larger than the records in each response.
   if (isReadCommitted)
     asked.abortedTransactions = log.abortedTransactions(asked.fetchOffset, log.offsetBehind(location))
+  asked.isCommitted = isConsumer(replicaId) || endsBefore(log, location, asked.highWatermark)
   asked.bytes = location.length
   asked.log = log
   return true
+}
+
+/** Whether all located records are known to lie before `offset`. May throw ColdRead. */
+export function endsBefore(log: PartitionLog, location: ReadLocation, offset: number): boolean {
+  return location.firstBatchOffset < offset && log.offsetBehind(location) <= offset
 }
 
 /** Checks whether the reader's log has diverged from this log (KIP-595). If so, records where in `asked`. */

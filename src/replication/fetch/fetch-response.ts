@@ -323,7 +323,7 @@ function borrow(partitions: readonly FetchPartition[]): Loans | null {
 function isInserted(partition: FetchPartition, rangeBytesMin: number, loans: Loans | null): boolean {
   const { bytes, load, remote } = partition
   if (remote !== null) return loans?.has(partition) === true
-  return bytes >= (load === null ? rangeBytesMin : LOADED_BYTES_MIN)
+  return load === null ? partition.isCommitted && bytes >= rangeBytesMin : bytes >= LOADED_BYTES_MIN
 }
 
 /** Computes an upper bound for the buffer space that the response needs. */

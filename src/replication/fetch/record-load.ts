@@ -6,7 +6,7 @@ import { isOutdated, readLocation } from '#storage/log/reader.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
 import type { RemoteLoad } from '../tiered/reading/remote-load.js'
-import { type FetchParameters, readBound } from './fetch-reading.js'
+import { endsBefore, type FetchParameters, isConsumer, readBound } from './fetch-reading.js'
 
 export type FetchLoad = RecordLoad | RemoteLoad
 
@@ -75,10 +75,16 @@ export class RecordLoad {
     const location = this.#location
     try {
       if (!log.isHistoryLoaded) await log.readWithoutBlocking(() => log.isClosed || log.loadHistory())
-      if (this.request.bytesMax === 0 || !(await log.readWithoutBlocking(() => this.#locate()))) return
+      const { fetchOffset, bytesMax, mustCopy } = this.request
+      if (bytesMax === 0) return
+      // Prefetch before the exact search, whose reads of batch headers would each need a thread.
+      const locateRoughly = () => log.isClosed || log.locateRoughly(fetchOffset, bytesMax, location)
+      const mayPrefetch = !mustCopy && bytesMax >= PREFETCH_BYTES_MIN
+      if (mayPrefetch) await log.readWithoutBlocking(locateRoughly)
+      const hasPrefetched = mayPrefetch && (await this.#prefetch())
+      if (!(await log.readWithoutBlocking(() => this.#locate()))) return
+      this.isPrefetched = hasPrefetched && (await this.#prefetch())
       if (!this.#isIntact) return
-      const mayPrefetch = !this.request.mustCopy && location.length >= PREFETCH_BYTES_MIN
-      this.isPrefetched = mayPrefetch && (location.isRecent || (await log.prefetch(location)))
       if (!this.isPrefetched) {
         this.buffer = allocate(location.length)
         const read = await log.readIntoAsync(location, this.buffer, 0)
@@ -89,6 +95,12 @@ export class RecordLoad {
       // Ignore the error if the log has changed during the read. The fetch then reads the log again.
       if (this.#isIntact) this.error = error
     }
+  }
+
+  /** Brings the located bytes into the page cache. Returns false if they have to be copied instead. */
+  #prefetch(): boolean | Promise<boolean> {
+    const location = this.#location
+    return this.#isIntact && location.length >= PREFETCH_BYTES_MIN && (location.isRecent || this.log.prefetch(location))
   }
 
   /** Finds the position of the records. Repeats all checks, because the log may change between two attempts. */
@@ -105,6 +117,8 @@ export class RecordLoad {
     if (isFound && parameters.isReadCommitted) {
       this.abortedTransactions = log.abortedTransactions(fetchOffset, log.offsetBehind(location))
     }
+    // Load the index pages that the fetch of a follower needs when it locates prefetched records.
+    if (isFound && !isConsumer(parameters.replicaId)) endsBefore(log, location, partition.highWatermark)
     this.#bound = bound
     return isFound
   }
