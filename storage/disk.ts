@@ -88,7 +88,7 @@ export interface GroupWriter {
   offer(): boolean
   /** Like `DiskThreads.append`, but the write begins with the next `flush`. The file must not be evicted. */
   append(file: File, chunks: readonly Uint8Array[]): Promise<void>
-  /** Writes the group. After an error, its remaining appends fail too. Never rejects, and only one may run at a time. */
+  /** Writes the group. After an error, its remaining appends fail too. Never rejects. One runs at a time. */
   flush(): Promise<void>
 }
 

@@ -1,7 +1,8 @@
 /** Extra room added to each power-of-two buffer size, so that a 1 MiB payload, say, fits with its headers. */
 const SLACK_BYTES = 4096
 const SMALLEST_LOG2 = 14
-const LARGEST_LOG2 = 22
+/** The largest size holds the default response to a follower, which has 10 MiB. */
+const LARGEST_LOG2 = 24
 const CLASSES = LARGEST_LOG2 - SMALLEST_LOG2 + 1
 
 /** Limits the number of unused buffers of one size, and the bytes of all. A fetch response of 50 MiB must fit. */

@@ -47,8 +47,7 @@ export class QueuedFile implements File {
 
   async prefetch(position: number, length: number): Promise<boolean> {
     const { stored } = this.#open
-    if (stored.size < 0) return false
-    const storedBytes = Math.min(length, stored.size - position)
+    const storedBytes = stored.size < 0 ? length : Math.min(length, stored.size - position)
     return storedBytes <= 0 || stored.prefetch(position, storedBytes)
   }
 

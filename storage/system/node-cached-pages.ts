@@ -162,7 +162,7 @@ export class CachedPages {
     } finally {
       this.endDeviceRead()
     }
-    // Replace the reader's earlier range, but keep its end: the search for an offset begins at an index entry before it.
+    // Replace the reader's earlier range, but keep its end: a search begins at the index entry before its offset.
     const from = Math.max(earlier?.from ?? position, position - STEP_BYTES_MAX)
     const others = this.#prefetched?.filter(each => each !== earlier).slice(0, PREFETCHED_MAX - 1) ?? []
     this.#prefetched = [{ from, until, origin: earlier?.origin ?? position, position, at }, ...others]
@@ -209,7 +209,7 @@ export class CachedPages {
 }
 
 /**
- * Decides how far to prefetch for a sequential reader. The distance is at most a quarter of what the reader has read, so
+ * Decides how far to prefetch for a sequential reader. The distance is at most a quarter of what it has read, so
  * little is wasted if it stops. It also follows the reader's pace, so many slow readers do not flood the page cache.
  */
 function computeAheadBytes(earlier: Prefetched, position: number, now: number): number {

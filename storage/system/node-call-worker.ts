@@ -31,7 +31,9 @@ let scratch
 function writeAll(bytes, plan) {
   for (let index = 0, start = 0; index < plan.length; index += 3) {
     const descriptor = plan[index], position = plan[index + 1], length = plan[index + 2]
-    for (let done = 0; done < length; ) done += fs.writeSync(descriptor, bytes, start + done, length - done, position + done)
+    for (let done = 0; done < length; ) {
+      done += fs.writeSync(descriptor, bytes, start + done, length - done, position + done)
+    }
     start += length
   }
 }

@@ -74,7 +74,7 @@ export class NodeGroupWriter implements GroupWriter {
       if (at + length > SHARED_BYTES) break
       plan.push(descriptor, position, length)
       for (const chunk of chunks) {
-        // `fill` copies with memcpy. `set` copies to shared memory byte by byte, which is ten times slower.
+        // `fill` copies with memcpy. `set` would copy unaligned bytes to shared memory one by one.
         if (chunk.length > 0) shared.fill(chunk, at, at + chunk.length)
         at += chunk.length
       }

@@ -41,8 +41,8 @@ export interface LinuxCalls {
   findResident(address: number, length: number, pages: Uint8Array): number
   sendFile(socket: number, descriptor: number, position: number, length: number): number
   /**
-   * Reads a range into the page cache in the thread pool, with sendfile to /dev/null, which copies nothing. Calls `done`
-   * with the number of bytes, which is 0 after an error.
+   * Reads a range into the page cache in the thread pool, with sendfile to /dev/null, which copies nothing. Calls
+   * `done` with the number of bytes, which is 0 after an error.
    */
   prefetch(descriptor: number, position: number, length: number, done: (bytes: number) => void): void
   /** Sends bytes with MSG_MORE, so that the kernel can put them in one packet with the next send. */

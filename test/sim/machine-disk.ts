@@ -1,7 +1,7 @@
 import { parentOf } from '#storage/directory/durable-directory.js'
 import type { DirectoryEntry, Disk, DiskThreads, File, Lock, OpenOptions } from '#storage/disk.js'
 import type { SimDisk } from '../support/disks/sim-disk.js'
-import { simThreads } from '../support/sim-threads.js'
+import { simGroupWriter, simThreads } from '../support/sim-threads.js'
 import type { IoChecker } from './checkers/io.js'
 import type { Device, Need } from './device.js'
 import type { SimPageCache } from './page-cache.js'
@@ -214,6 +214,7 @@ export class MachineDisk implements Disk {
       open: (path, options) => this.onThread(path, this.#needOfOpen(path, options), () => this.open(path, options)),
       space: path => this.onThread(path, 'device', () => this.space(path)),
       probe: path => this.onThread(path, 'device', () => this.#disk.readNode(path)),
+      groupWriter: () => simGroupWriter(this.threads()),
     }
   }
 }
@@ -275,6 +276,16 @@ class MachineFile implements File {
   readCached(target: Uint8Array, offset: number, length: number, position: number): number {
     if (!this.#disk.machine.tellsCached) return -1
     return this.#file.readInto(target, offset, this.#cachedBytes(length, position), position)
+  }
+
+  isCached(position: number, length: number): boolean | null {
+    return this.#disk.machine.tellsCached ? this.#needOfRead(length, position) === 'memory' : null
+  }
+
+  async prefetch(position: number, length: number): Promise<boolean> {
+    if (!this.#disk.machine.tellsCached) return false
+    await this.readIntoAsync(Buffer.alloc(length), 0, length, position)
+    return true
   }
 
   async readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {

@@ -1,4 +1,4 @@
-import type { Disk, DiskThreads, File } from '#storage/disk.js'
+import type { Disk, DiskThreads, File, GroupWriter } from '#storage/disk.js'
 
 /** Runs an operation on a path when its time has come. `file` is the open file that it changes. */
 export type Later = <T>(path: string, run: () => T, file?: File) => Promise<T>
@@ -24,5 +24,26 @@ export function simThreads(disk: Disk, later: Later): DiskThreads {
     setModifiedTime: (path, timeMs) => later(path, () => disk.setModifiedTime(path, timeMs)),
     space: path => later(path, () => disk.space(path)),
     probe: path => later(path, () => {}),
+  }
+}
+
+/** A GroupWriter that is always ready. Its appends run one after the other, so a crash can interrupt a group. */
+export function simGroupWriter(threads: DiskThreads): GroupWriter {
+  const appends: ((earlier: Promise<void>) => Promise<void>)[] = []
+  return {
+    offer: () => true,
+    append: (file, chunks) =>
+      new Promise(resolve => {
+        appends.push(earlier => {
+          const written = earlier.then(() => threads.append(file, chunks))
+          resolve(written)
+          return written
+        })
+      }),
+    flush: () =>
+      appends
+        .splice(0)
+        .reduce((earlier, append) => append(earlier), Promise.resolve())
+        .catch(() => {}),
   }
 }

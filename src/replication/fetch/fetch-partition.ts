@@ -60,6 +60,8 @@ export class FetchPartition implements WaitingFetch {
    * refers to the file's pages, which a truncation could overwrite.
    */
   isCommitted = false
+  /** The fetch offset whose records were found to be cold while there was no room to load them; otherwise -1. */
+  coldOffset = -1
   /** True if the fetch offset is not validated yet, because the log's epochs and producer state are not loaded. */
   isUnchecked = false
   /** The read limit: only records before this offset are readable. */

@@ -160,6 +160,8 @@ export class FetchPass {
       return
     }
     if (load !== undefined) this.#discard(load)
+    // Do not search again for cold records that still cannot be loaded. A catch-up has many such partitions.
+    else if (asked.coldOffset === asked.fetchOffset && !this.#hasRoomToLoad(log)) return
     const locate = (): boolean => locateRecords(asked, log, this.#parameters, limit, minOneBatch)
     if (++this.#locates > LOCATES_MAX) this.#load(asked, partition, true)
     else if (!readIfCached(log, locate)) this.#load(asked, partition, load?.isPrefetched === true)
@@ -186,11 +188,17 @@ export class FetchPass {
 
   /** Starts to load the records. Returns false if the response has no room for them, or the directory is too busy. */
   #load(asked: FetchPartition, partition: Partition, mustCopy: boolean): boolean {
-    const taken = this.bytes + (this.#expected?.get(partition.log.io) ?? 0)
-    if (taken > 0 && taken >= this.#bytesMax) return false
+    const hasRoom = this.#hasRoomToLoad(partition.log)
+    asked.coldOffset = hasRoom ? -1 : asked.fetchOffset
+    if (!hasRoom) return false
     const load = startLoad(this.#loads, asked, partition, this.#parameters, mustCopy)
     if (load !== null) this.#await(asked, load)
     return load !== null
+  }
+
+  #hasRoomToLoad({ io }: PartitionLog): boolean {
+    const taken = this.bytes + (this.#expected?.get(io) ?? 0)
+    return taken === 0 || taken < this.#bytesMax
   }
 
   #await(asked: FetchPartition, load: RecordLoad): void {

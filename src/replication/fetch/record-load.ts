@@ -33,7 +33,7 @@ const PREFETCH_BYTES_MIN = 32 * 1024
  * producer state, the indexes and the records. A load outlives its request: if the fetch is answered first, the next
  * fetch of the same offset picks up the result.
  *
- * Where the system allows it, a load only prefetches the records into the page cache, and the fetch then sends them like
+ * Where the system allows it, a load only prefetches the records into the page cache, and the fetch sends them like
  * any cached records. If they are evicted before that, a second load copies them, so a fetch always makes progress.
  */
 export class RecordLoad {

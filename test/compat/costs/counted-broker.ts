@@ -71,6 +71,8 @@ export async function withCountedBroker(
     ...['strace', '-D', '-f', '--seccomp-bpf', '-o', traceFile, '-e', 'raw=all', '-e', `trace=!${UNCOUNTED_CALLS}`],
     ...(missingCall === undefined ? [] : ['-e', `inject=${missingCall}:error=ENOSYS`]),
     ...['-E', `LD_PRELOAD=${join(folder, 'copies.so')}`, '-E', `COPY_COUNT_FILE=${copyCountFile}`],
+    // The pool of `ottla start`. On a busy machine, a smaller one overflows to workers, which copy what they read.
+    ...['-E', 'UV_THREADPOOL_SIZE=16'],
   ]
   const nodeOptions = ['--require', join(compatDirectory, 'costs', 'hand-overs.cjs')]
   const broker = await spawnBroker({ port, data, overrides, launcher, nodeOptions })

@@ -528,7 +528,7 @@ test("large slices of a consumer's response are sent from their files, with the 
   assert.equal(broker.budget.used, 0)
 })
 
-test('records are copied for a follower, and behind a response that has not been sent', async () => {
+test('records are copied behind a response that has not been sent', async () => {
   const { broker, client, clock } = await replicaSetting()
   broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
   const sizes = takeFiles(client)
@@ -538,6 +538,24 @@ test('records are copied for a follower, and behind a response that has not been
   await clock.settle()
   client.receive(Produce, 9)
   assert.ok(answersOf(client.receive(Fetch, 12))[0]!.records.length > 140_000)
-  assert.ok(fetchFrom(client, [{}], { replicaId: 2 })[0]!.records.length > 140_000)
   assert.deepEqual(sizes, [])
+})
+
+test('a follower gets committed records from their file, and a copy of any that a truncation could change', async () => {
+  const { broker, client, clock } = await replicaSetting()
+  broker.createTopic('t', 1, { replicas: [1, 2, 3], isr: [1, 3] })
+  const sizes = takeFiles(client)
+  const batch = batchOf(['x'.repeat(140_000)])
+  for (let count = 0; count < 4; count++) produceTo(client, batch, { acks: 1 })
+  const fetchBatches = async (replicaId: number, offset: number, count: number): Promise<number[]> => {
+    client.send(Fetch, 12, fetchRequest([{ offset, maxBytes: count * batch.length }], { replicaId }))
+    await clock.settle()
+    assert.equal(answersOf(client.receive(Fetch, 12))[0]!.records.length, count * batch.length)
+    return sizes.splice(0)
+  }
+  assert.deepEqual(await fetchBatches(2, 0, 2), [])
+  assert.deepEqual(await fetchBatches(3, 2, 1), [])
+  assert.equal(broker.replicas.partitionOf('t', 0).highWatermark, 2)
+  assert.deepEqual(await fetchBatches(2, 0, 2), [2 * batch.length])
+  assert.deepEqual(await fetchBatches(2, 0, 3), [])
 })

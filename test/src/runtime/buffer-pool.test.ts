@@ -44,3 +44,11 @@ test('buffers that are used regularly are kept', () => {
     pool.trim()
   }
 })
+
+test('the buffers of a full fetch response are kept, but not much more', () => {
+  const pool = new BufferPool()
+  const buffers = [1, 2, 4].flatMap(mib => Array.from({ length: 50 }, () => pool.take(mib * 1048576)))
+  for (const buffer of buffers) pool.give(buffer)
+  assert.ok(pool.idleBytes < 70 * 1048576)
+  for (const buffer of buffers.slice(0, 50).reverse()) assert.ok(pool.take(1048576) === buffer)
+})

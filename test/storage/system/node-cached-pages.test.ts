@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -66,6 +66,43 @@ test('a cached read starts no read-ahead, also near the end of what is cached', 
   assert.ok(target.equals(content))
   await disk.evict()
   assert.equal(file.readCached!(target, 0, 4096, 4 << 20), 0, 'the page was evicted after it had been confirmed')
+})
+
+test('prefetches grow ahead of a sequential reader, and reads of what they cover cause no I/O', withDevice, async t => {
+  const disk = await SlowDisk.create(64)
+  const path = join(disk.path, 'file')
+  const long = Buffer.concat([content, content, content, content])
+  writeFileSync(path, long)
+  const file = nodeDisk().open(path)
+  t.after(() => {
+    file.close()
+    return disk.close()
+  })
+  await disk.evict()
+  // The kernel charges read-ahead to the thread that starts it.
+  const readByThisThread = () => /^read_bytes.*/m.exec(readFileSync('/proc/thread-self/io', 'utf8'))![0]
+  const target = Buffer.alloc(65_536)
+  let [prefetches, deviceReads] = [0, 0]
+  for (let at = 0; at < content.length; at += target.length) {
+    if (!file.isCached!(at, target.length)) {
+      assert.equal(await file.prefetch!(at, target.length), true)
+      prefetches++
+    }
+    const before = readByThisThread()
+    assert.equal(file.readCached!(target, 0, target.length, at), target.length)
+    if (readByThisThread() !== before) deviceReads++
+    assert.ok(target.equals(long.subarray(at, at + target.length)))
+  }
+  assert.equal(deviceReads, 0)
+  assert.ok(prefetches >= 2 && prefetches <= 64, `${prefetches} prefetches for 128 reads`)
+})
+
+test('a prefetch of a file that another program has shortened fails without an error', { skip }, async t => {
+  const path = writtenIn(t, tmpdir())
+  const file = nodeDisk().open(path)
+  truncateSync(path, 1000)
+  assert.equal(await file.prefetch!(0, 100_000), false)
+  file.close()
 })
 
 test('without the native package, only bytes that were just appended count as cached', { skip }, t => {

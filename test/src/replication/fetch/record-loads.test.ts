@@ -16,6 +16,8 @@ type Wanted = readonly [topic: Topic, partition: number, fetchOffset: number, la
 class ColdDisk {
   bulkReadBytes = 0
   isGuarded = false
+  /** What a prefetch achieves. With 'evicted' it reports success, but the pages are gone when the fetch needs them. */
+  prefetching: 'nothing' | 'cached' | 'evicted' = 'nothing'
   readonly #waiting: (() => void)[] = []
   #isStalled = false
 
@@ -49,8 +51,15 @@ class ColdDisk {
 
   #wrap(file: File): File {
     const readInto = file.readInto.bind(file)
-    file.readCached = () => 0
-    file.isCached = () => false
+    let isCached = false
+    file.readCached = (...values) => (isCached ? readInto(...values) : 0)
+    file.isCached = () => isCached
+    file.prefetch = async () => {
+      if (this.prefetching === 'nothing') return false
+      await this.#wait(file.path)
+      isCached = this.prefetching === 'cached'
+      return true
+    }
     file.readInto = (...values) => (this.isGuarded ? assert.fail(`${file.path} blocked`) : readInto(...values))
     file.readIntoAsync = async (target, offset, length, position) => {
       await this.#wait(file.path)
@@ -331,3 +340,15 @@ test("a stalled directory does not prolong a follower's short wait", async () =>
   await clock.advance(6)
   assert.deepEqual(receive(client).lines, ['slow-0 []'])
 })
+
+for (const prefetching of ['cached', 'evicted'] as const) {
+  test(`prefetched records that are then ${prefetching} are served, and copied only if they are evicted`, async () => {
+    const { client, clock, cold, broker } = await restarted({ partitions: 2, valueBytes: 40_000 })
+    cold.prefetching = prefetching
+    send(client, allOf(2, 1), { isolationLevel: 1 })
+    await clock.settle()
+    assert.deepEqual(receive(client).lines, ['slow-0 [1,2]', 'slow-1 [1,2]'])
+    assert.equal(cold.bulkReadBytes > 0, prefetching === 'evicted')
+    assert.equal(broker.budget.used, 0)
+  })
+}

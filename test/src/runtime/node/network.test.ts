@@ -283,3 +283,23 @@ test('a connection that cannot be accepted is reported, and the listener continu
   assert.equal(connected.length, 1)
   await listener.close()
 })
+
+test('small writes keep their order when the socket fills up and drains', async () => {
+  const ends = await accepted(createNodeNetwork())
+  ends.server.start(new Recorder())
+  const [sent, received, dones]: [Buffer[], Buffer[], number[]] = [[], [], []]
+  const write = (): boolean => {
+    const index = sent.push(Buffer.alloc(9973, sent.length)) - 1
+    return ends.server.write([sent[index]!], () => dones.push(index))
+  }
+  while (write());
+  let left = 200
+  for await (const chunk of ends.client) {
+    received.push(chunk)
+    if (left > 0) write()
+    if (--left === 0) ends.server.end()
+  }
+  assert.ok(Buffer.concat(received).equals(Buffer.concat(sent)))
+  assert.deepEqual(dones, [...sent.keys()])
+  await ends.close()
+})
