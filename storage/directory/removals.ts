@@ -24,6 +24,8 @@ interface Removal {
 /** On Windows, a removal fails while another program has the file open. It is retried every minute for an hour. */
 const RETRY_MS = 60_000
 const RETRIES_MAX = 60
+/** How many files are removed at once. Each may wait for a busy device, so one at a time falls behind the producers. */
+export const REMOVALS_MAX = 4
 
 /**
  * Removes files and folders of a log directory after a delay. Each path has at most one pending removal. If a path is
@@ -94,14 +96,14 @@ export class Removals {
   }
 
   /**
-   * Runs the removals that are due at `nowMs` (ms since 1970), one at a time, after any earlier call has finished.
+   * Runs the removals that are due at `nowMs` (ms since 1970), after any earlier call has finished.
    * Throws KAFKA_STORAGE_ERROR if the disk fails.
    */
   async removeDue(nowMs: number): Promise<void> {
     const due = [...this.#waiting].filter(removal => removal.dueMs <= nowMs)
     if (due.length === 0 || this.#host.failure !== null) return
     for (const removal of due) this.#waiting.delete(removal)
-    const removed = this.#running?.then(() => this.#remove(due, nowMs)) ?? this.#remove(due, nowMs)
+    const removed = this.#running?.then(() => this.#removeAll(due, nowMs)) ?? this.#removeAll(due, nowMs)
     const running = removed.catch(() => {})
     this.#running = running
     try {
@@ -111,22 +113,29 @@ export class Removals {
     }
   }
 
-  async #remove(due: readonly Removal[], nowMs: number): Promise<void> {
+  async #removeAll(due: readonly Removal[], nowMs: number): Promise<void> {
+    const files = due.filter(({ isFolder }) => !isFolder).values()
+    const removeFiles = async (): Promise<void> => {
+      for (const file of files) await this.#remove(file, nowMs)
+    }
+    await Promise.all(Array.from({ length: REMOVALS_MAX }, removeFiles))
+    // Remove folders last, because they may contain some of the files.
+    for (const removal of due) if (removal.isFolder) await this.#remove(removal, nowMs)
+  }
+
+  async #remove(removal: Removal, nowMs: number): Promise<void> {
     const host = this.#host
-    for (const removal of due) {
-      if (host.failure !== null) return
-      if (this.#at(removal.path) !== removal) continue
-      this.#unindex(removal)
-      removal.onGone?.()
-      const { path, isFolder, appendedBytes, retries } = removal
-      try {
-        await (isFolder ? host.disk.removeDirectoryAsync(path) : host.disk.removeAsync(path))
-        host.bytesRemoved += appendedBytes
-      } catch (error) {
-        const isBusy = (error as NodeJS.ErrnoException).code === 'EBUSY'
-        if (!isBusy || retries === RETRIES_MAX) throw host.fail('removing deleted files', error)
-        if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + RETRY_MS, retries: retries + 1 })
-      }
+    if (host.failure !== null || this.#at(removal.path) !== removal) return
+    this.#unindex(removal)
+    removal.onGone?.()
+    const { path, isFolder, appendedBytes, retries } = removal
+    try {
+      await (isFolder ? host.disk.removeDirectoryAsync(path) : host.disk.removeAsync(path))
+      host.bytesRemoved += appendedBytes
+    } catch (error) {
+      const isBusy = (error as NodeJS.ErrnoException).code === 'EBUSY'
+      if (!isBusy || retries === RETRIES_MAX) throw host.fail('removing deleted files', error)
+      if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + RETRY_MS, retries: retries + 1 })
     }
   }
 }

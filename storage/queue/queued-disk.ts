@@ -160,7 +160,7 @@ export class QueuedDisk implements Disk {
     const file = this.#file(path)
     folder.delete(nameOf(path))
     await this.#context.queue.whenWritten(folder.lane)
-    await folder.lane.shares.sync.run(async () => {
+    await folder.lane.shares.removal.run(async () => {
       // Skip the removal if a new file has taken the name meanwhile, and so has overwritten this file.
       if (!folder.has(file.name) && folder.stored.name !== null) await file.removeStored()
     })

@@ -1,4 +1,5 @@
 import { metaPropertiesName } from '../directory/meta-properties.js'
+import { REMOVALS_MAX } from '../directory/removals.js'
 import { type BufferSource, ColdRead, type DirectoryIo, type IoKind, type IoLoad } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import { type FileCalls, type FileSteps, runJobOnThreads } from '../file-job.js'
@@ -27,8 +28,8 @@ export interface QueuedIoOptions {
 }
 
 /** How many operations run at once. A cloud volume needs several reads in flight to reach its bandwidth. */
-const dataThreads = { write: 4, read: 8, sync: 4 }
-const metadataThreads = { write: 1, read: 1, sync: 2 }
+const dataThreads = { write: 4, read: 8, sync: 4, removal: REMOVALS_MAX }
+const metadataThreads = { write: 1, read: 1, sync: 2, removal: 1 }
 
 /** An append on the event loop that takes this long is reported with `onBlocked`. */
 const SLOW_APPEND_MS = 50
@@ -100,11 +101,12 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     void this.disk.measureSpace()
   }
 
-  #newShares({ write, read, sync }: typeof dataThreads): ThreadShares {
+  #newShares({ write, read, sync, removal }: typeof dataThreads): ThreadShares {
     return {
       write: this.#newShare('write', write),
       read: this.#newShare('read', read),
       sync: this.#newShare('sync', sync),
+      removal: this.#newShare('sync', removal),
     }
   }
 
@@ -120,8 +122,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     const data = this.#data
     const metadata = this.#metadata
     const syncs = data.sync.size + metadata.sync.size + this.#root.sync.size
+    const removals = data.removal.size + metadata.removal.size
     return {
-      operations: this.queue.operations + data.read.size + metadata.read.size + syncs,
+      operations: this.queue.operations + data.read.size + metadata.read.size + syncs + removals,
       bytes: this.queue.bytes,
       writingSince: Math.min(data.write.busySince, metadata.write.busySince),
       readingSince: Math.min(data.read.busySince, metadata.read.busySince),

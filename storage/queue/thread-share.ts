@@ -45,6 +45,7 @@ export interface ThreadShares {
   readonly write: ThreadShare
   readonly read: ThreadShare
   readonly sync: ThreadShare
+  readonly removal: ThreadShare
   /** Lets appends share one of the threads of `write`. */
   readonly groups?: AppendGroups
 }

@@ -3,8 +3,8 @@ import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
 import { Violation } from './history.js'
 
-/** The threads of one directory: for writes, reads, syncs and the probe, and those of the metadata log. */
-const THREADS_MAX = 4 + 8 + 4 + 1 + 4
+/** The threads of one directory: for writes, reads, syncs, removals and the probe, and those of the metadata log. */
+const THREADS_MAX = 4 + 8 + 4 + 4 + 1 + 5
 
 /** What the adaptive mode does on the event loop while it takes a directory to be fast. */
 const INLINE_WHILE_FAST = ['append', 'space']

@@ -16,7 +16,7 @@ test('files that wait for their removal follow each rename of their folder', asy
   assert.deepEqual(removed, ['/data/b/first', '/data/c/second', '/data/a-10/other'])
 })
 
-test('removals run one at a time, and follow a rename while they wait for their turn', async () => {
+test('removals wait for those of an earlier call, and follow a rename meanwhile', async () => {
   const begun: string[] = []
   let finish = (): void => {}
   const slow = new Promise<void>(resolve => (finish = resolve))
@@ -30,4 +30,20 @@ test('removals run one at a time, and follow a rename while they wait for their 
   finish()
   await Promise.all(calls)
   assert.deepEqual(begun, ['/data/a-1/first', '/data/c/second'])
+})
+
+test('four files are removed at once, and a folder only after them', async () => {
+  const running = new Set<string>()
+  const counts: number[] = []
+  const remove = async (path: string): Promise<void> => {
+    counts.push(running.add(path).size)
+    await new Promise(resolve => setImmediate(resolve))
+    running.delete(path)
+  }
+  const disk = { removeAsync: remove, removeDirectoryAsync: remove }
+  const removals = new Removals({ disk, failure: null, bytesRemoved: 0 } as unknown as RemovalHost)
+  removals.add('/data/a-1', 1, true)
+  for (let index = 0; index < 6; index++) removals.add(`/data/a-1/${index}`, 1, false)
+  await removals.removeDue(1)
+  assert.deepEqual(counts, [1, 2, 3, 4, 4, 4, 1])
 })
