@@ -147,7 +147,7 @@ export class CachedPages {
     )
     const at = uptimeMs()
     const earlier = this.#prefetchedWith(position, position, at)
-    const aheadBytes = earlier === undefined ? 0 : computeAheadBytes(earlier, position, at)
+    const aheadBytes = earlier === undefined ? 0 : computeAheadBytes(earlier, position, length, at)
     const until = Math.min(size, Math.max(position + length, cachedEnd, position + aheadBytes))
     this.beginDeviceRead()
     try {
@@ -209,12 +209,13 @@ export class CachedPages {
 }
 
 /**
- * Decides how far to prefetch for a sequential reader. The distance is at most a quarter of what it has read, so
- * little is wasted if it stops. It also follows the reader's pace, so many slow readers do not flood the page cache.
+ * Decides how far to prefetch for a sequential reader: four reads, or a quarter of what it has read so far, so that
+ * little is wasted if it stops. The reader's pace limits that, so that many slow readers do not flood the page cache.
  */
-function computeAheadBytes(earlier: Prefetched, position: number, now: number): number {
+function computeAheadBytes(earlier: Prefetched, position: number, length: number, now: number): number {
   const bytesPerMs = (position - earlier.position) / Math.max(1, now - earlier.at)
-  return Math.floor(Math.min((position - earlier.origin) / 4, bytesPerMs * STEP_MS, STEP_BYTES_MAX))
+  const wanted = Math.max(4 * length, (position - earlier.origin) / 4)
+  return Math.floor(Math.min(wanted, bytesPerMs * STEP_MS, STEP_BYTES_MAX))
 }
 
 /** Spot-checks whether the pages in `[end, limit)` are cached. `isThere` tests one position. */

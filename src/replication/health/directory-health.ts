@@ -15,7 +15,10 @@ const TICK_MS: Millis = 50
 const IDLE_TICK_MS: Millis = 1000
 /** A directory is idle after this long without appends and operations. */
 const ACTIVE_MS: Millis = 200
-/** After an append has blocked, appends go through the write queue for 20 times as long, but at most for 30 s. */
+/**
+ * Appends may block the event loop for a twentieth of the time, with a credit of SLOW_MS. Beyond that, they go through
+ * the write queue until the average holds again, but for at most QUEUEING_MS_MAX.
+ */
 const QUEUEING_FACTOR = 20
 const QUEUEING_MS_MAX: Millis = 30_000
 const SLOW_MS: Millis = 250
@@ -139,7 +142,8 @@ export class DirectoryHealth {
 
   /** Records that an append, written directly from the event loop, blocked it for `elapsedMs`. */
   onBlocked(elapsedMs: Millis): void {
-    this.#queuesUntil = this.#counted + Math.min(QUEUEING_FACTOR * elapsedMs, QUEUEING_MS_MAX)
+    const from = Math.max(this.#queuesUntil, this.#counted - QUEUEING_FACTOR * SLOW_MS)
+    this.#queuesUntil = Math.min(from + QUEUEING_FACTOR * elapsedMs, this.#counted + QUEUEING_MS_MAX)
     if (elapsedMs >= SLOW_MS) this.#slowAt = this.#counted
   }
 

@@ -7,7 +7,7 @@ const BUSY_LATE_MS: Millis = 150
 const SLOW_MS: Millis = 500
 const STEP_MS: Millis = 5
 /** Appends at this rate explain a late probe. Below it, queueing them costs little. */
-const HEAVY_BYTES_PER_MS = 16 * 1024
+const HEAVY_BYTES_PER_MS = 4 * 1024
 /** How long a device counts as busy after such a probe. */
 const BUSY_MS: Millis = 2000
 

@@ -170,11 +170,14 @@ test('a busy or frozen event loop does not look like a slow disk, and does not h
   assert.equal(watch.state, 'stalled')
 })
 
-test('appends stay queued 20 times as long as one has blocked', async () => {
+test('one short block of an append is tolerated, and further ones queue appends for 20 times as long', async () => {
   const { clock, io, watch, use } = await watched()
   await use()
-  io.device = 'doubtful'
-  io.onBlocked!(50)
+  io.onBlocked!(200)
+  assert.equal(io.device, 'doubtful')
+  await clock.advance(100)
+  assert.equal(io.device, 'fast')
+  io.onBlocked!(105)
   await clock.advance(900)
   assert.deepEqual([io.device, watch.state], ['doubtful', 'healthy'])
   await clock.advance(200)
@@ -182,8 +185,8 @@ test('appends stay queued 20 times as long as one has blocked', async () => {
 })
 
 for (const [traffic, appendedBytes, probeMs, expected] of [
-  ['light', 100_000, 20, 'fast'],
-  ['light', 100_000, 120, 'doubtful'],
+  ['light', 20_000, 20, 'fast'],
+  ['light', 20_000, 120, 'doubtful'],
   ['heavy', 1_000_000, 20, 'fast'],
   ['heavy', 1_000_000, 120, 'busy'],
   ['heavy', 1_000_000, 600, 'doubtful'],
