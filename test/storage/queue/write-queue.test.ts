@@ -12,7 +12,7 @@ function rig() {
   const fill = (
     name: string,
     operations: number,
-    lane = new FolderLane({ write: share, read: share, sync: share }, false),
+    lane = new FolderLane({ write: share, read: share, sync: share, removal: share }, false),
   ) => {
     for (let count = 0; count < operations; count++)
       queue.add(lane, { kind: 'write', run: async () => order.push(name) })
