@@ -3,6 +3,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { LogError } from '#storage/log/log-error.js'
 import { isIntactAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { Partition } from '../partition/partition.js'
+import { restartCause } from '../set-aside/causes.js'
 
 /** The data that the leader's Fetch response contains for one partition. */
 export interface LeaderData {
@@ -25,7 +26,7 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
     const end = checkBatches(partition, records, leaderEpoch)
     const options = { leaderEpoch, nowMs, origin: 'replication' } as const
     if (end > 0) {
-      startWithinBatch(partition, records)
+      startWithinBatch(partition, records, data.logStartOffset, nowMs)
       needsSync = log.append(records, 0, end, options).needsSync
       partition.topic.traffic.replicationBytesIn += end
     }
@@ -57,13 +58,14 @@ function checkBatches(partition: Partition, records: Buffer, leaderEpoch: number
 }
 
 /**
- * Restarts an empty log at the base offset of the first fetched batch. This is needed after DeleteRecords, when the
- * leader's log may start in the middle of a batch.
+ * Restarts the log at the base offset of the first fetched batch. This is needed after DeleteRecords, when the leader's
+ * log may start in the middle of a batch. The follower's log is then empty, or has only records before that start: if
+ * it diverged there, the leader no longer has the epochs to say where, and names its start instead.
  */
-function startWithinBatch(partition: Partition, records: Buffer): void {
-  const { log } = partition
-  const end = log.logEndOffset
-  if (end !== log.logStartOffset) return
+function startWithinBatch(partition: Partition, records: Buffer, leaderStartOffset: number, nowMs: number): void {
+  const { logStartOffset, logEndOffset: end } = partition.log
+  if (end > Math.max(logStartOffset, leaderStartOffset)) return
   const firstOffset = Number(records.readBigInt64BE(0))
-  if (firstOffset >= 0 && firstOffset < end && lastOffsetAt(records, 0) >= end) partition.restartAt(firstOffset)
+  if (firstOffset < 0 || firstOffset >= end || lastOffsetAt(records, 0) < end) return
+  partition.restartAt(firstOffset, end === logStartOffset ? null : restartCause(partition, nowMs))
 }

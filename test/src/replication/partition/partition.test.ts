@@ -136,3 +136,19 @@ test('a coordinator cannot append a batch that recovery and followers would refu
   batch.writeInt32BE(batch.length - 12, 8)
   assert.throws(() => partition.appender.appendFromCoordinator(batch, 0, 0, null, true), { code: 'MESSAGE_TOO_LARGE' })
 })
+
+test("a follower that ends inside the leader's first batch starts anew only if its records are deleted", async () => {
+  const { broker, client } = await replicaSetting()
+  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1, 2] })
+  for (const value of 'abc') produceTo(client, batchOf([value]), { acks: 1 })
+  broker.changePartition('t', 0, { leader: 2 })
+  const partition = broker.replicas.partitionOf('t', 0)
+  const records = Buffer.from(batchOf([...'xyz']))
+  records.writeBigInt64BE(2n)
+  const append = (logStartOffset: number) =>
+    appendFetched(partition, 1, { records, highWatermark: 5, logStartOffset }, 0)
+  assert.throws(() => append(2), { code: 'UNEXPECTED_APPEND_OFFSET' })
+  assert.deepEqual([partition.log.logStartOffset, partition.log.logEndOffset], [0, 3])
+  append(3)
+  assert.deepEqual([partition.log.logStartOffset, partition.log.logEndOffset], [3, 5])
+})
