@@ -4,7 +4,7 @@ import { DirectoryId } from '../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
 import type { ControllerChannel } from '../peers/controller-channel.js'
-import type { Network } from '../runtime/ports.js'
+import type { Clock, Millis, Network } from '../runtime/ports.js'
 import type { FetcherParts } from './follower/fetcher.js'
 import { FetcherManager } from './follower/fetcher-manager.js'
 import { HandOver, type HandOverActions } from './health/hand-over.js'
@@ -28,7 +28,12 @@ export interface ClusterReplicationParts extends Omit<FetcherParts, 'network' | 
 interface Announcement {
   readonly directory: LogDirectory
   done: (() => void) | undefined
+  /** The number of its reports that have no outcome yet. */
+  reports: number
 }
+
+/** The pause before the target of a move is reported again, if the report was refused or replaced. */
+const REPEAT_MS: Millis = 1000
 
 /** Replication with other brokers: fetching as a follower, ISR changes as a leader, and directory assignments. */
 export class ClusterReplication {
@@ -39,13 +44,16 @@ export class ClusterReplication {
   readonly #reporter: DirectoryReporter
   readonly #announcements = new WeakMap<Partition, Announcement>()
   readonly #nodeId: number
+  readonly #clock: Clock
   readonly #image: () => MetadataImage | null
+  #isClosed = false
 
   constructor(parts: ClusterReplicationParts) {
     const { cluster, config, image } = parts
     this.#image = image
     const { nodeId, clock, logger, turn } = parts
     this.#nodeId = nodeId
+    this.#clock = clock
     const { controller, brokerEpoch, network, interBrokerListener } = cluster
     const quota = new ReplicationQuota({
       bytesPerSecondMax: () => config.followerBytesPerSecondMax,
@@ -69,7 +77,11 @@ export class ClusterReplication {
       unmark: (partition, done) => {
         const announced = this.#announcements.get(partition)
         const isMoving = announced !== undefined && announced.directory === partition.future?.directory
-        this.#report(partition, isMoving ? announced : { directory: partition.directory, done: undefined }, done)
+        this.#report(
+          partition,
+          isMoving ? announced : { directory: partition.directory, done: undefined, reports: 0 },
+          done,
+        )
         partition.onConfirmed()
       },
       elect: partitions => void electPreferred({ controller: cluster.controller, clock, logger }, partitions),
@@ -102,17 +114,23 @@ export class ClusterReplication {
    * stalled disk, the report is postponed: it would undo the hand-over.
    */
   reportDirectory(partition: Partition, directory: LogDirectory, done?: () => void): void {
-    const announcement = { directory, done }
+    const announcement = { directory, done, reports: 0 }
     if (done !== undefined) this.#announcements.set(partition, announcement)
     if (this.handOver?.isAway(partition) !== true) this.#report(partition, announcement)
   }
 
   /** Sends a replica's directory to the controller. Calls `onEnd` when the report is accepted, refused or replaced. */
-  #report({ topic, index }: Partition, announcement: Announcement, onEnd?: () => void): void {
+  #report(partition: Partition, announcement: Announcement, onEnd?: () => void): void {
+    const { topic, index } = partition
+    announcement.reports++
     const end = (isKnown: boolean): void => {
       const { done } = announcement
+      announcement.reports--
       onEnd?.()
-      if (!isKnown) return
+      if (!isKnown) {
+        if (done !== undefined) this.#repeatLater(partition, announcement)
+        return
+      }
       announcement.done = undefined
       done?.()
     }
@@ -120,6 +138,18 @@ export class ClusterReplication {
     const isTold = metadataAllows(this.#image()?.features.metadataVersion ?? 0, 'directoryAssignment')
     if (directoryId === null || !isTold) end(true)
     else this.#reporter.report({ topicId: topic.id, partition: index, directoryId }, end)
+  }
+
+  /** Repeats the report of a move's target, because the move cannot finish before the controller has accepted it. */
+  #repeatLater(partition: Partition, announcement: Announcement): void {
+    this.#clock.at(this.#clock.now() + REPEAT_MS, () => {
+      if (this.#isClosed || partition.isRemoved || partition.isOffline) return
+      const isCurrent =
+        this.#announcements.get(partition) === announcement && partition.future?.directory === announcement.directory
+      if (!isCurrent || announcement.done === undefined || announcement.reports > 0) return
+      if (this.handOver?.isAway(partition) === true) this.#repeatLater(partition, announcement)
+      else this.#report(partition, announcement)
+    })
   }
 
   /**
@@ -140,6 +170,7 @@ export class ClusterReplication {
   }
 
   close(): void {
+    this.#isClosed = true
     this.handOver?.close()
     this.fetchers.close()
     this.isrManager.close()

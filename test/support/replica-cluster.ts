@@ -49,6 +49,8 @@ const PORT = 9092
  * fails. Each broker applies the records with some delay.
  */
 export class ReplicaCluster {
+  /** The error with which the controller refuses the directory of a replica; 0 to accept it. */
+  assignmentCode = 0
   readonly clock = new VirtualClock()
   readonly random: SeededRandom
   readonly network: LoopNetwork
@@ -371,6 +373,7 @@ export class ReplicaCluster {
         topics: topics.map(({ topicId, partitions }) => ({
           topicId,
           partitions: partitions.map(({ partitionIndex }) => {
+            if (this.assignmentCode !== 0) return { partitionIndex, errorCode: this.assignmentCode }
             this.assignments.push({ brokerId, directoryId: id, partition: partitionIndex })
             this.#writeDirectory(topicId, partitionIndex, brokerId, id)
             return { partitionIndex, errorCode: 0 }

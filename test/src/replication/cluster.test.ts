@@ -387,6 +387,21 @@ test('the controller learns the log directory of a replica, and the new one befo
   assert.deepEqual(valuesOf(replica), ['a', 'b'])
 })
 
+test('a move completes although the controller has refused its directory for a while', async () => {
+  const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
+  cluster.createTopic('t', [1, 2])
+  await cluster.clock.advance(100)
+  const replica = cluster.replica(2, 't')
+  const [from, to] = cluster.node(2).broker.directories
+  cluster.assignmentCode = ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
+  cluster.node(2).broker.replicas.futures.move(replica, to!)
+  await cluster.clock.advance(2500)
+  assert.equal(replica.directory.path, from!.path)
+  cluster.assignmentCode = ErrorCode.NONE
+  await cluster.clock.advance(1500)
+  assert.equal(replica.directory.path, to!.path)
+})
+
 test('after a failed move the controller learns the old log directory again', async () => {
   const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
   cluster.createTopic('t', [1, 2])
