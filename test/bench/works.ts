@@ -119,7 +119,8 @@ export function isSelected(
   name: string,
   { only, except }: { readonly only: string; readonly except: string },
 ): boolean {
-  const isNamedIn = (words: string) => words.split(',').some(word => name.includes(word))
+  // The comma in a number such as 10,000 does not separate words.
+  const isNamedIn = (words: string) => words.split(/,(?!000)/).some(word => name.includes(word))
   return isNamedIn(only) && (except === '' || !isNamedIn(except))
 }
 
