@@ -44,6 +44,13 @@ export function alignLeftCopy(copy: PartitionLog, log: PartitionLog, cause: SetA
   alignCopy(copy, log)
 }
 
+/** Whether a copy ends with records that the log never had or has truncated. */
+export function hasOtherRecords(copy: PartitionLog, log: PartitionLog): boolean {
+  const last = copy.logEndOffset - 1
+  if (last >= log.logEndOffset) return true
+  return last >= Math.max(copy.logStartOffset, log.logStartOffset) && copy.epochOf(last) !== log.epochOf(last)
+}
+
 /**
  * Whether a tiered log's future replica must restart at the log's first local segment. That is needed if its next
  * records are only in the object store. It is also needed if its log start offset is higher than the log's: after the

@@ -155,7 +155,7 @@ export class DirectoryChooser {
    */
   succeedMissingLog(directory: LogDirectory, log: PartitionLog, replica: PlacedReplica): void {
     const isKnown = directory.metaProperties?.directoryId === replica.assigned && log.logEndOffset > 0
-    if (this.#isMissing(replica.assigned) || (this.#isAnyOffline && !isKnown)) this.#succeed(log, replica)
+    if (this.#isMissing(replica.assigned) || (this.isAnyOffline && !isKnown)) this.#succeed(log, replica)
   }
 
   /**
@@ -166,7 +166,7 @@ export class DirectoryChooser {
     writeGeneration(log, { number: Math.max(readGeneration(log).number, partitionEpoch + 1), isCopy: false })
   }
 
-  get #isAnyOffline(): boolean {
+  get isAnyOffline(): boolean {
     return this.#parts.directories.some(({ offline }) => offline !== null)
   }
 
@@ -183,7 +183,7 @@ export class DirectoryChooser {
    * replaced. Such a replica starts empty, and the controller does not elect it until it has caught up.
    */
   #mustWait({ assigned, isExpected }: PlacedReplica, hasLog: boolean): boolean {
-    if (!this.#isAnyOffline) return false
+    if (!this.isAnyOffline) return false
     const isMissing = this.#isMissing(assigned)
     if (hasLog) return isMissing && isExpected
     // After a disk stall, the metadata may say LOST instead of the real directory, which could be the offline one.

@@ -3,12 +3,14 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log/log-error.js'
 import { readGeneration, writeGeneration } from '#storage/log/log-generation.js'
 import type { ReadResult } from '#storage/log/log-types.js'
+import { NOWHERE, readMoveTarget, writeMoveTarget } from '#storage/log/move-target.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { backOffMs, doubling } from '../base/back-off.js'
+import { DirectoryId } from '../metadata/directory-id.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
-import { alignCopy, alignLeftCopy, missesRemotePart } from './copied-log.js'
+import { alignCopy, alignLeftCopy, hasOtherRecords, missesRemotePart } from './copied-log.js'
 import { expectCompleteCopy, expectSpareLog } from './move-invariants.js'
 import type { Partition } from './partition/partition.js'
 import { ignoreLogError } from './replication-error.js'
@@ -18,6 +20,7 @@ const CHUNK_BYTES = 1024 * 1024
 const SECOND_MS = 1000
 /** The backoff before a failed copy is retried. It doubles with each failure, up to the maximum. */
 const BACK_OFF = doubling(1000, 60_000)
+const TARGET_FAILED = 'cancelling the move of a replica: the target log directory failed'
 
 export interface FutureReplicasOptions {
   readonly clock: Clock
@@ -36,7 +39,7 @@ export interface FutureReplicasOptions {
 /**
  * Moves replicas between log directories (AlterReplicaLogDirs). The broker writes a copy, `topic-0.<uuid>-future`, in
  * the other directory, while the log still gets new records. The copy replaces the log once it has the same records.
- * A move resumes after an error or a restart.
+ * A move resumes after an error or a restart, unless it was cancelled or its target failed.
  *
  *   log     |============>            gets new records
  *   future  |======>                  catches up in steps, then replaces the log
@@ -100,24 +103,43 @@ export class FutureReplicas {
   resume(partition: Partition, directory: LogDirectory, log: PartitionLog): void {
     alignLeftCopy(log, partition.log, this.#leftCopyCause())
     writeGeneration(log, { number: readGeneration(partition.log).number + 1, isCopy: true })
+    // The copy takes its own file along when it replaces the log, so that copies of earlier moves stay cancelled.
+    writeMoveTarget(log, NOWHERE)
+    writeMoveTarget(partition.log, toTarget(directory))
     partition.future = { log, directory }
     this.#queue.push(partition)
     this.#run()
   }
 
   /**
-   * Resumes a move that a restart interrupted, and deletes copies left in earlier target directories. Such copies can
-   * remain if their directory was offline, or if a crash undid their deletion.
+   * Resumes a move that a restart interrupted, or cancels it if its target is offline. Deletes the copies of cancelled
+   * moves. Such copies remain if their directory was offline, or if a crash undid their deletion. Throws LogError.
    */
-  resumeIn(directories: readonly LogDirectory[], partition: Partition): void {
+  resumeIn(directories: readonly LogDirectory[], partition: Partition, isAnyOffline: boolean): void {
     for (const directory of directories) {
       const log = directory.getFuture(partition.topic.name, partition.index)
       if (log === undefined) continue
-      if (directory === partition.directory || log.topicId !== partition.topic.id || partition.future !== null) {
-        const cause = log.logEndOffset > partition.log.logEndOffset ? this.#leftCopyCause() : null
-        ignoreLogError(() => this.#delete(partition, { log, directory }, cause))
-      } else ignoreLogError(() => this.resume(partition, directory, log))
+      const isPossible = directory !== partition.directory && log.topicId === partition.topic.id
+      const isWanted = [null, toTarget(directory)].includes(readMoveTarget(partition.log))
+      if (isPossible && isWanted && partition.future === null) {
+        ignoreLogError(() => this.resume(partition, directory, log))
+        continue
+      }
+      this.#options.logger.info({ folder: log.directoryPath }, 'removing the copy of a cancelled move')
+      const cause = hasOtherRecords(log, partition.log) ? this.#leftCopyCause() : null
+      ignoreLogError(() => this.#delete(partition, { log, directory }, cause))
     }
+    if (!isAnyOffline || partition.future !== null || (readMoveTarget(partition.log) ?? NOWHERE) === NOWHERE) return
+    this.#options.logger.error({ partition: partition.name }, TARGET_FAILED)
+    this.#noteCancelled(partition)
+  }
+
+  #noteCancelled({ log, directory }: Partition): void {
+    if (directory.offline !== null) return
+    ignoreLogError(() => {
+      writeMoveTarget(log, NOWHERE)
+      log.syncInBackground()
+    })
   }
 
   #leftCopyCause(): SetAsideCause {
@@ -138,6 +160,7 @@ export class FutureReplicas {
     partition.future = null
     // If the controller was already told about the target directory, report the original directory again.
     if (this.#announced.has(future)) this.#options.announce(partition, partition.directory, () => {})
+    this.#noteCancelled(partition)
     this.#delete(partition, future)
   }
 
@@ -151,7 +174,7 @@ export class FutureReplicas {
     if (future === null || (future.directory !== failed && directory !== failed)) return
     const fields = { partition: partition.name, from: directory.path, to: future.directory.path, failed: failed.path }
     if (future.directory === failed) {
-      this.#options.logger.error(fields, 'cancelling the move of a replica: the target log directory failed')
+      this.#options.logger.error(fields, TARGET_FAILED)
       this.cancel(partition)
       return
     }
@@ -403,6 +426,10 @@ export class FutureReplicas {
         () => {},
       )
   }
+}
+
+function toTarget({ metaProperties }: LogDirectory): string {
+  return metaProperties?.directoryId ?? DirectoryId.UNASSIGNED
 }
 
 function routeOf(partition: Partition, future: Future): string {

@@ -190,7 +190,7 @@ export class ReplicaUpdater {
       topic.hosted[index] = partition
       topic.offline.delete(index)
       placement.count(directory, 1)
-      futures.resumeIn(placement.online(), partition)
+      ignoreLogError(() => futures.resumeIn(placement.online(), partition, placement.isAnyOffline))
       // Tell the controller the replica's actual directory if the metadata lists none or a different one.
       if (assigned === DirectoryId.LOST && cluster?.handOver != null) cluster.handOver.adopt(partition)
       else if (directory.metaProperties?.directoryId !== assigned) cluster?.reportDirectory(partition, directory)

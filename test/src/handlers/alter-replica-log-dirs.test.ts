@@ -6,6 +6,7 @@ import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log/log-error.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import type { WireClient } from '../../support/wire-client.js'
@@ -425,7 +426,7 @@ test('a future replica does not restore records that the log lost in a crash and
   assert.deepEqual([text.includes('lost'), text.match(/kept/g)?.length], [false, 3])
 })
 
-test('if a restart finds two future replicas, one continues and the other is removed', async () => {
+test('if a restart finds two future replicas, the later move continues and the other is removed', async () => {
   const logDirs = ['/one', '/two', '/three']
   const { broker, client, clock, disk } = await replicaSetting({
     logDirs,
@@ -447,11 +448,12 @@ test('if a restart finds two future replicas, one continues and the other is rem
   assert.equal(places(again.client).length, 2)
   await clock.settle()
   const moved = again.broker.replicas.partitionOf('t', 0)
-  assert.deepEqual([moved.log.logEndOffset, moved.future], [30, null])
+  assert.deepEqual([moved.log.logEndOffset, moved.future, moved.directory.path], [30, null, other!.path])
   assert.deepEqual(places(again.client), [`t-0 in ${moved.directory.path}`])
 })
 
-test('a future replica in a directory that had failed does not restore records that were truncated since', async () => {
+/** Fails the target of a move, replaces records that were already copied, and restarts the broker with both disks. */
+async function restartWithStaleCopy(isCancellationRecorded: boolean) {
   const logDirs = ['/one', '/two']
   const { broker, client, clock, disk } = await replicaSetting({
     logDirs,
@@ -472,8 +474,21 @@ test('a future replica in a directory that had failed does not restore records t
   for (let i = 0; i < 30; i++) produceTo(client, batchOf([`new ${i}`]))
   const id = broker.topicIds.get('t')!
   const prepare = (renewed: typeof broker) => renewed.createTopic('t', 1, { id, leaderEpoch: 3 })
+  if (!isCancellationRecorded) disk.remove(`${partition.log.directoryPath}/move-to.nowhere`)
   const again = await replicaSetting({ logDirs, disk: disk.killed(), clock, prepare })
   await clock.settle()
+  return { again, from: partition.directory, to }
+}
+
+test('the copy of a cancelled move is set aside if it has records that the log lacks', async () => {
+  const { again, from, to } = await restartWithStaleCopy(true)
+  assert.deepEqual(places(again.client), [`t-0 in ${from.path}`])
+  assert.ok(again.disk.list(to.path).some(({ name }) => name.includes('set-aside')))
+})
+
+test('a future replica in a directory that had failed does not restore records that were truncated since', async () => {
+  // Kafka and older releases do not record the cancellation, so their moves continue.
+  const { again, to } = await restartWithStaleCopy(false)
   const { directory, log } = again.broker.replicas.partitionOf('t', 0)
   assert.deepEqual([directory.path, log.logEndOffset], [to.path, 37])
   const text = log.read(0, 10_000_000, 37, true)!.buffer.toString('latin1')
@@ -512,4 +527,56 @@ test('a replica that arrives later is created in the directory that was named fo
   for (const [, error] of move(client, '/two', 't', [0, 1, 2])) assert.equal(error, 'UNKNOWN_TOPIC_OR_PARTITION')
   broker.createTopic('t', 4)
   assert.deepEqual(places(client), ['t-0 in /two', 't-1 in /two', 't-2 in /two', 't-3 in /one'])
+})
+
+/** A move that has copied a part of its log. `restart` starts the broker again on the given disk. */
+async function halfMoved() {
+  const logDirs = ['/one', '/two', '/three']
+  const setting = await replicaSetting({ logDirs, config: { moveBytesPerSecondMax: 1_500_000 } })
+  const { broker, client, clock } = setting
+  broker.createTopic('t', 1)
+  for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
+  const from = broker.replicas.partitionOf('t', 0).directory
+  const [to, other] = broker.directories.filter(each => each !== from)
+  move(client, to!.path, 't', [0])
+  await clock.settle()
+  const restart = async (disk: SimDisk, before = (_renewed: typeof broker) => {}) => {
+    const prepare = (renewed: typeof broker) => {
+      before(renewed)
+      renewed.createTopic('t', 1, { id: broker.topicIds.get('t')! })
+    }
+    const again = await replicaSetting({ logDirs, disk, clock, prepare })
+    await clock.settle()
+    assert.equal(again.broker.replicas.partitionOf('t', 0).log.logEndOffset, 30)
+    return again
+  }
+  return { ...setting, from, to: to!, other: other!, restart }
+}
+
+function breakDirectory(disk: SimDisk, directory: LogDirectory): void {
+  disk.failAt(1, 'EIO')
+  assert.throws(() => directory.writeMetaProperties(directory.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+}
+
+test('a move whose target failed stays cancelled when that disk is back', async () => {
+  const { disk, clock, from, to, restart } = await halfMoved()
+  breakDirectory(disk, to)
+  await clock.settle()
+  assert.deepEqual(places((await restart(disk.killed())).client), [`t-0 in ${from.path}`])
+})
+
+test('a disk that is back does not take a replica that has moved elsewhere since', async () => {
+  const { disk, client, clock, to, other, restart } = await halfMoved()
+  breakDirectory(disk, to)
+  move(client, other.path, 't', [0])
+  await clock.advance(60_000)
+  assert.deepEqual(places(client), [`t-0 in ${other.path}`])
+  assert.deepEqual(places((await restart(disk.killed())).client), [`t-0 in ${other.path}`])
+})
+
+test('a move is cancelled if its target is offline when the node starts', async () => {
+  const { disk, from, to, restart } = await halfMoved()
+  const left = disk.killed()
+  await restart(left, renewed => breakDirectory(left, renewed.directories.find(({ path }) => path === to.path)!))
+  assert.deepEqual(places((await restart(left.killed())).client), [`t-0 in ${from.path}`])
 })

@@ -9,6 +9,7 @@ import { metaPropertiesName } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { epochCheckpointName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
 import { generationName } from '#storage/log/log-generation.js'
+import { moveTargetName } from '#storage/log/move-target.js'
 import { RefusedError } from '../../../base/errors.js'
 import { COMMITTED_NAME, HISTORY_NAME } from '../../../raft/history/history-files.js'
 
@@ -115,8 +116,8 @@ function listOwn(disk: Reads, directories: readonly string[], { withDeleted }: {
   for (const folder of folders) {
     for (const { name, isDirectory } of disk.list(folder)) {
       const plain = name.replace(CHANGE_SUFFIXES, '')
-      if (!isDirectory && (PARTITION_FILES.has(plain) || NUMBERED_FILE.test(plain) || generationName.test(plain)))
-        paths.push(`${folder}/${name}`)
+      const hasKnownForm = [NUMBERED_FILE, generationName, moveTargetName].some(form => form.test(plain))
+      if (!isDirectory && (PARTITION_FILES.has(plain) || hasKnownForm)) paths.push(`${folder}/${name}`)
     }
   }
   return { folders, paths }
