@@ -12,6 +12,7 @@ import {
   type PartitionLayout,
 } from '../../planner/layout.js'
 import { counted } from '../../runtime/text.js'
+import { findDirectory } from './directories.js'
 import { UNKNOWN_MIN_ISR } from './read-layout.js'
 
 export interface WantedReplicas extends TopicPartition {
@@ -83,18 +84,11 @@ function buildMove(current: PartitionLayout, wanted: WantedReplicas, nodes: Node
   const to = wanted.replicas
   const directories = to.map((id, at) => {
     const given = wanted.directories[at] ?? null
-    const path = given && (directoryNamed(nodes.get(id), given)?.path ?? given)
+    const path = given && (findDirectory(nodes.get(id), given)?.path ?? given)
     return path === current.directories[from.indexOf(id)] ? null : path
   })
   const isSame = to.join() === from.join() && directories.every(path => path === null)
   return isSame ? null : { topic, partition, bytes, from, to, directories }
-}
-
-/** Finds a node's directory by path, ignoring the trailing separator that shell completion adds. */
-function directoryNamed(node: NodeLayout | undefined, path: string): DirectoryLayout | undefined {
-  let length = path.length
-  while (length > 1 && '/\\'.includes(path[length - 1]!)) length--
-  return node?.directories.find(one => one.path === path || one.path === path.slice(0, length))
 }
 
 function findProblem(current: PartitionLayout, move: Move, nodes: Nodes): Problem | null {
@@ -107,7 +101,7 @@ function findProblem(current: PartitionLayout, move: Move, nodes: Nodes): Proble
     const message = whyClosed(id, directory, nodes)
     const field = directory === null || (held < 0 && !node?.isUp) ? 'replicas' : 'log_dirs'
     if (message !== null) return { path: [field, at], reason: 'nodes', message }
-    if (held >= 0 && !current.isMoving && !directoryNamed(node, current.directories[held] ?? '')?.isOnline) {
+    if (held >= 0 && !current.isMoving && !findDirectory(node, current.directories[held] ?? '')?.isOnline) {
       const offline = `the replica of ${name} on node ${id} is in no directory that is online, so it cannot be copied`
       return { path: [field, at], reason: 'offline', message: offline }
     }
@@ -132,7 +126,7 @@ function whyClosed(id: number, path: string | null, nodes: Nodes): string | null
       ? `node ${id} is cordoned${uncordon}`
       : `node ${id} has no directory that is online`
   }
-  const directory = directoryNamed(node, path)
+  const directory = findDirectory(node, path)
   if (directory === undefined) return unknownDirectoryText(node, path)
   if (!directory.isOnline) return `${directory.path} of node ${id} is offline`
   return directory.isCordoned ? `${directory.path} of node ${id} is cordoned${uncordon}` : null
@@ -172,7 +166,7 @@ class FreeSpace {
   release({ replicas, directories }: PartitionLayout, move: Move): void {
     for (const [at, id] of replicas.entries()) {
       const stays = move.directories[move.to.indexOf(id)] === null
-      const directory = directoryNamed(this.#nodes.get(id), directories[at] ?? '')
+      const directory = findDirectory(this.#nodes.get(id), directories[at] ?? '')
       if (!stays && directory !== undefined) this.#add(directory, move.bytes)
     }
   }

@@ -8,6 +8,7 @@ import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, suggestion } from '../../kafka-client/failure.js'
 import type { Location } from '../../planner/goal.js'
 import type { Layout, NodeLayout } from '../../planner/layout.js'
+import { findDirectory } from './directories.js'
 import { readOptions, settleOptions } from './options.js'
 import { readLayout } from './read-layout.js'
 
@@ -31,7 +32,7 @@ export function knownPlaces({ nodes, partitions }: Layout, places: readonly Loca
       throw new Failure(message, undefined, ErrorCode.BROKER_NOT_AVAILABLE)
     }
     const paths = node.directories.map(({ path }) => path)
-    const path = paths.find(one => one === directory || one === directory.replace(/[/\\]+$/, ''))
+    const path = findDirectory(node, directory)?.path
     if (path !== undefined) return { node: id, directory: path }
     throw new Failure(`node ${id} has no directory ${directory}${suggestion(directory, paths) || `, but ${paths}`}`)
   })

@@ -1,3 +1,4 @@
+import { posix, win32 } from 'node:path'
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.js'
 import { allFinished } from '../../base/concurrency.js'
@@ -5,6 +6,7 @@ import { groupBy } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { type Failure, refusal } from '../../kafka-client/failure.js'
 import { byTopic, nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import type { DirectoryLayout, NodeLayout } from '../../planner/layout.js'
 import { startSurvey } from './read-layout.js'
 
 export interface TargetDirectory extends TopicPartition {
@@ -49,4 +51,22 @@ export async function sendToDirectories(client: Client, destinations: readonly T
     }),
   )
   return { refusals, silent }
+}
+
+/**
+ * Finds a node's directory by any spelling of its absolute path. Like Kafka, a node reports `log.dirs=./d2` as
+ * `/srv/./d2`, but people write `/srv/d2`, and shell completion adds a separator.
+ */
+export function findDirectory(node: NodeLayout | undefined, path: string): DirectoryLayout | undefined {
+  const directories = node?.directories ?? []
+  const exact = directories.find(one => one.path === path)
+  if (exact !== undefined) return exact
+  // With '..' after a symbolic link, two directories can have the same normal path. Then neither is chosen.
+  const alike = directories.filter(one => normalize(one.path) === normalize(path))
+  return alike.length === 1 ? alike[0] : undefined
+}
+
+/** The node may run on another operating system than this command, so the path itself selects the rules. */
+function normalize(path: string): string {
+  return path.startsWith('/') ? posix.join(path, '.') : win32.join(path, '.').toLowerCase()
 }
