@@ -1,6 +1,6 @@
-import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { ApiError, ErrorCode, errorName, isRetriable } from '#protocol/errors.js'
 import { CreateTopics, type CreateTopicsRequest, type CreateTopicsResponse } from '#protocol/messages/create-topics.js'
-import type { TopicClient } from '../../controller/internal-topics.js'
+import { OFFSETS_TOPIC, SHARE_TOPIC, type TopicClient, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import type { MetadataPublisher } from '../../metadata/publisher.js'
 import type { ControllerChannel } from '../../peers/controller-channel.js'
 import type { Forwarder } from '../../peers/forwarder.js'
@@ -9,6 +9,19 @@ import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 
 /** The pause after NOT_CONTROLLER, unless new metadata arrives earlier. */
 const RETRY_MS: Millis = 100
+
+/** What fails without each internal topic, and the option that sets its replication factor. */
+const INTERNAL_USES = new Map([
+  [OFFSETS_TOPIC, { feature: 'consumer groups', option: 'offsets.topic.replication.factor' }],
+  [TRANSACTION_TOPIC, { feature: 'transactions', option: 'transaction.state.log.replication.factor' }],
+  [SHARE_TOPIC, { feature: 'share groups', option: 'share.coordinator.state.topic.replication.factor' }],
+])
+/** Results that say nothing about the topic or the cluster, or that are logged elsewhere. */
+const UNREMARKABLE: readonly number[] = [
+  ErrorCode.NONE,
+  ErrorCode.TOPIC_ALREADY_EXISTS,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+]
 
 export interface TopicRequestsParts {
   readonly forwarder: Pick<Forwarder, 'forward'>
@@ -39,12 +52,19 @@ export class TopicRequests {
     const { correlationId, clientId, session } = client
     const header = { apiVersion: CreateTopics.versions.to, correlationId, clientId, session }
     const response = await this.#parts.forwarder.forward(CreateTopics, header, request)
-    // Log why a topic name was refused, because the client's Metadata response has no field for the reason.
-    for (const { errorCode, errorMessage } of response.topics) {
-      if (errorCode !== ErrorCode.INVALID_TOPIC_EXCEPTION) continue
-      this.#refusals.warn({ clientId }, `cannot create a topic automatically: ${errorMessage}`)
-    }
+    for (const topic of response.topics) this.#explain(topic, { clientId })
     return response
+  }
+
+  /** Logs why a topic was refused, because the responses to Metadata and FindCoordinator do not tell the client. */
+  #explain({ name, errorCode, errorMessage }: CreateTopicsResponse['topics'][number], fields: object): void {
+    if (UNREMARKABLE.includes(errorCode) || isRetriable(errorCode)) return
+    const use = INTERNAL_USES.get(name)
+    const what = use ? `${use.feature} fail, because ${name} cannot be created` : 'cannot create a topic automatically'
+    const option = use?.option ?? 'default.replication.factor'
+    const lacksBrokers = errorCode === ErrorCode.INVALID_REPLICATION_FACTOR
+    const remedy = lacksBrokers ? ` Start more brokers, or lower ${option} and restart.` : ''
+    this.#refusals.warn(fields, `${what}: ${errorMessage ?? errorName(errorCode)}${remedy}`)
   }
 
   async #sendOwn(request: CreateTopicsRequest): Promise<CreateTopicsResponse> {
@@ -56,6 +76,8 @@ export class TopicRequests {
       await this.#nextMetadata(clock.now() + RETRY_MS)
       response = await channel.call(CreateTopics, request, deadline)
     }
+    // Tiered storage and dead-letter queues report the failures of their own topics.
+    for (const topic of response.topics) if (INTERNAL_USES.has(topic.name)) this.#explain(topic, {})
     for (const { name, errorCode } of response.topics) {
       if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.#report(name)
       if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) continue

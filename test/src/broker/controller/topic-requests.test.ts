@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
+import { Metadata } from '#protocol/messages/metadata.js'
 import { TopicRequests } from '#src/broker/controller/topic-requests.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
+import { startBroker } from '#src/index.js'
+import { Client } from '#src/kafka-client/client.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { TestClock } from '../../controller/support.js'
@@ -38,4 +43,21 @@ test('the wait ends at the timeout or when the node stops, and leaves nothing be
   stopped.publisher.close()
   await assert.rejects(stopped.response, { code: ErrorCode.BROKER_NOT_AVAILABLE })
   assert.deepEqual([late.publisher.waiterCount, stopped.clock.timers], [0, 0])
+})
+
+test('a single node logs once which replication factor keeps it from creating a topic', async t => {
+  const names = ['offsets.topic', 'transaction.state.log', 'default'].map(name => `${name}.replication.factor`)
+  const logger = keepingLogger()
+  const kafka = await startBroker({ logger, options: Object.fromEntries(names.map(name => [name, 3])) })
+  const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
+  t.after(() => {
+    client.close()
+    return kafka.close()
+  })
+  for (const name of ['first', 'second']) {
+    for (const keyType of [0, 1]) await client.toAny(FindCoordinator, { keyType, coordinatorKeys: [name] })
+    await client.toAny(Metadata, { topics: [{ name }], allowAutoTopicCreation: true })
+  }
+  const advised = logger.lines.flatMap(({ message }) => /Start more brokers, or lower (\S+)/.exec(message)?.[1] ?? [])
+  assert.deepEqual(advised, names)
 })
