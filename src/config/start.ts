@@ -54,7 +54,7 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
   if (config !== null) problems.push(...tieringProblems(config))
   if (config === null || problems.length > 0) {
     const lines = problems.map(
-      found => describeProblem(found, input.origins?.get(found.option) ?? null) + adviceFor(found),
+      found => describeProblem(found, input.origins?.get(found.option) ?? null) + adviceFor(found, values, input),
     )
     return { ok: false, problems, lines }
   }
@@ -86,7 +86,19 @@ function withNodeIdSynonyms(given: ConfigMap): ConfigMap {
   return both
 }
 
-function adviceFor({ option }: Problem): string {
+function adviceFor({ option, message }: Problem, values: BrokerValues, { origins }: StartInput): string {
+  // A controller's listener gets its default protocol through this option, so a typo there makes `listeners` invalid.
+  const namesOption = 'controller.listener.names'
+  const isListener = (name: string) => values.listeners.some(one => one.toUpperCase().startsWith(`${name}:`))
+  if (
+    option === 'listeners' &&
+    message.includes('No security protocol') &&
+    values['process.roles']?.includes('controller')
+  ) {
+    const absent = values[namesOption]?.find(name => !isListener(name))
+    const where = origins?.has(namesOption) ? ` (${origins.get(namesOption)})` : ''
+    if (absent !== undefined) return `. Check ${namesOption}${where}: no listener is called ${absent}`
+  }
   return brokerOptionOf(option)?.type === 'CLASS'
     ? " Ottla cannot load Java classes; it knows only the names of Kafka's own."
     : ''

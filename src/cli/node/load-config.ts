@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import type { Problem } from '../../config/problem.js'
 import { noWaitingProfile, singleNodeProfile } from '../../config/profiles.js'
 import { parseProperties } from '../../config/properties.js'
 import { singleNodeOptions } from '../../config/single-node.js'
@@ -35,7 +36,7 @@ export interface ConfigChoices {
 
 export type LoadedConfig =
   | { readonly ok: true; readonly config: BrokerConfig; readonly warnings: readonly string[] }
-  | { readonly ok: false; readonly lines: readonly string[] }
+  | { readonly ok: false; readonly lines: readonly string[]; readonly problems?: readonly Problem[] }
 
 function optionSource(properties: ReadonlyMap<string, string>, origin: string): ConfigSource {
   return { properties, originOf: () => origin }
@@ -83,6 +84,7 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
     const bound = new Map([...properties, ...hostOptions(choices.host, listeners)])
     return checked({ ...singleNodeOptions(bound, profile), origins })
   }
+  const asWritten = [...sources, overrides]
   if (choices.port !== undefined) {
     const known = mergeSources(sources).properties
     sources.push(optionSource(portOptions(choices.port, known), '--port'))
@@ -90,7 +92,17 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
   sources.push(overrides)
   sources.push(optionSource(hostOptions(choices.host, mergeSources(sources).properties.get('listeners')), '--host'))
   const loaded = buildConfig(sources, dev)
-  return loaded.ok ? { ...loaded, warnings: [...warnings, ...loaded.warnings] } : loaded
+  if (loaded.ok) return { ...loaded, warnings: [...warnings, ...loaded.warnings] }
+  // --host and --port rewrite the listeners. If those are wrong without the flags too, show them as they were written.
+  const plain = buildConfig(asWritten, dev)
+  if (plain.ok) return loaded
+  const { origins } = mergeSources(sources)
+  const lines = loaded.problems!.map(({ option }, at) => {
+    const isRewritten = ['--host', '--port'].includes(origins.get(option)!)
+    const own = isRewritten ? plain.lines[plain.problems!.findIndex(found => found.option === option)] : undefined
+    return own ?? loaded.lines[at]!
+  })
+  return { ok: false, lines }
 }
 
 /** Merges and validates options. Later sources override earlier ones, and `profile` supplies the defaults. */
@@ -100,8 +112,7 @@ export function buildConfig(sources: readonly ConfigSource[], profile: Readonly<
 }
 
 function checked(input: StartInput): LoadedConfig {
-  const result = brokerConfigFrom({ ...input, sources: nodeProviderSources() })
-  return result.ok ? result : { ok: false, lines: result.lines }
+  return brokerConfigFrom({ ...input, sources: nodeProviderSources() })
 }
 
 /** The default listeners with --port. The controller gets any free port, so that local nodes do not conflict. */

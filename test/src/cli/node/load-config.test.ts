@@ -119,3 +119,24 @@ test('--tiered-storage turns tiered storage on, and is named in the error for it
   assert.equal(loaded.ok && tieringSettingsOf(loaded.config)?.location.kind, 'bucket')
   assert.match(started({}, { tieredStorage: 's3:records' }), /^--tiered-storage: remote.log.storage.url: It is invalid/)
 })
+
+test('a mistake in the file keeps its line with --host and --port', t => {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-config-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'node.properties')
+  const write = (name: string) =>
+    writeFileSync(
+      file,
+      'process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n' +
+        `controller.listener.names=${name}\ncontroller.quorum.voters=1@localhost:9093\n`,
+    )
+  write('CONTROLER')
+  const plain = started({}, {}, file)
+  assert.match(plain, /properties:3: listeners=PLAINTEXT:\/\/:9092,.*properties:4\): no listener is called CONTROLER$/)
+  for (const flags of [{ host: 'localhost' }, { port: 1 }, { host: 'localhost', port: 1 }]) {
+    assert.equal(started({}, flags, file), plain)
+  }
+  write('CONTROLLER')
+  assert.match(started({ listeners: 'A:/b' }, { host: 'localhost' }, file), /^--override: listeners=A:\/b:/)
+  assert.match(started({}, { port: 9093 }, file), /^--port: listeners=/)
+})
