@@ -54,7 +54,8 @@ export function avroNames(root: SchemaSource, importPaths: readonly string[], fi
       for (const name of names) use ??= await search(name, file)
       if (use === undefined) {
         const problem = `no valid .avsc file in ${folders.join(', ')} defines the type ${names[0]}`
-        throw new FormatError(`${file.path}: ${problem}; correct the name, or add its folder to the import paths`)
+        const remedy = 'correct the name, or add its folder to the import paths'
+        throw new FormatError(`${file.path}: ${problem}; ${remedy}${files.describeSkipped()}`)
       }
       for (const name of parsed.get(use.source)!.defined) if (!known.has(name)) known.set(name, use)
       uses.add(use)

@@ -36,7 +36,7 @@ export function jsonRefs(root: SchemaSource, importPaths: readonly string[], fil
       const source = (await files.first(paths)) ?? (await withId(url, folders))
       if (source === undefined) {
         const problem = `no file in ${folders.join(', ')} has the path or the $id "${name}"`
-        throw new FormatError(`${file.path}: ${problem}; add its folder to the import paths`)
+        throw new FormatError(`${file.path}: ${problem}; add its folder to the import paths${files.describeSkipped()}`)
       }
       const other = byUrl.get(resolveUrl(name, rootBase)) ?? source
       if (other !== source) {

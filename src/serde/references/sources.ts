@@ -1,8 +1,10 @@
 /** Reads schema files, with limits on their number and size. */
 
+import type { Dir } from 'node:fs'
 import { opendir, readFile, realpath, stat } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { decodeText } from '../../config/text-file.js'
+import { abridged } from '../../runtime/text.js'
 import { FormatError } from '../formats/format.js'
 import { type Json, parseJson } from '../formats/json-text.js'
 
@@ -29,6 +31,8 @@ export type FindUses = (file: SchemaSource) => Promise<Use[]>
 export class SourceFiles {
   /** The files read so far, by real path, so that different paths to a file give the same object. */
   readonly #sources = new Map<string, SchemaSource>()
+  /** What the searches have skipped, each with its reason. */
+  readonly #skipped = new Set<string>()
   #bytes = 0
 
   /** Reads a file, or returns undefined if it does not exist. */
@@ -48,9 +52,9 @@ export class SourceFiles {
       }
       return this.#sources.get(key)
     } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException
+      const { code } = error as NodeJS.ErrnoException
       if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
-      throw new FormatError(`${path}: ${code === 'EACCES' ? 'the permission to read it is missing' : message}`)
+      throw new FormatError(describeFailure(path, error))
     }
   }
 
@@ -64,22 +68,23 @@ export class SourceFiles {
   }
 
   /**
-   * Yields the JSON files with this extension under `root`, one list per directory depth. Files that cannot be read or
-   * parsed are skipped, because they may be unrelated to the schema.
+   * Yields the JSON files with this extension under `root`, one list per directory depth. Files and subfolders that
+   * cannot be read or parsed are skipped, because they may be unrelated to the schema. `describeSkipped` names them.
    */
   async *below(root: string, extension: string): AsyncIterable<JsonFile[]> {
     let entries = 0
-    for (let folders = [root]; folders.length > 0 && entries < ENTRIES_MAX; ) {
+    for (let folders = [root]; folders.length > 0 && entries <= ENTRIES_MAX; ) {
       const paths: string[] = []
       const next: string[] = []
       for (const folder of folders) {
-        for await (const entry of await opendir(folder).catch(() => [])) {
+        for await (const entry of await this.#open(folder, folder === root)) {
           if (++entries > ENTRIES_MAX) break
           if (entry.name.startsWith('.') || entry.name === 'node_modules') continue
           if (entry.isDirectory()) next.push(join(folder, entry.name))
           else if (!entry.isFIFO() && entry.name.toLowerCase().endsWith(extension)) paths.push(join(folder, entry.name))
         }
       }
+      if (entries > ENTRIES_MAX) this.#skipped.add(`${root}: all but its first ${ENTRIES_MAX} files and folders`)
       folders = next
       const level = []
       for (const path of paths.sort()) {
@@ -88,11 +93,33 @@ export class SourceFiles {
           if (source !== undefined) level.push({ source, json: jsonIn(source) })
         } catch (error) {
           if (!(error instanceof FormatError)) throw error
+          this.#skipped.add(error.message)
         }
       }
       yield level
     }
   }
+
+  async #open(folder: string, isRequired: boolean): Promise<Dir | []> {
+    try {
+      return await opendir(folder)
+    } catch (error) {
+      // Skipping an import path could select another file that defines the same type differently.
+      if (isRequired) throw new FormatError(describeFailure(folder, error))
+      this.#skipped.add(describeFailure(folder, error))
+      return []
+    }
+  }
+
+  /** The text to append to the error of a search that found nothing. It is empty if nothing was skipped. */
+  describeSkipped(): string {
+    return this.#skipped.size === 0 ? '' : `. The search skipped ${abridged([...this.#skipped], 3)}`
+  }
+}
+
+function describeFailure(path: string, error: unknown): string {
+  const { code, message } = error as NodeJS.ErrnoException
+  return `${path}: ${code === 'EACCES' ? 'the permission to read it is missing' : message}`
 }
 
 function schemaText(bytes: Buffer): string {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, promises, rmSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -168,4 +169,30 @@ test('an error names the file that is at fault, and the cause', async t => {
   }
   for (const [name, message] of Object.entries(expected)) await assert.rejects(read(name), refused(message))
   await assert.rejects(read('a.proto', 'none'), refused(/none: the import path is not a folder/))
+})
+
+test('a search that finds nothing names the folders and files that it could not read', async t => {
+  const read = folderWith(t, {
+    'order.avsc': record('Order', { money: 'Money' }),
+    'cart.avsc': record('Cart', { line: 'Line' }),
+    'order.json': { $ref: 'urn:money' },
+    'broken.avsc': '{"type":',
+    'open/line.avsc': record('Line', {}),
+    'locked/money.avsc': record('Money', {}),
+  })
+  // The tests may run as root, whom no mode keeps out of a folder.
+  const { opendir } = promises
+  const denied = Object.assign(new Error('denied'), { code: 'EACCES' })
+  const { mock } = t.mock.method(promises, 'opendir', (path: string) =>
+    path.endsWith('locked') ? Promise.reject(denied) : opendir(path),
+  )
+  syncBuiltinESMExports()
+  t.after(() => {
+    mock.restore()
+    syncBuiltinESMExports()
+  })
+  await assert.rejects(read('order.avsc'), refused(/skipped \S+broken.avsc: .*locked: the permission to read it/))
+  await assert.rejects(read('order.json'), refused(/skipped \S+locked: the permission to read it/))
+  assert.deepEqual((await read('cart.avsc')).uses, ['Line'])
+  await assert.rejects(read('cart.avsc', 'locked'), refused(/^\S+locked: the permission to read it is missing$/))
 })
