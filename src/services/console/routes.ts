@@ -1,3 +1,4 @@
+import type { Logger } from '../../runtime/ports.js'
 import { accessRoutes } from './api/access/routes.js'
 import { configRoutes } from './api/configs/routes.js'
 import { groupRoutes } from './api/groups/routes.js'
@@ -11,13 +12,13 @@ import { topicRoutes } from './api/topics/routes.js'
 import type { ConsoleRoute, TicketRoute } from './route.js'
 
 /** The routes of all views. `closed` is aborted when the console closes. */
-export function consoleRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)[] {
+export function consoleRoutes(closed: AbortSignal, logger: Logger): (ConsoleRoute | TicketRoute)[] {
   return [
     ...accessRoutes(),
     ...configRoutes(),
     ...groupRoutes(),
     ...healthRoutes(),
-    ...messageRoutes(closed),
+    ...messageRoutes(closed, logger),
     ...nodeRoutes(),
     ...runRoutes(closed),
     ...schemaRoutes(),

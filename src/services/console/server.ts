@@ -31,7 +31,7 @@ export async function startConsole(options: ConsoleOptions): Promise<HttpServer>
   const { host, port, tls, logger } = options
   const logins = new ConsoleLogins(options.login, createNodeClock())
   const end = new AbortController()
-  const views = consoleRoutes(end.signal).map(route =>
+  const views = consoleRoutes(end.signal, logger).map(route =>
     'takesTicket' in route ? route : forUsers(route, logins, options),
   )
   const routes = [...assetRoutes(), ...sessionRoutes(logins, options), ...views]

@@ -30,10 +30,10 @@ let thread: SchemaThread | undefined
 
 export function openRegistry({ broker, identify }: RegistryOptions): Registry {
   const parts = broker.parts!
-  const { clock } = parts.ports
+  const { clock, logger } = parts.ports
   const log = new TopicLog(broker, () => new RegistryState())
   thread ??= new JobThread(scriptBeside(import.meta.url, 'schema-worker'))
-  const schemas = new ParsedSchemas(thread)
+  const schemas = new ParsedSchemas(thread, logger)
   const defaultLevel = parts.config().get('registry.compatibility.level').toUpperCase() as CompatibilityLevel
   const routes = registryRoutes({ log, identify, clock, defaultLevel, clusterId: () => broker.clusterId, schemas })
   if (parts.broker !== null) {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import type { Logger } from '../../../runtime/ports.js'
 import {
   FormatError,
   isSchemaType,
@@ -60,9 +61,12 @@ export class ParsedSchemas {
   readonly #checked = new TextCache<CheckedSchema>()
   readonly #jobs = new SchemaJobs()
   readonly #thread: SchemaThread | undefined
+  readonly #logger: Logger | undefined
+  #hasWarned = false
 
   /** `thread` is the worker for expensive jobs. Without it, all jobs run on the event loop. */
-  constructor(thread?: SchemaThread) {
+  constructor(thread?: SchemaThread, logger?: Logger) {
+    this.#logger = logger
     this.#thread = thread
   }
 
@@ -101,9 +105,15 @@ export class ParsedSchemas {
     const isShort = schema.length + (writer?.length ?? 0) <= BRIEF_LENGTH_MAX
     const outcome =
       (isShort ? await this.#jobs.runBriefly(job) : null) ??
-      (await this.#thread?.attempt(job).catch(() => null)) ??
+      (await this.#thread?.attempt(job).catch(error => this.#warnOnce(error))) ??
       (await this.#jobs.run(job))
     if ('problem' in outcome) throw new FormatError(outcome.problem)
     return outcome.result as JobResult<Name>
+  }
+
+  #warnOnce(err: unknown): void {
+    const message = 'a worker thread failed: large schemas are handled on the event loop, which delays other clients'
+    if (!this.#hasWarned) this.#logger?.warn({ err }, message)
+    this.#hasWarned = true
   }
 }

@@ -1,3 +1,4 @@
+import type { Logger } from '../../../../runtime/ports.js'
 import { PLAIN_FORMATS } from '../../../../serde/types.js'
 import type { HttpRequest } from '../../../http/route.js'
 import { type ConsoleContext, type ConsoleRoute, readingRoute, route, type TicketRoute } from '../../route.js'
@@ -101,9 +102,9 @@ function forViews(context: ConsoleContext): ConsoleContext {
 const topicOf = (request: HttpRequest) => parseQuery(request, { topic: nonEmpty })
 const ticketOf = (request: HttpRequest) => parseQuery(request, { ticket: nonEmpty }).ticket
 
-export function messageRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)[] {
+export function messageRoutes(closed: AbortSignal, logger: Logger): (ConsoleRoute | TicketRoute)[] {
   thread ??= new MessageThread()
-  thread.keepUntil(closed)
+  thread.keepUntil(closed, logger)
   const limited = limiter(REQUESTS_AT_ONCE)
   // Writes have their own limiter, because a write may wait long for a leader and must not delay reads.
   const limitedWrite = limiter(REQUESTS_AT_ONCE)

@@ -4,6 +4,7 @@ import { JobThread } from '#src/runtime/node/job-thread.js'
 import type { SchemaJob, SchemaOutcome } from '#src/serde/formats/jobs.js'
 import { Checks, ParsedSchemas } from '#src/services/registry/operations/parsed-schemas.js'
 import { RegistryState } from '#src/services/registry/state/registry-state.js'
+import { keepingLogger } from '../../../../support/quiet-logger.js'
 import { avroRecord, schemaRecord } from '../../../../support/registry/registry-api.js'
 
 const source = (schema: string) => ({ subject: 'a', schemaType: 'AVRO', schema, references: [] })
@@ -97,7 +98,13 @@ for (const script of ['src/services/registry/schema-worker.js', 'bundle/schema-w
   })
 }
 
-test('long work runs on the event loop if the thread fails', async () => {
-  const schemas = new ParsedSchemas({ attempt: () => Promise.reject(new Error('no threads')) })
+test('long work runs on the event loop if the thread fails, which is logged once', async () => {
+  const logger = keepingLogger()
+  const schemas = new ParsedSchemas({ attempt: () => Promise.reject(new Error('no threads')) }, logger)
   assert.equal((await schemas.parse(new RegistryState(), source(`"int"${' '.repeat(40_000)}`))).text, '"int"')
+  await schemas.parse(new RegistryState(), source(`"long"${' '.repeat(40_000)}`))
+  assert.deepEqual(
+    logger.lines.map(({ message }) => message.split(':')[0]),
+    ['a worker thread failed'],
+  )
 })

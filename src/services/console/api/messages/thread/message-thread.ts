@@ -3,7 +3,7 @@ import { apiOf } from '#protocol/messages/index.js'
 import { HttpError } from '../../../../../base/http.js'
 import { scriptBeside } from '../../../../../runtime/node/job-thread.js'
 import { now, startTimer } from '../../../../../runtime/node/real-time.js'
-import type { Millis } from '../../../../../runtime/ports.js'
+import type { Logger, Millis } from '../../../../../runtime/ports.js'
 import type { MessageTasks, TaskContext, TaskInput, TaskName, TaskResult } from '../tasks.js'
 import type { LoopCalls, ThreadCalls } from './calls.js'
 import { CallChannel } from './channel.js'
@@ -12,6 +12,8 @@ import { CallChannel } from './channel.js'
 const IDLE_MS: Millis = 60_000
 /** The heap limits of the thread. A task that exceeds them crashes only the thread, not the node. */
 const LIMITS = { maxOldGenerationSizeMb: 512, maxYoungGenerationSizeMb: 16 }
+const NO_THREAD =
+  "the console's worker thread cannot start: messages are decoded on the event loop, which delays other clients"
 
 interface Started {
   readonly worker: Worker
@@ -33,7 +35,9 @@ export class MessageThread {
   /** When to try starting a thread again after a failure, whose cause may be temporary. */
   #inlineUntil: Millis = -Infinity
   #nextTask = 0
-  #consoles = 0
+  /** The open consoles. Each logs only the first failure to start a thread. */
+  readonly #consoles = new Set<{ readonly logger: Logger; hasWarned: boolean }>()
+  #lastError: unknown = null
   #cancelIdle = (): void => {}
 
   constructor(script = scriptBeside(import.meta.url, 'messages-worker')) {
@@ -41,9 +45,13 @@ export class MessageThread {
   }
 
   /** Registers a console that uses the thread. When the last console closes, the thread is stopped. */
-  keepUntil(closed: AbortSignal): void {
-    this.#consoles++
-    closed.addEventListener('abort', () => --this.#consoles === 0 && this.#stop())
+  keepUntil(closed: AbortSignal, logger: Logger): void {
+    const user = { logger, hasWarned: false }
+    this.#consoles.add(user)
+    closed.addEventListener('abort', () => {
+      this.#consoles.delete(user)
+      if (this.#consoles.size === 0) this.#stop()
+    })
   }
 
   async run<Name extends TaskName>(
@@ -71,6 +79,10 @@ export class MessageThread {
   }
 
   #onEventLoop(): Promise<MessageTasks> {
+    for (const user of this.#consoles) {
+      if (!user.hasWarned) user.logger.warn({ err: this.#lastError }, NO_THREAD)
+      user.hasWarned = true
+    }
     if (this.#inline === null) this.#inlineUntil = now() + IDLE_MS
     this.#inline ??= import('../tasks.js').then(({ MessageTasks }) => new MessageTasks())
     return this.#inline
@@ -98,7 +110,8 @@ export class MessageThread {
       this.#started ??= this.#newThread()
       this.#started.worker.ref()
       return this.#started
-    } catch {
+    } catch (error) {
+      this.#lastError = error
       return null
     }
   }
@@ -111,7 +124,10 @@ export class MessageThread {
       if (this.#started?.worker === worker) this.#started = null
       channel.fail(failed())
     }
-    worker.on('error', onEnd).on('exit', onEnd)
+    worker.on('exit', onEnd).on('error', error => {
+      this.#lastError = error
+      onEnd()
+    })
     const isReady = channel.call('ping').then(
       () => true,
       () => false,
@@ -137,7 +153,7 @@ export class MessageThread {
 
   #rest(): void {
     this.#started?.worker.unref()
-    if (this.#consoles === 0) this.#stop()
+    if (this.#consoles.size === 0) this.#stop()
     else this.#cancelIdle = startTimer(IDLE_MS, () => this.#stop())
   }
 

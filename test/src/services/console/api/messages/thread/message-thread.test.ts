@@ -4,6 +4,7 @@ import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { MessageThread } from '#src/services/console/api/messages/thread/message-thread.js'
+import { keepingLogger } from '../../../../../../support/quiet-logger.js'
 
 const kafka = await startBroker({ records: { words: ['one'] } })
 const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
@@ -55,11 +56,21 @@ test('the thread serves all consoles, and ends with the last one', async () => {
       port.on('message', ({ id, args }) => args[2] !== 'hang' && port.postMessage({ id, result: threadId }))`),
   )
   const [first, last] = [new AbortController(), new AbortController()]
-  for (const { signal } of [first, last]) thread.keepUntil(signal)
+  for (const { signal } of [first, last]) thread.keepUntil(signal, keepingLogger())
   const threadId = await thread.run('topicFormats', 'a', context)
   const hanging = thread.run('topicFormats', 'hang', context)
   first.abort()
   assert.equal(await thread.run('topicFormats', 'a', context), threadId)
   last.abort()
   await assert.rejects(hanging, { status: 503 })
+})
+
+test('a thread that cannot start is logged once, with the cause', async t => {
+  const [thread, logger, end] = [new MessageThread(built('absent.js')), keepingLogger(), new AbortController()]
+  t.after(() => end.abort())
+  thread.keepUntil(end.signal, logger)
+  for (let i = 0; i < 2; i++) await thread.run('scan', { topic: 'words' }, context)
+  assert.equal(logger.lines.length, 1)
+  assert.match(logger.lines[0]!.message, /worker thread cannot start/)
+  assert.match(String((logger.lines[0]!.fields as { err: unknown }).err), /absent\.js/)
 })
