@@ -121,7 +121,7 @@ async function createProgramFor(args: readonly string[], around: ProgramContext)
   if (!isOwn || wantsHelp) {
     const { addAdminCommands } = await import('./admin/commands.js')
     addAdminCommands(program, cluster, process)
-  }
+  } else if (args.includes('--json')) (await import('./json-errors.js')).addJsonErrors(program)
   return program
 }
 

@@ -7,6 +7,7 @@ import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '..
 import { printable } from '../../runtime/text.js'
 import { Profiles } from '../connection/profile-store.js'
 import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from '../flag-values.js'
+import { addJsonErrors, wantsJsonError } from '../json-errors.js'
 import * as acls from './acls.js'
 import { addBackup } from './backup/commands.js'
 import * as brokers from './brokers.js'
@@ -61,7 +62,13 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
       async function () {
         const options = this.optsWithGlobals<never>()
         const args = this.processedArgs as never[]
-        host.exitCode = await runSession(host, env, options, session => task(session, options, ...args))
+        host.exitCode = await runSession(
+          host,
+          env,
+          options,
+          session => task(session, options, ...args),
+          wantsJsonError(this),
+        )
       }
   const run = runIn(host.env)
   const bare = (syntax: string, about: string) =>
@@ -97,6 +104,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   cluster.hook('preSubcommand', refuseNodeOptions)
   addCompletion(program, host, host.env)
   addExamples(program)
+  addJsonErrors(program)
   addFlagHints(program)
 }
 
@@ -320,7 +328,7 @@ function addProfiles(parent: Command, host: Host): void {
         await terminal.print(options.json ? [JSON.stringify(data)] : lines)
         host.exitCode = Status.OK
       } catch (error) {
-        host.exitCode = reportFailure(terminal, error)
+        host.exitCode = reportFailure(terminal, error, wantsJsonError(this))
       }
     }
   listByDefault(parent.configureHelp({ showGlobalOptions: true }), run(profiles.list))

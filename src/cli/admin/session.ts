@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { isRetriable } from '#protocol/errors.js'
+import { ErrorCode, errorName, isRetriable } from '#protocol/errors.js'
 import { HttpError } from '../../base/http.js'
 import type { Environment } from '../../config/sources.js'
 import { Client } from '../../kafka-client/client.js'
@@ -7,6 +7,7 @@ import { Failure, Status } from '../../kafka-client/failure.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
 import { resolveTarget, type Target, type TargetFlags } from '../connection/target.js'
+import { errorLine } from '../json-errors.js'
 import { onSignals } from '../signals.js'
 import { type Columns, table } from './table.js'
 import { type Stdio, Terminal } from './terminal.js'
@@ -123,6 +124,7 @@ export async function runSession(
   env: Environment,
   options: SessionOptions,
   command: (session: AdminSession) => Promise<void>,
+  withJsonError = false,
 ): Promise<number> {
   const terminal = new Terminal(stdio)
   let session: AdminSession | undefined
@@ -131,7 +133,7 @@ export async function runSession(
     await command(session)
     return Status.OK
   } catch (error) {
-    const status = reportFailure(terminal, error)
+    const status = reportFailure(terminal, error, withJsonError)
     if (
       session !== undefined &&
       error instanceof Failure &&
@@ -152,9 +154,17 @@ export async function runSession(
 }
 
 /** Prints an error and returns the exit status for it. An HttpError always comes from the schema registry. */
-export function reportFailure(terminal: Terminal, error: unknown): number {
+export function reportFailure(terminal: Terminal, error: unknown, withJson = false): number {
   const source = error instanceof HttpError && error.status === 403 ? 'the schema registry refuses this user: ' : ''
-  terminal.note(`ottla: ${source}${(error as Error).message}`)
+  const [message, status] = [source + (error as Error).message, toStatus(error)]
+  terminal.note(`ottla: ${message}`)
+  const code = error instanceof Failure && error.code !== ErrorCode.NONE ? errorName(error.code) : null
+  // A result that was printed before the failure remains the only JSON document.
+  if (withJson && !terminal.hasOutput) terminal.stdio.stdout.write(errorLine(message, status, code))
+  return status
+}
+
+function toStatus(error: unknown): number {
   if (error instanceof Failure) return error.status
   return error instanceof HttpError && error.status >= 500 ? Status.UNREACHABLE : Status.FAILED
 }

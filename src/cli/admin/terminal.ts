@@ -19,6 +19,7 @@ const ERASE_LINE = '\r\x1b[K'
 export class Terminal {
   readonly stdio: Stdio
   #isClosed = false
+  #hasOutput = false
   #showsProgress = false
   #progressText = ''
   #progressTimer: NodeJS.Timeout | undefined
@@ -34,6 +35,11 @@ export class Terminal {
     return this.#isClosed
   }
 
+  /** Whether anything was written to standard output. */
+  get hasOutput(): boolean {
+    return this.#hasOutput
+  }
+
   /** Whether standard output is piped to another program, whose own output could mix with the progress line. */
   get isPiped(): boolean {
     const { stdout } = this.stdio
@@ -43,6 +49,7 @@ export class Terminal {
   /** Writes to standard output and waits until the bytes are accepted, so that a slow reader slows the command. */
   async write(data: string | Uint8Array): Promise<void> {
     if (this.#isClosed || data.length === 0) return
+    this.#hasOutput = true
     if (this.stdio.stdout.isTTY || this.isPiped) this.endProgress()
     const error = await new Promise<NodeJS.ErrnoException | null | undefined>(done =>
       this.stdio.stdout.write(data, done),

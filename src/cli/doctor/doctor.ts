@@ -9,7 +9,8 @@ import type { ExaminedClient } from '../../tools/doctor/client.js'
 import { examine } from '../../tools/doctor/examine.js'
 import type { DoctorReport } from '../../tools/doctor/finding.js'
 import { resolveTarget, withoutVariablesIfNamed } from '../connection/target.js'
-import { say } from '../output.js'
+import { errorLine } from '../json-errors.js'
+import { say, USAGE_STATUS } from '../output.js'
 import { reportJson, reportText } from './report.js'
 
 export interface DoctorOptions {
@@ -33,7 +34,8 @@ export async function doctor(address: string | undefined, options: DoctorOptions
     given = [addressesOf(servers), await clientOf(commandConfig, options.mskIam), timeoutOf(options.timeout)]
   } catch (error) {
     process.stderr.write(`ottla: ${printable((error as Error).message)}\n`)
-    return 2
+    if (options.json) process.stdout.write(errorLine((error as Error).message, USAGE_STATUS))
+    return USAGE_STATUS
   }
   const report = withCluster(await examine(...given), address, options)
   say(options.json ? reportJson(report) : reportText(report))

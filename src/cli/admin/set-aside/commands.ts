@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander'
 import { setAsideKinds } from '#storage/set-aside/entry.js'
 import { Status } from '../../../kafka-client/failure.js'
 import { nonEmpty, once, repeated } from '../../flag-values.js'
+import { wantsJsonError } from '../../json-errors.js'
 import type { Host } from '../commands.js'
 import { numbers, withConfirmationFlags } from '../definition.js'
 import { reportFailure } from '../session.js'
@@ -25,7 +26,7 @@ export function addSetAside(parent: Command, host: Host): void {
           await tasks[task](terminal, this.optsWithGlobals(), paths)
           host.exitCode = Status.OK
         } catch (error) {
-          host.exitCode = reportFailure(terminal, error)
+          host.exitCode = reportFailure(terminal, error, wantsJsonError(this))
         }
       })
   parent.configureHelp({ showGlobalOptions: true })
