@@ -32,20 +32,25 @@ RUN set -e; \
     cp -R dist/bundle /image/opt/ottla/dist/; \
     chmod 755 /image/opt/ottla/dist/bundle/main.*js; \
     ln -s /opt/ottla/dist/bundle/main.cjs /image/usr/local/bin/ottla; \
-    echo 'ottla:x:1000:1000:Ottla:/home/ottla:/bin/sh' > /image/etc/passwd; \
-    echo 'ottla:x:1000:' > /image/etc/group
+    chmod -R a+rX /image
 
 FROM scratch
 COPY --from=build /image /
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     NODE_ENV=production \
     HOME=/home/ottla
-# Directories that the user may write to, mounted volumes included. The apache/kafka image has the same user id, so its
-# volumes can be opened.
-RUN ["node", "-e", \
-     "for (const path of process.argv.slice(1)) { fs.mkdirSync(path, { recursive: true }); fs.chownSync(path, 1000, 1000) }", \
-     "/home/ottla", "/etc/kafka/secrets", "/mnt/shared/config", "/var/lib/kafka/data", \
-     "/tmp/kraft-combined-logs", "/tmp/kafka-logs"]
+# Folders have the owners and modes of the apache/kafka image, and a new volume inherits them. Group 0 may write, because
+# OpenShift runs a container with that group and an arbitrary user id. Every user may use the default data folders.
+RUN ["sh", "-ec", "\
+    mkdir -p /home/appuser /etc/kafka/secrets /mnt/shared/config /usr/logs /var/lib/kafka/data; \
+    chown -hR appuser:appuser /home/appuser /mnt/shared/config /opt/kafka /usr/logs; \
+    chown -hR appuser:root /home/ottla /etc/kafka /var/lib/kafka; \
+    chmod 775 /home/ottla /etc/kafka /etc/kafka/secrets /var/lib/kafka /var/lib/kafka/data; \
+    mkdir -p -m 700 /root; \
+    mkdir -m 1777 /tmp/kraft-combined-logs /tmp/kafka-logs; \
+    chown appuser:appuser /tmp/kraft-combined-logs /tmp/kafka-logs"]
+# The build fails here if the base image's Node.js needs files that were not copied.
+RUN ["node", "-e", "os.userInfo(); new Intl.DateTimeFormat(); new Headers()"]
 USER 1000:1000
 WORKDIR /home/ottla
 # 9404 (HTTP) is left out, so that `docker run -P` does not publish it and tools do not wait for it if it is off.

@@ -18,6 +18,7 @@ import { dockerMain } from './docker/main.js'
 import { doctorMain } from './doctor/main.js'
 import { examplesMain } from './examples/main.js'
 import { groupsMain } from './groups/main.js'
+import { imageMain } from './image/main.js'
 import { kubernetesMain } from './kubernetes/main.js'
 import { lifecycleMain } from './lifecycle/main.js'
 import { manualMain } from './manual/main.js'
@@ -75,6 +76,7 @@ npm run compat -- docker      tests the container image, Docker Compose and Test
 npm run compat -- doctor      tests ottla doctor with Apache Kafka and with containers
 npm run compat -- examples    runs the projects in examples/
 npm run compat -- groups      tests all group types: tools, migration, directories, mixed clusters, failures
+npm run compat -- image       tests the users and name lookups of the image without Docker, also with an old glibc
 npm run compat -- install     installs the package into projects with test runners and TypeScript, on each Node.js
 npm run compat -- kubernetes  tests the Helm chart on a real API server and kubelets
 npm run compat -- lifecycle   upgrades, grows, repairs and shrinks a cluster under load; also one of Apache Kafka
@@ -241,6 +243,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   manual: manualMain,
   memory: memoryMain,
   groups: groupsMain,
+  image: imageMain,
   install: installMain,
   chains: chainsMain,
   mistakes: mistakesMain,

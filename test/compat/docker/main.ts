@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util'
 import { cacheDirectory } from '../cache.js'
 import { installClients } from '../cluster/checks.js'
 import { checkCluster } from '../cluster/main.js'
+import { imageChecks } from '../image/checks.js'
 import { PrintedResults } from '../printed-results.js'
 import { check, type SuiteContext } from '../suite.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
@@ -73,6 +74,9 @@ export async function dockerMain(args: readonly string[]): Promise<number> {
 
 async function singleContainers(context: SuiteContext, docker: Docker): Promise<void> {
   await containerChecks(context, docker)
+  await imageChecks(context, (user, script) =>
+    docker.docker(['run', '--rm', '--network', 'none', '--user', user, IMAGE, 'bash', '-ec', script]),
+  )
   await httpChecks(context, docker)
   await testcontainersChecks(context, docker)
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -84,6 +84,29 @@ test("the image's sh keeps them too", withImage, () => {
   for (const [program, ...args] of ways) {
     assertKeptVariables(execFileSync(program!, args, inImage(showingVariables, UNUSUAL_VARIABLES)), args.join(' '))
   }
+})
+
+test('the image has the users of apache/kafka, and what an old glibc needs to look up names', withImage, () => {
+  const read = (name: string) => readFileSync(join(root, 'etc', name), 'utf8')
+  for (const file of ['passwd', 'group']) {
+    assert.deepEqual(read(file).match(/^\w+:x:\d+/gm), ['root:x:0', 'ottla:x:1000', 'appuser:x:1000'])
+  }
+  assert.match(read('nsswitch.conf'), /^hosts: files dns$/m)
+  const found = execFileSync('find', [root, '-name', 'libnss_*'], { encoding: 'utf8' })
+  assert.deepEqual(found.match(/libnss_\w+/g)?.sort(), ['libnss_dns', 'libnss_files'])
+})
+
+test('the build refuses a base with musl, or without the libraries for name lookups', withImage, () => {
+  const refusal = (library: string) => {
+    const base = mkdtempSync(join(folder, 'base-'))
+    writeFileSync(join(base, 'ldd'), `#!/bin/sh\necho '\t${library} (0x7f00)'\n`, { mode: 0o755 })
+    const env = { PATH: `${base}:${process.env.PATH}` }
+    const { status, stderr } = spawnSync('docker/add-programs', [join(base, 'root')], { env, encoding: 'utf8' })
+    assert.equal(status, 1)
+    return stderr
+  }
+  assert.match(refusal('libc.musl-x86_64.so.1 => /lib/ld-musl-x86_64.so.1'), /does not use glibc\. Set NODE_IMAGE/)
+  assert.match(refusal(`libc.so.6 => ${folder}/libc.so.6`), /lacks .*libnss_files/)
 })
 
 test('no program of the image hides a command of ottla', withImage, () => {
