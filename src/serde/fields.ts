@@ -2,6 +2,7 @@
 
 import { closestName } from '../config/closest-name.js'
 import { dateOf } from '../runtime/node/real-time.js'
+import { toCamelCase } from './formats/allowed-texts.js'
 import { FormatError, unlessInvalid } from './formats/format.js'
 import { type Json, JsonNumber, parseJson, printJson } from './formats/json-text.js'
 import { isNumberFormat } from './numbers.js'
@@ -54,7 +55,7 @@ export function parseFieldPath(given: string): FieldPath {
 export function memberNamed<T>(members: ReadonlyMap<string, T>, name: string): T | undefined {
   const member = members.get(name)
   if (member !== undefined || !name.includes('_')) return member
-  return members.get(name.replace(/_+(.?)/g, (_, letter: string) => letter.toUpperCase()))
+  return members.get(toCamelCase(name))
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Value } from './formats/values.js'
 import { framed, ID_HEADERS, prefixBytesOf, readSchemaId, type SchemaId } from './framing.js'
 import { bufferOf, cut, plainBytes, plainContent, plainText, plainValue, Undecodable } from './plain.js'
 import { OwnSchemaIds } from './registry/own-schema-ids.js'
+import { type SearchedSchemas, searchRelatedSchemas } from './registry/related-schemas.js'
 import type { SchemaLookup } from './registry/schema-lookup.js'
 import type { Content, ContentInput, Decoding, Part, RecordBytes } from './types.js'
 
@@ -177,6 +178,18 @@ export class RecordCodec {
   schemaIn(record: RecordBytes, part: Part): ParsedSchema | undefined {
     const found = this.#choices[part].schema ?? this.#schemas[part].get(this.#idOf(record, part) ?? -1)
     return typeof found === 'string' ? undefined : found
+  }
+
+  /** Searches the other schemas of the topic, for a record that has a schema. A schema from a file has no others. */
+  async searchRelatedSchemas(
+    record: RecordBytes,
+    part: Part,
+    isEnough: (schema: ParsedSchema) => boolean,
+  ): Promise<SearchedSchemas> {
+    if (this.#choices[part].schema !== undefined) return 'topic'
+    const [id, schema] = [this.#idOf(record, part)!, this.schemaIn(record, part)!]
+    const use = { topic: this.topic, subject: this.subjectOf(part), id, schema }
+    return searchRelatedSchemas(this.#lookup.fork(), use, isEnough)
   }
 
   /** Returns the schema ids registered under the topic's subjects, newest first. */

@@ -5,7 +5,7 @@
 import { Instant, UUID } from '../formats/values.js'
 import { readNumber } from '../numbers.js'
 import { bufferOf } from '../plain.js'
-import { compareNumbers, DIGITS_MAX, isNumeric, type Numeric, orderOf, stepsOf } from './decimals.js'
+import { compareNumbers, DIGITS_MAX, isNumeric, type Numeric, numericText, orderOf, stepsOf } from './decimals.js'
 import { Duration, described, type Operand, typeError, Unknown, unwrapped, worse } from './operands.js'
 import { CHARACTERS_PER_STEP, type Scope } from './scope.js'
 import { isDay, timeOfMillis } from './times.js'
@@ -89,7 +89,7 @@ function equalBytes(bytes: Buffer, other: Operand, scope: Scope): boolean | unde
 
 /** Evaluates `item in container`. */
 export function isIn(item: Operand, container: Operand, scope: Scope): boolean | Unknown {
-  if (container instanceof Map && (typeof item === 'string' || typeof item === 'bigint')) {
+  if (container instanceof Map && isMapKey(item)) {
     return container.has(toMapKey(item, scope))
   }
   if (!Array.isArray(container)) {
@@ -108,9 +108,15 @@ export function isIn(item: Operand, container: Operand, scope: Scope): boolean |
   return isComparable ? false : (unknown ?? false)
 }
 
-/** Converts an operand to a map key. All keys are strings, as in JSON. */
-export function toMapKey(key: string | bigint, scope: Scope): string {
+export function isMapKey(operand: Operand): operand is string | boolean | Numeric {
+  return typeof operand === 'string' || typeof operand === 'boolean' || isNumeric(operand)
+}
+
+/** Converts an operand to a map key. All keys are strings, as in JSON, and 3.0 is the same key as 3. */
+export function toMapKey(key: string | boolean | Numeric, scope: Scope): string {
+  if (typeof key === 'boolean') return String(key)
   scope.spend(typeof key === 'string' ? key.length / CHARACTERS_PER_STEP : stepsOf(key))
+  if (typeof key === 'number' || typeof key === 'object') return numericText(key)?.replace(/\.0+$/, '') ?? ''
   return typeof key === 'string' || BigInt.asIntN(65, key) === key ? String(key) : ''
 }
 

@@ -7,6 +7,7 @@ import { negate, operate } from './arithmetic.js'
 import { compare, equal, isIn, toMapKey } from './compare.js'
 import { parseDecimal } from './decimals.js'
 import { FUNCTIONS } from './functions.js'
+import type { ImpossibleTexts } from './impossible-texts.js'
 import { MACROS } from './macros.js'
 import { lookUp, missingMember } from './members.js'
 import { ABSENT, described, type Operand, type Result, typeError, Unknown, worse } from './operands.js'
@@ -64,20 +65,22 @@ export class Compiler {
   readonly #syntax: Syntax
   readonly #scope: Scope
   readonly #patterns: FilterPatterns
+  readonly #impossibleTexts: ImpossibleTexts
   /** The variables of the enclosing macros. */
   readonly #locals: string[] = []
   /** The closures whose result is the same for all records. */
   readonly #constants = new Set<Evaluate>()
   #nodes = 0
 
-  constructor(syntax: Syntax, scope: Scope, patterns: FilterPatterns) {
+  constructor(syntax: Syntax, scope: Scope, patterns: FilterPatterns, impossibleTexts: ImpossibleTexts) {
     this.#syntax = syntax
     this.#scope = scope
     this.#patterns = patterns
+    this.#impossibleTexts = impossibleTexts
   }
 
   condition(node: ASTNode): Test {
-    const evaluate = this.#compile(node)
+    const evaluate = this.expression(node)
     if (this.#constants.has(evaluate) && typeof evaluate() !== 'boolean') {
       const hint = 'Compare a field with it: value.status == "FAILED", or value.status in ["NEW", "FAILED"]'
       throw this.#syntax.mistake(node, `expected a condition, not ${described(evaluate() as Operand)}`, hint)
@@ -92,7 +95,7 @@ export class Compiler {
     }
   }
 
-  #compile(node: ASTNode): Evaluate {
+  expression(node: ASTNode): Evaluate {
     this.#nodes++
     switch (node.op) {
       case 'value':
@@ -102,7 +105,7 @@ export class Compiler {
       case '.':
         return this.#member(node.args[0], this.#constant(node.args[1]))
       case '[]':
-        return this.#member(node.args[0], this.#compile(node.args[1]))
+        return this.#member(node.args[0], this.expression(node.args[1]))
       case 'call':
         return this.#call(node, node.args[0], node.args[1])
       case 'rcall':
@@ -115,7 +118,7 @@ export class Compiler {
       case '||':
         return logical(this.condition(node.args[0]), this.condition(node.args[1]), node.op === '||')
       case '?:':
-        return choice(this.condition(node.args[0]), this.#compile(node.args[1]), this.#compile(node.args[2]))
+        return choice(this.condition(node.args[0]), this.expression(node.args[1]), this.expression(node.args[2]))
       case '!_': {
         const condition = this.condition(node.args)
         return () => not(condition())
@@ -177,7 +180,7 @@ export class Compiler {
   #owner(node: ASTNode, getKey: Evaluate | undefined): Evaluate {
     const scope = this.#scope
     const fields = scope.valueFields
-    const owner = this.#compile(node)
+    const owner = this.expression(node)
     const isValue = node.op === 'id' && node.args === 'value' && !this.#locals.includes('value')
     const key = isValue && getKey !== undefined && this.#constants.has(getKey) ? getKey() : undefined
     if (typeof key === 'string') scope.valueFields = fields?.add(key)
@@ -206,7 +209,7 @@ export class Compiler {
     const keys: Evaluate[] = []
     let root = node
     for (; root.op === '.' || root.op === '[]'; root = root.args[0]) {
-      keys.unshift(root.op === '.' ? this.#constant(root.args[1]) : this.#compile(root.args[1]))
+      keys.unshift(root.op === '.' ? this.#constant(root.args[1]) : this.expression(root.args[1]))
       this.#nodes++
     }
     const rootOf = this.#owner(root, keys[0])
@@ -231,7 +234,7 @@ export class Compiler {
     if (part === 'key' || part === 'value') {
       return () => (this.#scope.record[part] === null) === wanted
     }
-    const evaluate = this.#compile(tested)
+    const evaluate = this.expression(tested)
     return () => {
       const result = evaluate()
       return result instanceof Unknown && result !== ABSENT ? result : (result === null || result === ABSENT) === wanted
@@ -240,10 +243,12 @@ export class Compiler {
 
   /** Compiles an operator or function with one or two operands. Error messages begin with its source text. */
   #apply(node: ASTNode, operandNodes: readonly ASTNode[], operation: Operation): Evaluate {
-    const operands = operandNodes.map(operand => this.#compile(operand))
+    const operands = operandNodes.map(operand => this.expression(operand))
     const [leftOf, rightOf = () => null] = operands as [Evaluate, Evaluate?]
     const scope = this.#scope
     const isConstant = operands.every(operand => this.#constants.has(operand))
+    const findMistake = isConstant ? undefined : this.#impossibleTexts.createCheck(node, operandNodes)
+    const resultIfUnequal = node.op === '!='
     let text: string | undefined
     return this.#folded(node, operands, () => {
       const left = leftOf()
@@ -251,6 +256,7 @@ export class Compiler {
       if (right instanceof Unknown) return worse(left instanceof Unknown ? left : undefined, right)
       if (left instanceof Unknown) return left
       const result = operation(left, right, scope)
+      if (findMistake !== undefined && result === resultIfUnequal) return findMistake(left, right, scope) ?? result
       if (!(result instanceof Unknown) || result.reason === null || isConstant) return result
       scope.spend(UNKNOWN_STEPS)
       text ??= this.#syntax.textOf(node)
@@ -260,7 +266,7 @@ export class Compiler {
 
   #aggregate(node: ASTNode, itemNodes: readonly ASTNode[], make: (items: Operand[]) => Result): Evaluate {
     const before = this.#nodes
-    const operands = itemNodes.map(item => this.#compile(item))
+    const operands = itemNodes.map(item => this.expression(item))
     const evaluate = this.#folded(node, operands, () => {
       const items: Operand[] = []
       for (const operand of operands) {
@@ -294,7 +300,7 @@ export class Compiler {
   }
 
   #matcher(node: ASTNode): Operation {
-    const evaluate = this.#compile(node)
+    const evaluate = this.expression(node)
     const source = this.#constants.has(evaluate) ? evaluate() : undefined
     if (typeof source !== 'string') throw this.#syntax.mistake(node, 'the pattern must be a text in quotes')
     const matcher = this.#patterns.matcher(source)
@@ -306,11 +312,11 @@ export class Compiler {
     if (variable?.op !== 'id' || bodies.length === 0 || bodies.length > (name === 'map' ? 2 : 1)) {
       throw this.#syntax.mistake(node, `wrong arguments of ${name}()`, `An example: list.${name}(item, item > 0)`)
     }
-    const rangeOf = this.#compile(range!)
+    const rangeOf = this.expression(range!)
     const before = this.#nodes
     const slot = this.#locals.push(variable.args) - 1
     const condition = name === 'map' && bodies.length === 1 ? () => true : this.condition(bodies[0]!)
-    const transform = name === 'map' ? this.#compile(bodies.at(-1)!) : () => null
+    const transform = name === 'map' ? this.expression(bodies.at(-1)!) : () => null
     this.#locals.pop()
     const steps = 1 + this.#nodes - before
     const scope = this.#scope
@@ -359,7 +365,9 @@ function buildMap(items: readonly Operand[], scope: Scope): Result {
   for (let at = 0; at < items.length; at += 2) {
     const key = items[at] as Operand
     scope.spend(5)
-    if (typeof key !== 'string' && typeof key !== 'bigint') return typeError(`${described(key)} cannot be a key`, key)
+    if (typeof key !== 'string' && typeof key !== 'bigint' && typeof key !== 'boolean') {
+      return typeError(`${described(key)} cannot be a key`, key)
+    }
     map.set(toMapKey(key, scope), items[at + 1] as Operand)
   }
   return map

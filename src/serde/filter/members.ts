@@ -2,23 +2,27 @@
 import { closestName } from '../../config/closest-name.js'
 import { memberNamed } from '../fields.js'
 import { bufferOf } from '../plain.js'
-import { toMapKey } from './compare.js'
+import { isMapKey, toMapKey } from './compare.js'
+import { isNumeric } from './decimals.js'
 import { ABSENT, described, type Operand, quoted, Unknown } from './operands.js'
 import { CHARACTERS_PER_STEP, type Scope } from './scope.js'
 
 const NAMES_SHOWN_MAX = 12
-const NAMES_COMPARED_MAX = 200
+const NAMES_COMPARED_MAX = 300
 const NAME_LENGTH_MAX = 64
 
 /** Returns a member of a list or object, or undefined if there is no such member. */
 export function lookUp(container: Operand, key: Operand, scope: Scope): Operand | undefined {
-  if (Array.isArray(container)) return typeof key === 'bigint' ? container[Number(key)] : undefined
+  if (Array.isArray(container)) {
+    if (typeof key === 'bigint') return container[Number(key)]
+    return isNumeric(key) ? container[Number(toMapKey(key, scope) || Number.NaN)] : undefined
+  }
   // Bytes have the pseudo-fields `hex` and `text`, to match how Avro bytes are displayed: {"hex": "ff"}.
   if (container instanceof Uint8Array && (key === 'hex' || key === 'text')) {
     scope.spend(10 + container.length / CHARACTERS_PER_STEP)
     return bufferOf(container).toString(key === 'hex' ? key : 'utf8')
   }
-  if (!(container instanceof Map) || (typeof key !== 'string' && typeof key !== 'bigint')) return undefined
+  if (!(container instanceof Map) || !isMapKey(key)) return undefined
   const name = toMapKey(key, scope)
   const member = container.get(name)
   if (member !== undefined) return member
@@ -36,14 +40,26 @@ export function missingMember(owner: string, container: Operand, key: Operand): 
   }
   if (!(container instanceof Map)) return new Unknown(`${owner} is ${described(container)} and has no field ${name}`)
   const problem = owner === 'headers' ? `there is no header ${name}` : `${owner} has no field ${name}`
-  return new Unknown(problem, container.size === 0 ? undefined : () => hintFor(key, container))
+  return new Unknown(problem, container.size === 0 ? undefined : () => suggestName(key, container.keys()))
 }
 
-function hintFor(key: Operand, container: Map<string, Operand>): string {
-  const names: string[] = []
-  for (const name of container.keys()) if (names.push(name.slice(0, NAME_LENGTH_MAX)) === NAMES_COMPARED_MAX) break
-  // Suggest nothing for very short names, because they all resemble each other.
-  const closest = typeof key === 'string' && key.length > 2 ? closestName(key.slice(0, NAME_LENGTH_MAX), names) : null
-  if (closest !== null) return `; did you mean ${quoted(closest)}?`
+/** Returns the end of a message about a wrong name: the most similar one of `known`, or else the first few. */
+export function suggestName(wrong: Operand, known: Iterable<string>): string {
+  const names = firstNames(known)
+  const closest = typeof wrong === 'string' ? findSimilarName(wrong, names) : null
+  if (closest !== null) return `; did you mean ${JSON.stringify(closest)}?`
   return `, only ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${names.length > NAMES_SHOWN_MAX ? ', …' : ''}`
+}
+
+export function findSimilarName(wrong: string, known: Iterable<string>): string | null {
+  const names = firstNames(known)
+  // Very short names all resemble each other, so only another case counts for them.
+  if (wrong.length <= 2) return names.find(name => name.toLowerCase() === wrong.toLowerCase()) ?? null
+  return closestName(wrong.slice(0, NAME_LENGTH_MAX), names)
+}
+
+function firstNames(known: Iterable<string>): string[] {
+  const names: string[] = []
+  for (const name of known) if (names.push(name.slice(0, NAME_LENGTH_MAX)) === NAMES_COMPARED_MAX) break
+  return names
 }

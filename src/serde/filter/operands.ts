@@ -56,7 +56,8 @@ export function typeOf(operand: Operand): keyof typeof KINDS {
   return Array.isArray(operand) ? 'list' : 'map'
 }
 
-const KINDS = {
+/** The name of each type, and how error messages describe it. */
+export const KINDS = {
   null_type: 'null',
   string: 'text',
   bool: 'true or false',

@@ -21,7 +21,7 @@ export class Scope {
   /** The top-level value fields that the filter uses, or undefined if the filter needs the whole value. */
   valueFields: Set<string> | undefined = new Set()
   record!: PlacedRecord
-  #codec!: RecordCodec
+  codec!: RecordCodec
   #stepsLeft = STEPS_MAX
   #key: Result | undefined
   #value: Result | undefined
@@ -32,7 +32,7 @@ export class Scope {
 
   begin(record: PlacedRecord, codec: RecordCodec): void {
     this.record = record
-    this.#codec = codec
+    this.codec = codec
     this.#stepsLeft = STEPS_MAX
     this.#key = this.#value = this.#headers = undefined
   }
@@ -94,7 +94,7 @@ export class Scope {
   }
 
   #decoded(part: Part): Result {
-    const value = this.#codec.value(this.record, part, part === 'value' ? this.valueFields : undefined)
+    const value = this.codec.value(this.record, part, part === 'value' ? this.valueFields : undefined)
     return value instanceof Undecodable ? new Unknown(`the ${part} cannot be decoded: ${value.reason}`) : value
   }
 }

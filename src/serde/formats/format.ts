@@ -1,4 +1,5 @@
 /** The common interface of Avro, JSON Schema and Protobuf. Each format is loaded on first use. */
+import type { AllowedTexts, PathStep } from './allowed-texts.js'
 import type { Value } from './values.js'
 
 export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
@@ -82,6 +83,8 @@ export interface ParsedSchema {
   encode(json: string, message?: string): Uint8Array
   /** Returns the type of the field at a path of names, or undefined if the schema does not specify it. */
   fieldType(path: readonly string[], message?: string): FieldType | undefined
+  /** Lists the texts that `read` can return at a path, such as the symbols of an enum. */
+  allowedTexts(path: readonly PathStep[]): AllowedTexts
   /** Protobuf: returns the message index bytes that precede a payload of this message. */
   indexesOf?(message?: string): Uint8Array
   /** JSON that `encode` accepts, with an example value in each field, for people to fill in. */

@@ -41,7 +41,7 @@ export class OwnSchemaIds {
   async update(): Promise<void> {
     const known = this.ids.size
     try {
-      for (const subject of await this.#subjects()) {
+      for (const subject of await listTopicSubjects(this.#lookup, this.#topic, this.#subject)) {
         for (const version of (await this.#lookup.versionsOf(subject)).slice(-VERSIONS_MAX)) {
           const name = `${version}/${subject}`
           if (!this.#versions.has(name)) this.ids.add(await this.#lookup.idOf(subject, version))
@@ -56,14 +56,14 @@ export class OwnSchemaIds {
     // Throttle lookups after a failure or an unchanged list. Do not throttle after new ids, as more may follow soon.
     if (this.failure !== undefined || this.ids.size === known) this.#currentUntil = now() + CURRENT_MS
   }
+}
 
-  /**
-   * Lists the topic's subjects, including those of TopicRecordNameStrategy, such as `orders-com.acme.Order`. A name
-   * with a further hyphen, such as `orders-eu-value`, is skipped because it belongs to another topic.
-   */
-  async #subjects(): Promise<string[]> {
-    const prefix = `${this.#topic}-`
-    const listed = await this.#lookup.subjectsWith(prefix)
-    return [this.#subject, ...listed.filter(name => !/^(key|value)$|-/.test(name.slice(prefix.length)))]
-  }
+/**
+ * Lists the topic's subjects, including those of TopicRecordNameStrategy, such as `orders-com.acme.Order`. A name
+ * with a further hyphen, such as `orders-eu-value`, is skipped because it belongs to another topic.
+ */
+export async function listTopicSubjects(lookup: SchemaLookup, topic: string, subject: string): Promise<string[]> {
+  const prefix = `${topic}-`
+  const listed = await lookup.subjectsWith(prefix)
+  return [subject, ...listed.filter(name => !/^(key|value)$|-/.test(name.slice(prefix.length)))]
 }

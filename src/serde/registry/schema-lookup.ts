@@ -78,6 +78,11 @@ export class SchemaLookup {
     if (this.#registry !== null) this.#failure = null
   }
 
+  /** Creates a lookup with its own limits, for optional work whose failure must not stop this one. */
+  fork(): SchemaLookup {
+    return new SchemaLookup(this.#registry, this.#parsed)
+  }
+
   /** Looks up a schema by id or GUID. `subject` lets the registry find an id in another context. */
   async byId(id: number | string, subject: string): Promise<ParsedSchema> {
     if (typeof id === 'string') return this.#parse(await this.#get(`/schemas/guids/${id}`))
@@ -99,6 +104,15 @@ export class SchemaLookup {
 
   async idOf(subject: string, version: number): Promise<number> {
     return (await this.#get(`/subjects/${segment(subject)}/versions/${version}?deleted=true`)).id!
+  }
+
+  async byVersion(subject: string, version: number): Promise<ParsedSchema> {
+    return this.#parse(await this.#get(`/subjects/${segment(subject)}/versions/${version}?deleted=true`))
+  }
+
+  /** Lists the subjects that have a schema id, including deleted ones. Empty if the user may not list them. */
+  async subjectsWithId(id: number): Promise<string[]> {
+    return (await this.#list(`/schemas/ids/${id}/subjects?deleted=true`)).map(String)
   }
 
   async #list(path: string): Promise<unknown[]> {

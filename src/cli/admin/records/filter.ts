@@ -13,8 +13,11 @@ export interface FilterOptions {
   readonly filter?: string
 }
 
-/** Returns whether a record matches, or a message if that cannot be decided. `codec` is null without decoding. */
-export type Filter = (record: PlacedRecord, codec: RecordCodec | null) => boolean | string
+/** Whether a record matches, or a message if that cannot be decided. */
+export type FilterResult = boolean | string
+
+/** Tests a record. It returns a promise only for a new schema. `codec` is null without decoding. */
+export type Filter = (record: PlacedRecord, codec: RecordCodec | null) => FilterResult | Promise<FilterResult>
 
 /** Combines the filter flags with AND. If one filter rejects a record, errors from the others are ignored. */
 export async function compileFilters({ key, header = [], grep, filter }: FilterOptions): Promise<Filter> {
@@ -25,15 +28,18 @@ export async function compileFilters({ key, header = [], grep, filter }: FilterO
   if (key !== undefined) filters.push(keyFilter(key))
   if (filter !== undefined) filters.push(await fieldFilter(filter))
   if (grep !== undefined) filters.push(await valueFilter(grep))
-  return (record, codec) => {
+  const testAll: Filter = (record, codec) => {
     let problem: string | undefined
     for (const one of filters) {
       const result = one(record, codec)
+      // Once the schema is checked, the filter answers at once.
+      if (typeof result === 'object') return result.then(() => testAll(record, codec))
       if (result === false) return false
       if (result !== true) problem ??= result
     }
     return problem ?? true
   }
+  return testAll
 }
 
 /** Returns a matcher for bytes that equal `text`: as UTF-8, after JSON unescaping, or as a big-endian integer. */

@@ -53,7 +53,9 @@ export class Problems {
       throw new Failure(`some records could not be decoded; ${advice}`)
     }
     if (printed === 0 && this.#tallies.size > 0) {
-      throw new Failure('no record matched, but the filter did not fit all of them; has() guards an optional field')
+      const isMissing = / no (field|header|item) /.test(this.#tallies.get('unfiltered')!.first)
+      const advice = isMissing ? '; has() guards an optional field' : ''
+      throw new Failure(`no record matched, but the filter did not fit all of them${advice}`)
     }
   }
 

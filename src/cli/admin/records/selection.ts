@@ -6,7 +6,7 @@ import type { PlacedRecord } from '../../../serde/types.js'
 import type { AdminSession } from '../session.js'
 import { type CodecFlags, wantsCodec } from './codec-options.js'
 import { seemsToHaveSchema, TopicCodecs } from './decoding.js'
-import { compileFilters, type Filter, type FilterOptions } from './filter.js'
+import { compileFilters, type Filter, type FilterOptions, type FilterResult } from './filter.js'
 import { type PrintOptions, RecordPrinter } from './printer.js'
 import { Problems, placeOf } from './problems.js'
 
@@ -93,7 +93,9 @@ export class Selection {
       try {
         const loading = codec && this.#decoding!.load(record, codec)
         if (loading) await loading
-        if (!this.#passes(record, codec)) continue
+        if (codec !== null) codec.problem = undefined
+        const result = this.#filter(record, codec)
+        if (!this.#passes(record, codec, typeof result === 'object' ? await result : result)) continue
       } catch (error) {
         if (!(error instanceof Failure)) throw error
         cursor.offset = offset
@@ -108,7 +110,7 @@ export class Selection {
     }
   }
 
-  #passes(record: PlacedRecord, codec: RecordCodec | null): boolean {
+  #passes(record: PlacedRecord, codec: RecordCodec | null, result: FilterResult): boolean {
     if (this.#wantsHint && seemsToHaveSchema(record)) {
       this.#wantsHint = false
       const searches = (this.#options.grep ?? this.#options.key) !== undefined
@@ -116,8 +118,6 @@ export class Selection {
       const hint = `${placeOf(record)} seems to have a schema; add --registry URL to decode it${risk}`
       this.#session.terminal.note(`Hint: ${hint}`)
     }
-    if (codec !== null) codec.problem = undefined
-    const result = this.#filter(record, codec)
     if (typeof result === 'boolean') return result
     const { group } = this.#options
     // With --group, stop at a record that the filter cannot evaluate. The record might match, and committing a later

@@ -2,6 +2,7 @@ import { Budget } from '../budget.js'
 import { DIFFERENT_TYPE, type Format, type ParsedSchema, type ParseOptions, type TagChange } from '../format.js'
 import { changeTags, tagsAt } from '../inline-tags.js'
 import { JSON_OUTPUT, VALUE_OUTPUT } from '../readable/outputs.js'
+import { avroAllowedTexts } from './allowed-texts.js'
 import { avroIncompatibilities } from './compatibility.js'
 import { decodeAvro, type FieldSubset, selectFields } from './decode.js'
 import { encodeAvro } from './encode.js'
@@ -45,6 +46,7 @@ function parse(source: string, options: ParseOptions = {}): ParsedAvro {
     decode: payload => ({ json: decodeAvro(layout, payload, JSON_OUTPUT) }),
     read: (payload, fields) => decodeAvro(layout, payload, VALUE_OUTPUT, fields && select(fields)),
     encode: json => encodeAvro(layout, json),
+    allowedTexts: path => avroAllowedTexts(layout, path),
     fieldType: path => avroFieldType(layout, path),
     template: () => avroTemplate(layout),
   }

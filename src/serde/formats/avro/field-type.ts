@@ -34,6 +34,6 @@ export function avroFieldType(root: AvroLayout, path: readonly string[]): FieldT
   return { kind: KINDS[name] ?? 'symbol', isNullable }
 }
 
-function withoutNull(layout: AvroLayout): AvroLayout {
+export function withoutNull(layout: AvroLayout): AvroLayout {
   return (layout.isOptional && layout.members.find(({ name }) => name !== 'null')?.layout) || layout
 }

@@ -3,6 +3,7 @@ import { DIFFERENT_TYPE, type Format, FormatError, type ParsedSchema, type Parse
 import { spellAsDecimal } from '../java-numbers.js'
 import { memberOf, parseJson, printJson, sortedKeys, textOf } from '../json-text.js'
 import { parseJsonValue } from '../json-values.js'
+import { jsonAllowedTexts } from './allowed-texts.js'
 import { jsonIncompatibilities } from './compatibility.js'
 import { SCHEMA_SYNTAX, SchemaDocument } from './document.js'
 import { jsonFieldType } from './field-type.js'
@@ -48,6 +49,7 @@ function parse(source: string, { references = [], lenient = false }: ParseOption
       if (value === undefined) throw new FormatError('Invalid JSON payload')
       return value
     },
+    allowedTexts: path => jsonAllowedTexts(document(), path),
     fieldType: path => jsonFieldType(document(), path),
     template: () => jsonTemplate(document(), value => isValid(document(), value)),
     encode(json) {

@@ -108,6 +108,7 @@ function createSchema(symbols: Symbols): ParsedProtobuf {
         : [DIFFERENT_TYPE],
     decode: payload => payloads().decode(payload),
     read: payload => payloads().read(payload),
+    allowedTexts: path => payloads().allowedTexts(path),
     fieldType: (path, message) => payloads().fieldType(path, message),
     template: message => payloads().template(message),
     indexesOf: message => payloads().indexesOf(message),

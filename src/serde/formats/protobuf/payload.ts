@@ -11,10 +11,12 @@
  */
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import type { AllowedTexts, PathStep } from '../allowed-texts.js'
 import { type DecodedPayload, type FieldType, FormatError } from '../format.js'
 import { parseJson } from '../json-text.js'
 import { JSON_OUTPUT, VALUE_OUTPUT } from '../readable/outputs.js'
 import type { Value } from '../values.js'
+import { protobufAllowedTexts } from './allowed-texts.js'
 import { protobufFieldType } from './field-type.js'
 import { budget, LISTED_NAMES_MAX, NESTING_MAX, PAYLOAD_VALUES_MAX, type Spend, withFormatErrors } from './limits.js'
 import { MessageInput } from './message-input.js'
@@ -69,6 +71,11 @@ export class Payloads {
 
   template(message?: string): string {
     return messageTemplate(this.#type(this.#fullName(message)))
+  }
+
+  allowedTexts(path: readonly PathStep[]): AllowedTexts {
+    const types = this.messages.map(name => this.#type(name))
+    return protobufAllowedTexts(types, path)
   }
 
   fieldType(path: readonly string[], message?: string): FieldType | undefined {

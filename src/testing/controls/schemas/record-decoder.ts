@@ -50,7 +50,7 @@ export class RecordDecoder {
     if (++this.#seen % RECORDS_PER_TURN === 0) await yieldToOthers()
     const codec = this.#codec
     await codec.load(record)
-    const result = this.#settings.filter?.test({ ...record, topic: codec.topic, partition }, codec) ?? true
+    const result = (await this.#settings.filter?.test({ ...record, topic: codec.topic, partition }, codec)) ?? true
     // Rejecting a tombstone does not prove that the filter works: a filter with a misspelled field would do so too.
     this.#hasResult ||= result === true || (result === false && record.value !== null)
     if (typeof result === 'boolean') return result

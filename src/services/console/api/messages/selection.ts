@@ -38,7 +38,7 @@ export class MessageSelection {
     return loading === undefined ? this.#verdict(record) : loading.then(() => this.#verdict(record))
   }
 
-  #verdict(record: BatchRecord): MatchResult {
+  #verdict(record: BatchRecord): MatchResult | Promise<MatchResult> {
     if (this.#search !== null && !this.#search.matches(record)) return false
     return this.#filter?.test(record, this.#codec) ?? true
   }

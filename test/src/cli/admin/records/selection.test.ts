@@ -237,3 +237,19 @@ test('thousands of unknown ids neither flood the registry nor hide the records a
   assert.equal(stdout, `${SMALL}\n`)
   assert.ok(gate.requests < 300, `${gate.requests} requests`)
 })
+
+test('a text that is no symbol of an enum is reported, and a group does not skip its records', async () => {
+  const status = { name: 'status', type: { type: 'enum', name: 'Status', symbols: ['PAID', 'FAILED'] } }
+  const order = await register('states-value', JSON.stringify({ type: 'record', name: 'Order', fields: [status] }))
+  await topicWith('states', [order('{"status":"PAID"}'), order('{"status":"FAILED"}')])
+  for (const options of ['--count 2', '--grep status', '--group states']) {
+    const { status, stdout, stderr } = await run(`consume states ${REGISTRY} ${options} --filter value.status!="FAILD"`)
+    assert.deepEqual([status, stdout], [1, ''])
+    assert.match(stderr, /states-0@0: value.status has no symbol "FAILD"; did you mean "FAILED"\?/)
+    assert.doesNotMatch(stderr, /optional field/)
+  }
+  assert.equal(
+    await ok(`consume states ${REGISTRY} --group states --filter value.status!="FAILED"`),
+    '{"status":"PAID"}\n',
+  )
+})

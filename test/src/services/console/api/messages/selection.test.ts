@@ -4,7 +4,7 @@ import { startBroker } from '#src/index.js'
 import type { ScanRequest } from '#src/services/console/api/messages/types.js'
 import { callsTo } from './console-calls.js'
 
-const kafka = await startBroker({ console: true, registry: true, topics: { payments: 2 } })
+const kafka = await startBroker({ console: true, registry: true, topics: { payments: 2, states: 3 } })
 after(() => kafka.close())
 const { ok, fails, step, all } = await callsTo(kafka.consoleUrl!)
 
@@ -56,4 +56,24 @@ test('over all pages, each message that the filter cannot judge is counted once'
     }
     assert.deepEqual([found, undecided], [15, 45])
   }
+})
+
+test('a text that is no symbol of an enum is reported for the messages of all partitions', async () => {
+  const schema = JSON.stringify({ type: 'enum', name: 'Status', symbols: ['PAID', 'FAILED'] })
+  await ok('POST /subject/version?subject=states-value', { type: 'AVRO', schema })
+  for (const partition of [0, 1, 2]) {
+    await ok('POST /messages?topic=states', {
+      partition,
+      key: null,
+      value: { format: 'schema', text: '"PAID"' },
+      headers: [],
+    })
+  }
+  const filter = 'value != "FAILD"'
+  const { messages, undecided } = await step('states', { filter })
+  assert.deepEqual(
+    [messages, undecided],
+    [[], { count: 3, reason: 'value has no symbol "FAILD"; did you mean "FAILED"?' }],
+  )
+  await assert.rejects(kafka.records('states', { filter }), /no result for any record.*did you mean "FAILED"/)
 })
