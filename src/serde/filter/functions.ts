@@ -1,5 +1,6 @@
 /** The functions of a filter. `a.f(b)` and `f(a, b)` are the same call. */
 import { isUtf8 } from 'node:buffer'
+import { BILLION } from '../../config/amounts.js'
 import { timeText } from '../formats/readable/times.js'
 import { ExactDecimal, Instant } from '../formats/values.js'
 import { bufferOf } from '../plain.js'
@@ -16,6 +17,10 @@ interface Builtin {
 
 /** `timestamp(n)` reads numbers below this (the year 5138) as seconds, and larger ones as milliseconds. */
 const SECONDS_MAX = 10n ** 11n
+/** Unicode's white space and the byte order mark. JavaScript's own `trim` leaves out U+0085. */
+const SPACE = /[\s\u0085]/
+const TRUE_SPELLINGS: readonly Operand[] = [true, 'true', 'True', 'TRUE', 't', 'T', '1']
+const FALSE_SPELLINGS: readonly Operand[] = [false, 'false', 'False', 'FALSE', 'f', 'F', '0']
 
 export const FUNCTIONS: ReadonlyMap<string, Builtin> = new Map<string, Builtin>([
   ['size', { arity: 1, run: size }],
@@ -25,7 +30,7 @@ export const FUNCTIONS: ReadonlyMap<string, Builtin> = new Map<string, Builtin>(
   ['split', ofTexts((text, separator) => (separator === '' ? [...text] : text.split(separator)), 1)],
   ['lowerAscii', ofText(text => text.replace(/[A-Z]+/g, letters => letters.toLowerCase()))],
   ['upperAscii', ofText(text => text.replace(/[a-z]+/g, letters => letters.toUpperCase()))],
-  ['trim', ofText(text => text.trim())],
+  ['trim', ofText(trim)],
   ['hex', ofBytes('hex')],
   ['base64', ofBytes('base64')],
   ['int', ofNumber(truncated)],
@@ -43,9 +48,9 @@ export const FUNCTIONS: ReadonlyMap<string, Builtin> = new Map<string, Builtin>(
   ['getMonth', ofTime(date => date.getUTCMonth())],
   ['getDate', ofTime(date => date.getUTCDate())],
   ['getDayOfWeek', ofTime(date => date.getUTCDay())],
-  ['getHours', ofTime(date => date.getUTCHours())],
-  ['getMinutes', ofTime(date => date.getUTCMinutes())],
-  ['getSeconds', ofTime(date => date.getUTCSeconds())],
+  ['getHours', ofTime(date => date.getUTCHours(), 3600n)],
+  ['getMinutes', ofTime(date => date.getUTCMinutes(), 60n)],
+  ['getSeconds', ofTime(date => date.getUTCSeconds(), 1n)],
 ])
 
 function expected(kind: string, operand: Operand, hint = ''): Unknown {
@@ -111,15 +116,24 @@ function secondsOf({ nanos }: Instant | Duration): ExactDecimal {
   return new ExactDecimal(nanos, 9)
 }
 
-function ofTime(read: (date: ReturnType<typeof dateOfTime>) => number): Builtin {
+/** With `unitSeconds`, the function also takes a duration, and returns its whole length in that unit. */
+function ofTime(read: (date: ReturnType<typeof dateOfTime>) => number, unitSeconds?: bigint): Builtin {
   const run = (scope: Scope, operand: Operand) => {
     scope.spend(20)
+    if (operand instanceof Duration && unitSeconds !== undefined) return operand.nanos / (unitSeconds * BILLION)
     const time = timestamp(scope, operand)
     if (time instanceof Unknown) return time
     const number = read(dateOfTime(time))
     return Number.isNaN(number) ? new Unknown('the time is out of range') : BigInt(number)
   }
   return { arity: 1, run }
+}
+
+function trim(text: string): string {
+  let [start, end] = [0, text.length]
+  while (start < end && SPACE.test(text[start]!)) start++
+  while (start < end && SPACE.test(text[end - 1]!)) end--
+  return text.slice(start, end)
 }
 
 function size(scope: Scope, operand: Operand): Result {
@@ -166,8 +180,8 @@ function bytes(scope: Scope, operand: Operand): Uint8Array | Unknown {
 }
 
 function bool(_scope: Scope, operand: Operand): Result {
-  if (operand === true || operand === 'true') return true
-  return operand === false || operand === 'false' ? false : expected('true or false', operand)
+  if (TRUE_SPELLINGS.includes(operand)) return true
+  return FALSE_SPELLINGS.includes(operand) ? false : expected('true or false', operand)
 }
 
 function timestamp(scope: Scope, operand: Operand): Instant | Unknown {
