@@ -21,6 +21,8 @@ const RWF_NOWAIT = 8
 const POSIX_FADV_DONTNEED = 4
 const PROT_NONE = 0
 const MAP_SHARED = 1
+const MAP_PRIVATE = 2
+const MAP_ANONYMOUS = 0x20
 const MSG_DONTWAIT = 0x40
 const MSG_NOSIGNAL = 0x4000
 const MSG_MORE = 0x8000
@@ -82,7 +84,7 @@ export function loadedLinuxCalls(): LinuxCalls | null {
   return loaded ?? null
 }
 
-/** Loads the system calls. Throws if the package is missing or is not tested on this system. */
+/** Loads the system calls. Throws if the package is missing or untested here, or if the kernel's answers are false. */
 export function requireLinuxCalls(
   require: (id: string) => unknown,
   { platform, arch, versions }: { platform: string; arch: string; versions: Record<string, string | undefined> },
@@ -93,6 +95,19 @@ export function requireLinuxCalls(
   if (versions.bun !== undefined || versions.deno !== undefined) throw new Error('system calls need Node.js')
   const name = `@koromix/koffi-linux-${arch}`
   return bindCalls(requireTested(require, name, name, callPackageVersions) as Koffi, preadv2Number)
+}
+
+/**
+ * Whether mincore claims that a page is in memory although nothing has touched it. gVisor claims that of every page, so
+ * the event loop would wait for the disk.
+ */
+function reportsAllAsCached(mmap: Call, mincore: Call, munmap: Call): boolean {
+  const address = Number(mmap(0, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0))
+  if (address === -1) return false
+  const page = new Uint8Array(new ArrayBuffer(1))
+  const isResident = mincore(address, 1, page) === 0 && (page[0]! & 1) === 1
+  munmap(address, 1)
+  return isResident
 }
 
 function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
@@ -108,6 +123,7 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
   const sendfileAt = libc.func('long sendfile(int, int, int64_t *, size_t)')
   const send = libc.func('long send(int, const void *, size_t, int)')
   const pageBytes = Number(libc.func('int getpagesize()')())
+  if (reportsAllAsCached(mmap, mincore, munmap)) throw new Error('the kernel reports all pages as cached')
   /** A reused argument buffer. It holds a `struct iovec`, a range for cachestat, or the position for sendfile. */
   const words = new BigUint64Array(new ArrayBuffer(16))
   /** Receives the five 64-bit counters of cachestat. Both supported architectures are little-endian. */

@@ -35,3 +35,16 @@ test('a read never writes outside its target, and errors are returned', { skip: 
   }
   assert.equal(calls.readNoWait(-1, target, 0, 1, 0), -9)
 })
+
+test('a kernel that reports an untouched page as cached is not asked, as under gVisor', () => {
+  const load = (answer: number) => {
+    const mincore = (_address: number, _length: number, pages: Uint8Array) => {
+      pages.fill(answer)
+      return 0
+    }
+    const func = (declaration: string) => (declaration.includes('mincore') ? mincore : () => 4096)
+    return requireLinuxCalls(() => ({ version: callPackageVersions[0], load: () => ({ func }) }), linux)
+  }
+  assert.equal(load(0).pageBytes, 4096)
+  assert.throws(() => load(1), /reports all pages as cached/)
+})
