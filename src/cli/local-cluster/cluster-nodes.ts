@@ -8,7 +8,7 @@ import type { Disk, Lock } from '#storage/disk.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { renderProperties } from '../../config/properties.js'
 import { usage } from '../../kafka-client/failure.js'
-import { availableMemory } from '../../runtime/node/memory.js'
+import { availableMemory, HEAP_SHARE } from '../../runtime/node/memory.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { clusterIdOfVoters, formatNewNode } from '../node/first-format.js'
 import { buildConfig } from '../node/load-config.js'
@@ -39,8 +39,6 @@ export interface PreparedNodes {
 
 const MIB = 1024 * 1024
 const NODE_MIB_MIN = 128
-/** The share of a node's memory for the JavaScript heap. The rest is for requests in flight and Node.js itself. */
-const HEAP_SHARE = 1 / 2
 const HEADER = ' `ottla cluster --nodes` replaces this file at every start. Change options with --override.'
 
 /** Checks the flags and the directory, formats new nodes and writes all properties files. */

@@ -1,5 +1,6 @@
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
+import { readCgroupMemoryLimit } from './cgroup-memory.js'
 
 const MIB = 1024 * 1024
 /** The share of the machine's memory for in-flight requests and responses, which live outside the heap. */
@@ -7,6 +8,9 @@ const FLIGHT_SHARE = 1 / 4
 const FLIGHT_BYTES_MIN = 32 * MIB
 const FLIGHT_BYTES_MAX = 1024 * MIB
 const REQUEST_SHARE = 1 / 2
+/** The share of a node's memory for the JavaScript heap. The rest is for requests in flight and Node.js itself. */
+export const HEAP_SHARE = 1 / 2
+const HEAP_FLAG = /--max[-_](old[-_]space|heap)[-_]size=/
 /** The share of the heap limit for group and transaction state, which lives on the heap. */
 const GROUP_SHARE = 1 / 2
 
@@ -17,11 +21,27 @@ export interface MemoryShares {
   readonly groupBytesMax: number
 }
 
+/** Returns the memory by which Node.js has sized its heap. It ignores the limits of parent cgroups. */
+function memoryKnownToNode(): number {
+  return Math.min(totalmem(), process.constrainedMemory?.() || Infinity)
+}
+
+/** Returns the memory in bytes that the machine and all cgroups allow this process. */
+export function systemMemory(): number {
+  return Math.min(memoryKnownToNode(), process.platform === 'linux' ? readCgroupMemoryLimit() : Infinity)
+}
+
 /** Returns the machine's or container's memory in bytes. OTTLA_MEMORY_MIB lowers it if nodes share a machine. */
 export function availableMemory(): number {
-  // A limit that is not set is 0 or NaN.
-  const limits = [process.constrainedMemory?.() ?? 0, Number(process.env.OTTLA_MEMORY_MIB) * MIB]
-  return Math.min(totalmem(), ...limits.filter(limit => limit > 0))
+  const chosen = Number(process.env.OTTLA_MEMORY_MIB) * MIB
+  return Math.min(systemMemory(), chosen > 0 ? chosen : Infinity)
+}
+
+/** Returns the heap limit, or the part of it that fits into `memory` if Node.js has sized the heap for more memory. */
+function usableHeap(memory: number): number {
+  const limit = getHeapStatistics().heap_size_limit
+  const isChosen = HEAP_FLAG.test([...process.execArgv, process.env.NODE_OPTIONS].join(' '))
+  return isChosen || memory >= memoryKnownToNode() ? limit : Math.min(limit, memory * HEAP_SHARE)
 }
 
 /** Computes a broker's memory limits from the memory of the machine or container. */
@@ -31,6 +51,6 @@ export function memoryShares(): MemoryShares {
   return {
     flightBytesMax: Math.round(Math.min(Math.max(flight, FLIGHT_BYTES_MIN), FLIGHT_BYTES_MAX)),
     requestBytesMax: Math.round(memory * REQUEST_SHARE),
-    groupBytesMax: Math.round(getHeapStatistics().heap_size_limit * GROUP_SHARE),
+    groupBytesMax: Math.round(usableHeap(memory) * GROUP_SHARE),
   }
 }

@@ -1,6 +1,6 @@
 import { opendir, readFile, stat } from 'node:fs/promises'
-import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
+import { systemMemory } from '../../runtime/node/memory.js'
 import { wallTime } from '../../runtime/node/real-time.js'
 import type { ReportSeries } from './catalog.js'
 
@@ -21,7 +21,7 @@ export async function reportProcess(report: ReportSeries): Promise<void> {
     const resident = process.memoryUsage.rss()
     report('process_resident_memory_bytes', resident)
     report('ottla_memory_bytes', resident, 'process')
-    report('ottla_memory_limit_bytes', Math.min(process.constrainedMemory?.() || Infinity, totalmem()), 'process')
+    report('ottla_memory_limit_bytes', systemMemory(), 'process')
     report('process_open_fds', await countDescriptors())
     const limit = /^Max open files +(\d+)/m.exec(await readFile('/proc/self/limits', 'latin1'))
     if (limit !== null) report('process_max_fds', Number(limit[1]))

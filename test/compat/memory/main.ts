@@ -10,13 +10,14 @@ import { createTopic } from '../wire.js'
 import { commitOffsets, expectOffsets, startSteadyClient } from './clients.js'
 import { createMemoryGroup, type MemoryGroup } from './memory-group.js'
 
-const usage = `npm run compat -- memory [--mb N]
+const usage = `npm run compat -- memory [--mb N] [--parent]
 
 Starts a node with default options in a control group of 512 MB, as in a container, and sends it what the options allow:
 requests of 40 MB, and offsets of 2,000 groups with 200 partitions each, while another client produces and fetches. Takes
 the rights of root.
 
   --mb N    another amount of memory
+  --parent  put the limit on the parent of the node's control group, as a systemd slice does
 `
 
 const MB = 1048576
@@ -27,7 +28,11 @@ const PAUSE_MS_MAX = 5000
 
 /** `npm run compat -- memory`. Returns the exit status. */
 export async function memoryMain(args: readonly string[]): Promise<number> {
-  const options = { mb: { type: 'string', default: '512' }, help: { type: 'boolean', default: false } } as const
+  const options = {
+    mb: { type: 'string', default: '512' },
+    parent: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  } as const
   const { values } = parseArgs({ args: [...args], options })
   if (values.help) {
     process.stdout.write(usage)
@@ -36,7 +41,7 @@ export async function memoryMain(args: readonly string[]): Promise<number> {
   const client = await kafkajsPackages()
   copyClient('kafkajs', client)
   const data = mkdtempSync(join(tmpdir(), 'ottla-memory-'))
-  const group = createMemoryGroup(Number(values.mb) * MB)
+  const group = createMemoryGroup(Number(values.mb) * MB, values.parent)
   const withBroker = async (body: (broker: SpawnedBroker) => Promise<void>): Promise<void> => {
     const broker = await spawnBroker({ port: await freePort(), data, launcher: group.launcher })
     try {
@@ -49,6 +54,7 @@ export async function memoryMain(args: readonly string[]): Promise<number> {
     }
   }
   try {
+    await timed('the limit is found', () => expectLimit(group, Number(values.mb) * MB))
     await withBroker(broker => underLoad(broker, group, client))
     await withBroker(broker => afterRestart(broker, group))
     return 0
@@ -59,6 +65,11 @@ export async function memoryMain(args: readonly string[]): Promise<number> {
     group.remove()
     rmSync(data, { recursive: true, force: true })
   }
+}
+
+async function expectLimit({ launcher: [program, ...args] }: MemoryGroup, bytes: number): Promise<void> {
+  const script = "import('./dist/src/runtime/node/memory.js').then(memory => console.log(memory.availableMemory()))"
+  assert.equal(Number((await runOrThrow(program!, [...args, process.execPath, '-e', script])).stdout), bytes)
 }
 
 async function underLoad(broker: SpawnedBroker, group: MemoryGroup, client: string): Promise<void> {

@@ -26,21 +26,28 @@ export interface MemoryGroup {
   remove(): void
 }
 
-/** Makes the group; takes the rights of root. */
-export function createMemoryGroup(bytesMax: number): MemoryGroup {
+/** Makes the group, which needs root. With `isParent`, the processes are in a child group that has no limit itself. */
+export function createMemoryGroup(bytesMax: number, isParent: boolean): MemoryGroup {
   const version = VERSIONS.find(({ root, limit }) => existsSync(join(root, limit)) || root === ROOT)!
-  const path = join(version.root, `ottla-memory-${process.pid}`)
+  // Version 1 allows a group below that of this process, whose limit then still applies.
+  const own = /^\d+:memory:(.*)/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1] ?? ''
+  const path = join(version.root, existsSync(join(version.root, own)) ? own : '', `ottla-memory-${process.pid}`)
+  const inner = isParent ? join(path, 'child') : path
   try {
-    mkdirSync(path)
+    mkdirSync(inner, { recursive: true })
     writeFileSync(join(path, version.limit), String(bytesMax))
   } catch (error) {
     throw new Error(`cannot limit memory with ${path}: ${(error as Error).message}; run this as root`)
   }
-  const read = (file: string): string => readFileSync(join(path, file), 'utf8')
+  // Version 1 counts a kill only in the group of the process.
+  const events = join(existsSync(join(inner, version.events)) ? inner : path, version.events)
   return {
-    launcher: ['sh', '-c', `echo $$ > ${join(path, 'cgroup.procs')} && exec "$@"`, 'sh'],
-    kills: () => Number(/^oom_kill (\d+)/m.exec(read(version.events))?.[1]),
-    peakBytes: () => Number(read(version.peak)),
-    remove: () => rmdirSync(path),
+    launcher: ['sh', '-c', `echo $$ > ${join(inner, 'cgroup.procs')} && exec "$@"`, 'sh'],
+    kills: () => Number(/^oom_kill (\d+)/m.exec(readFileSync(events, 'utf8'))?.[1]),
+    peakBytes: () => Number(readFileSync(join(path, version.peak), 'utf8')),
+    remove: () => {
+      if (isParent) rmdirSync(inner)
+      rmdirSync(path)
+    },
   }
 }

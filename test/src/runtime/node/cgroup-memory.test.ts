@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { test } from 'node:test'
+import { readCgroupMemoryLimit } from '#src/runtime/node/cgroup-memory.js'
+
+const v1 = (top: string) => `40 36 0:36 ${top} /sys/fs/cgroup/memory rw,relatime - cgroup cgroup rw,memory`
+const v2 = (top: string, place = '') => `46 36 0:42 ${top} /sys/fs/cgroup${place} rw shared:9 - cgroup2 cgroup2 rw`
+const STAT = 'cache 0\nhierarchical_memory_limit 500\nhierarchical_memsw_limit 900'
+
+/** `files` are below /sys/fs/cgroup. */
+function readLimit(cgroup: string, mountinfo: string, files: Record<string, string | number>): number {
+  const root = mkdtempSync(join(tmpdir(), 'ottla-cgroups-'))
+  const write = (path: string, content: string | number) => {
+    mkdirSync(dirname(join(root, path)), { recursive: true })
+    writeFileSync(join(root, path), `${content}\n`)
+  }
+  try {
+    write('proc/self/cgroup', cgroup)
+    write('proc/self/mountinfo', mountinfo)
+    for (const [path, content] of Object.entries(files)) write(`sys/fs/cgroup/${path}`, content)
+    return readCgroupMemoryLimit(root)
+  } finally {
+    rmSync(root, { recursive: true })
+  }
+}
+
+test('the lowest memory.max or memory.high of a service and its slices counts', () => {
+  const folders = ['.', 'a.slice', 'a.slice/a-b.slice', 'a.slice/a-b.slice/ottla.service']
+  const paths = folders.flatMap(folder => [`${folder}/memory.max`, `${folder}/memory.high`])
+  const others = Object.fromEntries(paths.map((path, at) => [path, at % 3 === 0 ? 900 : 'max']))
+  for (const path of paths) {
+    const files = { ...others, [path]: 500, 'a.slice/other.service/memory.max': 1 }
+    assert.equal(readLimit(`0::/${folders.at(-1)}`, v2('/'), files), 500, path)
+  }
+})
+
+test('a container finds its cgroups with and without a cgroup namespace', () => {
+  assert.equal(readLimit('0::/', v2('/'), { 'memory.max': 500 }), 500)
+  assert.equal(readLimit('0::/docker/1/a/b', v2('/docker/1'), { 'a/memory.max': 500 }), 500)
+  assert.equal(readLimit('0::/a\\x2db:c/d', v2('/a\\134x2db:c', '/e\\040f'), { 'e f/d/memory.max': 500 }), 500)
+  assert.equal(readLimit('4:memory:/', v1('/'), { 'memory/memory.stat': STAT }), 500)
+  assert.equal(readLimit('4:memory:/docker/1', v1('/docker/1'), { 'memory/memory.stat': STAT }), 500)
+})
+
+test('with both versions, the one with the memory controller counts', () => {
+  const mounts = `${v2('/', '/unified')}\n${v1('/')}`
+  const files = { 'memory/a/b/memory.stat': STAT, 'unified/c/memory.max': 300 }
+  assert.equal(readLimit('5:pids:/\n4:cpu,memory:/a/b\n0::/c', mounts, files), 500)
+  assert.equal(readLimit('5:pids:/\n0::/c', mounts, files), 300)
+})
+
+test('missing files and the cgroups of others set no limit', () => {
+  assert.equal(readLimit('', '', {}), Infinity)
+  assert.equal(readLimit('0::/a', v2('/'), { 'a/memory.max': 'max' }), Infinity)
+  assert.equal(readLimit('4:memory:/a', v1('/'), {}), Infinity)
+  assert.equal(readLimit('0::/docker/12', v2('/docker/1'), { 'memory.max': 500 }), Infinity)
+  assert.equal(readLimit('0::/../outside', v2('/'), { 'memory.max': 500 }), Infinity)
+})
