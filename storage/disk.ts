@@ -8,6 +8,8 @@ export interface Disk {
   /** Opens a file for reading and, unless `readOnly` is set, writing. `create` creates a missing file. */
   open(path: string, options?: OpenOptions): File
   exists(path: string): boolean
+  /** Whether a folder is the top of a file system; false if it cannot be examined. */
+  isMountPoint?(path: string): boolean
   /** The absolute form of a path. Links, '.' and '..' are not resolved. */
   absolute(path: string): string
   /** The size of a file, without opening it; -1 if it does not exist. */

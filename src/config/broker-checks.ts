@@ -2,6 +2,7 @@ import { authorizerProblems } from './authorizer.js'
 import { retentionMsOf, rollJitterMsOf, rollMsOf } from './durations.js'
 import { readMap } from './listeners.js'
 import type { BrokerOptionName, BrokerValues } from './options.js'
+import { isWithin } from './paths.js'
 import { type Problem, problem, requirement } from './problem.js'
 
 /** Checks combinations of valid broker options, in Kafka's order. */
@@ -13,6 +14,7 @@ export function checkBrokerValues(values: BrokerValues): readonly Problem[] {
     ...replicationProblems(values),
     ...connectionProblems(values),
     ...directoryProblems(values),
+    ...mountPointProblems(values),
     ...authorizerProblems(values),
   ]
 }
@@ -219,6 +221,14 @@ function directoryProblems(values: BrokerValues): readonly Problem[] {
   const message =
     `All entries in ${option} must be present in log.dirs or log.dir. ` + `Missing entries : ${missing.join(', ')}`
   return [require(values, option, message)]
+}
+
+/** Refuses a mount point that protects nothing, as after a typing error. */
+function mountPointProblems(values: BrokerValues): readonly Problem[] {
+  const directories = logDirsOf(values).concat(values['metadata.log.dir'] ?? [])
+  return values['log.dir.mount.points']
+    .filter(point => !directories.some(directory => isWithin(point, directory)))
+    .map(point => refuse(values, 'log.dir.mount.points', `No log directory is in ${point}`))
 }
 
 export function logDirsOf(values: BrokerValues): readonly string[] {

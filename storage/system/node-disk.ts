@@ -63,6 +63,18 @@ class NodeDisk implements Disk {
     return fs.existsSync(path)
   }
 
+  isMountPoint(path: string): boolean {
+    // Compare devices, because the table of mounts also lists each folder in systemd's ReadWritePaths=.
+    try {
+      // The dot triggers an automount.
+      const [folder, parent] = [fs.statSync(`${path}/.`, { bigint: true }), fs.statSync(`${path}/..`, { bigint: true })]
+      const isRoot = folder.ino === parent.ino
+      return folder.dev !== parent.dev || isRoot
+    } catch {
+      return false
+    }
+  }
+
   absolute(path: string): string {
     return absolutePath(path, process.cwd())
   }

@@ -125,6 +125,7 @@ export class WindowsDisk implements Disk {
   readonly link = (from: string, to: string): void => linkFile(this.#system, from, to)
   readonly exists: Disk['exists'] = path => this.#system.exists(path)
   readonly absolute: Disk['absolute'] = path => this.#system.absolute(path)
+  readonly isMountPoint = (path: string): boolean => this.#system.isMountPoint?.(path) ?? false
   readonly list: Disk['list'] = path => this.#system.list(path)
   readonly syncDirectory: Disk['syncDirectory'] = path => this.#system.syncDirectory(path)
   readonly syncDirectoryAsync: Disk['syncDirectoryAsync'] = path => this.#system.syncDirectoryAsync(path)

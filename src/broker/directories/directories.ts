@@ -8,6 +8,7 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import { isReservedDirectoryId } from '../../metadata/directory-id.js'
 import { format } from '../../metadata/format/bootstrap.js'
 import { StorageFormatError } from '../../metadata/format/format-error.js'
+import { expectMounted } from '../../metadata/format/mount-points.js'
 import { buildFormatOptions, expectNeverRan, type FormatChoices } from '../../metadata/format/node-format.js'
 import type { BrokerPorts } from '../ports.js'
 
@@ -114,6 +115,7 @@ function chooseIoMode(config: BrokerConfig, { disk }: BrokerPorts): IoMode {
  */
 function formatIfNew(config: BrokerConfig, ports: BrokerPorts, paths: readonly string[]): string {
   const { metadataLogDir } = config.node
+  expectMounted(ports.disk, config.get('log.dir.mount.points'), metadataLogDir)
   for (const path of [metadataLogDir, ...paths]) {
     const properties = readMetaProperties(ports.disk, path)
     if (properties === null) continue
@@ -135,6 +137,7 @@ function formatIfNew(config: BrokerConfig, ports: BrokerPorts, paths: readonly s
 function formatIfEmpty(config: BrokerConfig, ports: BrokerPorts, path: string, clusterId: string): Error | null {
   const { disk, logger } = ports
   try {
+    expectMounted(disk, config.get('log.dir.mount.points'), path)
     const properties = readMetaProperties(disk, path)
     if (properties !== null) return properties.clusterId === null ? noClusterId(path) : null
     expectNeverRan(disk, [path])
@@ -191,7 +194,7 @@ function noClusterId(path: string): LogError {
 function unformatted(path: string, clusterId: string): LogError {
   const text = `${path} has no meta.properties, but other log directories have one`
   const command = `ottla format --ignore-formatted --cluster-id ${clusterId}`
-  const remedy = `Restore the file. If the disk was replaced, run \`${command}\`.`
+  const remedy = `Mount its disk, or restore the file. If the disk was replaced, run \`${command}\`.`
   return new LogError('KAFKA_STORAGE_ERROR', `${text}. ${remedy}`)
 }
 

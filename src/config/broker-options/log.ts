@@ -80,6 +80,12 @@ export const logOptions = {
       'default of embedded brokers, and the only mode on Windows. Not in Kafka.',
     { rule: oneOf(['inline', 'adaptive', 'queued']), importance: 'MEDIUM', internal: true },
   ),
+  'log.dir.mount.points': list(
+    '',
+    'Paths at which the disks of the log directories are mounted. If nothing is mounted at one of them at the start, ' +
+      'its log directories are offline, and are not formatted. Not in Kafka.',
+    { rule: ANY_LIST, importance: 'MEDIUM', internal: true },
+  ),
   'log.dir.stall.timeout.ms': int(
     2000,
     'Time without progress after which a log directory is stalled, and hands its replicas over to other brokers. ' +

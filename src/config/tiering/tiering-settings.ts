@@ -1,7 +1,7 @@
-import { isAbsolute, relative, sep } from 'node:path'
 import type { BrokerConfig } from '../broker-config.js'
 import { tieredOptions } from '../broker-options/tiered.js'
 import type { ConfigMap } from '../layers.js'
+import { isWithin } from '../paths.js'
 import { type Problem, problem } from '../problem.js'
 import { AIVEN_PLUGIN, BACKEND_OPTION, expectPlainSegments, readAivenLocation, whyUnused } from './aiven-options.js'
 import { PluginOptions, UnusableOption } from './plugin-options.js'
@@ -170,10 +170,7 @@ function listenerProblem(config: BrokerConfig): Problem | null {
 
 function folderProblem(config: BrokerConfig, location: StoreLocation): Problem | null {
   if (location.kind !== 'folder') return null
-  const directory = [...config.node.logDirs, config.node.metadataLogDir].find(candidate => {
-    const path = relative(candidate, location.path)
-    return path.split(sep)[0] !== '..' && !isAbsolute(path)
-  })
+  const directory = [...config.node.logDirs, config.node.metadataLogDir].find(path => isWithin(path, location.path))
   if (directory === undefined) return null
   const option = config.get(URL_OPTION) === null ? `${prefixesOf(config)[0]}storage.root` : URL_OPTION
   return problem(option, location.path, `The folder must be outside of the log directory ${directory}`)

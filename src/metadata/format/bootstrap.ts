@@ -23,6 +23,7 @@ import { scramRecord } from './add-scram.js'
 import { bootstrapFeatureRecords } from './bootstrap-records.js'
 import { parseDynamicVoter } from './dynamic-voter.js'
 import { StorageFormatError, unusableDirectory } from './format-error.js'
+import { expectMounted } from './mount-points.js'
 
 /** The first voters of the quorum. */
 export type InitialQuorum =
@@ -44,6 +45,8 @@ export interface StorageFormatOptions {
   readonly directories: readonly string[]
   /** The directory with the metadata log. */
   readonly metadataDirectory: string
+  /** `log.dir.mount.points`. */
+  readonly mountPoints?: readonly string[]
   readonly quorum: InitialQuorum
   /** The first of `controller.listener.names`. */
   readonly controllerListenerName: string
@@ -143,6 +146,7 @@ function planFormat(options: StorageFormatOptions, ports: FormatPorts): Plan {
   if (!isController && quorum.kind === 'standalone') {
     throw new StorageFormatError('You can only use --standalone on a controller.')
   }
+  for (const directory of options.directories) expectMounted(ports.disk, options.mountPoints ?? [], directory)
   const metadataVersion = releaseLevel(options)
   const levels = featureLevels(options, metadataVersion)
   const records: MetadataRecord[] = bootstrapFeatureRecords(levels)

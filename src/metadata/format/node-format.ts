@@ -30,6 +30,7 @@ export function buildFormatOptions(config: BrokerConfig, choices: FormatChoices)
     isController: node.roles.controller,
     directories,
     metadataDirectory: node.metadataLogDir,
+    mountPoints: config.get('log.dir.mount.points'),
     controllerListenerName: node.controllerListenerNames[0] ?? 'CONTROLLER',
   }
 }

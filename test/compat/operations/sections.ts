@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { eventually } from '../../support/wait.js'
+import { checkDeadDisk, DISK } from './dead-disk.js'
 import type { Machine } from './machine.js'
 import { mountDisk, PRODUCTION, type Site, VERSIONS, WAIT_MS } from './site.js'
 
@@ -10,7 +11,7 @@ type Run = (index: number, machine: Machine) => Promise<string>
 
 const VOTERS = [1, 2, 3]
 const REPLACING = 'Replacing a disk or a machine'
-const DISK = '/var/lib/ottla/disk2'
+const ADDING_DISK = 'Adding a disk'
 
 const waitFor = (machine: Machine, commands: string) => eventually(() => machine.shell(commands), WAIT_MS, 500)
 
@@ -20,21 +21,25 @@ async function replicasOnDisk(site: Site): Promise<number> {
   ).replicas
 }
 
-/** Machine 3 has a second disk. */
-async function installVoter(site: Site, id: number): Promise<Machine> {
-  const machine = await site.install(id)
-  if (id !== 3) return machine
-  await machine.shell(`${mountDisk(DISK)}; install -d -o ottla ${DISK}/data; chown ottla: /var/lib/ottla`)
-  await machine.shell(`sed -i '/^log.dirs/s|$|,${DISK}/data|' /etc/ottla/server.properties`)
-  return machine
+async function addDisk(site: Site, machine: Machine): Promise<void> {
+  await machine.shell(`${mountDisk(DISK)}; sed -i /^log.dirs/d /etc/ottla/server.properties`)
+  await machine.shell(`echo '\n${site.runbook.text(ADDING_DISK, 0)}' >> /etc/ottla/server.properties`)
+  await site.runbook.run(ADDING_DISK, 1, machine)
 }
 
 export const SECTIONS: Readonly<Record<string, (site: Site, run: Run) => Promise<void>>> = {
   async [PRODUCTION](site, run) {
-    const machines = await Promise.all(VOTERS.map(id => installVoter(site, id)))
+    const machines = await Promise.all(VOTERS.map(id => site.install(id)))
     for (const machine of machines) await run(2, machine)
     await site.createTopic()
     await eventually(async () => assert.match(await run(3, site.machine(1)), /No problems found/), WAIT_MS)
+    // Several sections need a second disk in machine 3, and each of them can run alone.
+    await addDisk(site, site.machine(3))
+  },
+
+  async [ADDING_DISK](site) {
+    assert.ok((await replicasOnDisk(site)) > 0)
+    await checkDeadDisk(site, site.machine(3))
   },
 
   async 'Upgrade and rollback'(site, run) {
@@ -87,7 +92,7 @@ export const SECTIONS: Readonly<Record<string, (site: Site, run: Run) => Promise
     assert.ok((await replicasOnDisk(site)) > 0)
     await site.expectWell()
     await site.destroy(2)
-    await run(2, await installVoter(site, 2))
+    await run(2, await site.install(2))
   },
 
   async 'A lost quorum'(site, run) {
@@ -97,7 +102,7 @@ export const SECTIONS: Readonly<Record<string, (site: Site, run: Run) => Promise
     await site.destroy(2, 3)
     await run(0, survivor)
     assert.match(await run(1, survivor), /frail-0: node 1 would lead. Its log ends at 1\./)
-    for (const id of [2, 3]) await site.runbook.run(REPLACING, 2, await installVoter(site, id))
+    for (const id of [2, 3]) await site.runbook.run(REPLACING, 2, await site.install(id))
     assert.match(await run(2, survivor), /No transaction hangs/)
     assert.match(await survivor.shell('ottla doctor || true'), /records-set-aside/)
     assert.match(await run(3, survivor), /Deleted 1 folder/)

@@ -21,8 +21,8 @@ async function usedDisk(t: TestContext): Promise<SimDisk> {
 }
 
 /** Starts the node, and returns the partitions of each directory; null for one that is offline. */
-async function start(t: TestContext, disk: SimDisk) {
-  const { ask, connect } = await startVirtualNode(t, OPTIONS, disk)
+async function start(t: TestContext, disk: SimDisk, options: Record<string, string> = {}) {
+  const { ask, connect } = await startVirtualNode(t, { ...OPTIONS, ...options }, disk)
   const { results } = await ask(connect(), DescribeLogDirs, 4, { topics: null })
   return results.map(({ errorCode, topics }) =>
     errorCode === 0 ? topics.flatMap(({ partitions }) => partitions.map(one => one.partitionIndex)) : null,
@@ -100,4 +100,35 @@ test('the remedy for a failed log directory depends on the error code', () => {
   assert.match(remedy('EROFS'), /write/)
   assert.match(remedy('EIO'), /Repair the disk/)
   assert.match(suggestRemedy(new Error('failed')), /Repair the disk/)
+})
+
+/** Starts the node with a mount point for each directory. Nothing is mounted at `missing`. */
+function startWithout(t: TestContext, disk: SimDisk, ...missing: string[]) {
+  Object.assign(disk, { isMountPoint: (path: string) => !missing.includes(path) })
+  return start(t, disk, { 'log.dir.mount.points': '/one,/two/,/metadata' })
+}
+
+test('a directory whose disk is not mounted is offline and stays empty, until the disk is back', async t => {
+  const disk = (await usedDisk(t)).crashed(1)
+  disk.rename('/one', '/unmounted')
+  disk.makeDirectory('/one')
+  assert.deepEqual(await startWithout(t, disk, '/one'), [null, [1]])
+  assert.deepEqual(disk.list('/one'), [])
+  const back = disk.killed()
+  back.removeDirectory('/one')
+  back.rename('/unmounted', '/one')
+  assert.deepEqual(await startWithout(t, back), [[0], [1]])
+})
+
+test('files that lie underneath a mount point are not used', async t => {
+  assert.deepEqual(await startWithout(t, (await usedDisk(t)).crashed(1), '/one'), [null, [1]])
+})
+
+test('a node does not start without the disk of its metadata, or without any disk for data', async t => {
+  const used = await usedDisk(t)
+  const disk = used.crashed(1)
+  disk.removeDirectory('/metadata')
+  await assert.rejects(startWithout(t, disk, '/metadata'), /no working disk is mounted at \/metadata/)
+  assert.equal(disk.exists('/metadata'), false)
+  await assert.rejects(startWithout(t, used.crashed(1), '/one', '/two/'), /no directory of log.dirs can be used/)
 })
