@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 
-/** How each version of cgroups appears in /proc/self/cgroup and in /proc/self/mountinfo, and where it has its limits. */
+/** How each version of cgroups appears in /proc/self/cgroup and /proc/self/mountinfo, and where it has its limits. */
 const VERSIONS = [
   {
     membership: /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m,

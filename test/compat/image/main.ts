@@ -1,4 +1,4 @@
-/** npm run compat -- image: assembles the file system of the image, and runs its programs under chroot. It needs root. */
+/** npm run compat -- image: assembles the file system of the image and tests it under chroot. It needs root. */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -61,7 +61,7 @@ async function prepare(folder: string, base: string | undefined): Promise<RunInI
   }
 }
 
-/** Converts `user[:group]` to ids with the image's files only, because chroot would also accept this machine's users. */
+/** Converts `user[:group]` to ids with the image's files only, because chroot also accepts this machine's users. */
 function resolveUser(root: string, user: string): string {
   if (/^\d+:\d+$/.test(user)) return user
   const find = (file: string, name: string) => {
