@@ -16,6 +16,7 @@ import {
 import { checkJson, isJson, splitObject } from './json-parts.js'
 import { isExportedRecord, parseRecord } from './json-record.js'
 import { type JsonPiece, JsonSplitter } from './json-splitter.js'
+import { doubtAboutValue, isOfRpk } from './other-dumps.js'
 import type { RecordInput } from './record-input.js'
 
 export interface JsonOptions {
@@ -27,13 +28,20 @@ export interface JsonOptions {
 }
 
 const NO_HEADERS: RecordInput['headers'] = []
+/** rpk prints this escape for each byte that is not UTF-8. It prints a real U+FFFD without an escape. */
+const LOST_BYTE = /(?<!\\)(?:\\\\)*\\ufffd/
 
 export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries {
   const splitter = new JsonSplitter(options.format !== 'jsonl')
   let hasRecords = options.format === 'records' ? true : undefined
+  const noted = new Set<string>()
+  const noteOnce: Note = message => {
+    if (!noted.has(message)) options.note(message)
+    noted.add(message)
+  }
   const entryOf = (piece: JsonPiece): InputEntry => {
     hasRecords ??= isExport(piece, options.note)
-    const read = hasRecords ? () => readRecord(piece, options) : () => valueIn(piece)
+    const read = hasRecords ? () => readRecord(piece, options.encoding, noteOnce) : () => valueIn(piece)
     return { line: piece.line, lastLine: piece.lastLine, read }
   }
   for await (const chunk of input) {
@@ -58,7 +66,9 @@ function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefin
     note('the input is read as exported records, with their keys, headers and times')
     return true
   }
-  if (members.has('key') && (members.has('value') || members.has('payload'))) {
+  const doubt = doubtAboutValue(members)
+  if (doubt !== undefined) note(doubt)
+  else if (members.has('key') && (members.has('value') || members.has('payload'))) {
     note('each JSON value is written as the value of a record. If it describes a whole record, add --format records')
   }
   return false
@@ -71,21 +81,30 @@ function valueIn(piece: JsonPiece): RecordInput {
   return { key: null, value: { kind: 'json', text: isLine ? text : compact(text) }, headers: NO_HEADERS }
 }
 
-function readRecord(piece: JsonPiece, { encoding }: JsonOptions): RecordInput {
+function readRecord(piece: JsonPiece, encoding: string | undefined, note: Note): RecordInput {
   const { bytes } = piece
   const isOfKcat = (text: string) => text[0] === '{' && splitObject(text).has('payload')
   if (!isUtf8(bytes)) {
     const text = bytes.toString('latin1')
-    if (isJson(text) && isOfKcat(text)) return parseRecord(text, true)
+    if (isJson(text) && isOfKcat(text)) return parseRecord(text, note, true)
   }
   const text = checked(utf8Text(bytes), piece)
-  if (encoding === undefined && text.includes('\ufffd') && text.includes('\\u000') && isOfKcat(text)) {
+  if (encoding !== undefined) return parseRecord(text, note)
+  const seemsDamaged = text.includes('\ufffd') && text.includes('\\u000')
+  if (seemsDamaged && isOfKcat(text)) {
     throw new FormatError(
       'a program such as jq seems to have replaced bytes of this binary record by U+FFFD. ' +
         'Use the unchanged output of kcat, or add --encoding utf-8 if the record is right',
     )
   }
-  return parseRecord(text)
+  const hasLostBytes = seemsDamaged || (text.includes('\\ufffd') && LOST_BYTE.test(text))
+  if (hasLostBytes && text[0] === '{' && isOfRpk(splitObject(text))) {
+    throw new FormatError(
+      'rpk has replaced bytes of this binary record by U+FFFD. ' +
+        'Export the topic with `ottla consume --json`, or add --encoding utf-8 if the record is right',
+    )
+  }
+  return parseRecord(text, note)
 }
 
 function checked(text: string, { line }: JsonPiece): string {

@@ -1,4 +1,4 @@
-/** Parses a JSON record from json-writer.ts, `kcat -J` or a user. Errors never quote values, as they may be secret. */
+/** Parses a JSON record from json-writer.ts, kcat, rpk or a user. Errors never quote values, as they may be secret. */
 
 import { compact, splitItems, unquote } from '../../base/json-scanner.js'
 import { listed, shown, suggestion } from '../../base/place.js'
@@ -6,8 +6,10 @@ import { unicodeProblem } from '../formats/exact-values.js'
 import { FormatError } from '../formats/format.js'
 import { plainBytes } from '../plain.js'
 import { type Part, PLAIN_FORMATS, type RecordBytes } from '../types.js'
+import type { Note } from './entries.js'
 import { splitObject } from './json-parts.js'
 import { refuseRoundedNumbers } from './long-numbers.js'
+import { doubtAboutRecord, fromRpk, isOfRpk } from './other-dumps.js'
 import { inField, type Marks, type PartInput, parseTime, type RecordInput } from './record-input.js'
 
 /** The fields of a record, each as JSON text. */
@@ -37,7 +39,7 @@ const NOT_A_RECORD =
 const INT32_MAX = 2 ** 31 - 1
 const NO_HEADERS: readonly Header[] = []
 
-/** Whether an object has the fields of a record printed by `consume --json` or `kcat -J`. */
+/** Whether an object has the fields of a record printed by `consume --json`, `kcat -J` or `rpk topic consume`. */
 export function isExportedRecord(members: Members): boolean {
   const isKnown = (name: string) => FIELDS.has(name) || KCAT_FIELDS.has(name)
   return ['topic', 'partition', 'offset'].every(name => members.has(name)) && [...members.keys()].every(isKnown)
@@ -47,10 +49,14 @@ export function isExportedRecord(members: Members): boolean {
  * Parses a record from valid JSON. Throws FormatError. kcat prints binary data unescaped, so a line may not be UTF-8.
  * The caller then decodes the line as Latin-1 and sets `isLatin1`.
  */
-export function parseRecord(json: string, isLatin1 = false): RecordInput {
+export function parseRecord(json: string, note: Note = () => {}, isLatin1 = false): RecordInput {
   if (!/^\s*\{/.test(json)) throw new FormatError('a record must be a JSON object such as {"key":"a","value":"b"}')
   const members = splitObject(json)
-  return buildRecord(members.has('payload') ? fromKcat(members, isLatin1) : members)
+  if (members.has('payload')) return buildRecord(fromKcat(members, isLatin1))
+  const record = buildRecord(isOfRpk(members) ? fromRpk(members) : members)
+  const doubt = doubtAboutRecord(members)
+  if (doubt !== undefined) note(doubt)
+  return record
 }
 
 /** Builds a record from its JSON fields. Throws FormatError if one is unknown or invalid. */
@@ -170,7 +176,7 @@ function readHeaders(members: Members): readonly Header[] {
   return field(members, 'headerOrder', json => inOrder(headers, json)) ?? headers
 }
 
-/** Parses headers into pairs of JSON texts, from an object or from kcat's list `[name, value, name, …]`. */
+/** Parses headers into pairs of JSON texts, from an object, a list of pairs, or kcat's `[name, value, name, …]`. */
 function readPairs(json: string): (readonly [string, string])[] {
   if (json[0] === '{') {
     return [...splitObject(json)].flatMap(([name, values]) =>
@@ -178,10 +184,20 @@ function readPairs(json: string): (readonly [string, string])[] {
     )
   }
   const items = json[0] === '[' ? splitItems(json) : null
+  if (items?.every(item => item[0] === '{' || item[0] === '[')) return items.map(readPair)
   if (items === null || items.length % 2 === 1 || items.some((item, at) => at % 2 === 0 && item[0] !== '"')) {
     throw new FormatError('expected an object such as { "source": "test" }')
   }
   return items.flatMap((item, at) => (at % 2 === 0 ? [[item, items[at + 1]!] as const] : []))
+}
+
+/** Parses one header of a list: rpk's `{ key, value }`, `{ name, value }`, or `[name, value]` as in Python. */
+function readPair(json: string): readonly [string, string] {
+  const members = json[0] === '{' ? splitObject(json) : null
+  const items = members ? [members.get('key') ?? members.get('name'), members.get('value')] : splitItems(json)
+  const [name, value] = items
+  if ((members?.size ?? items.length) === 2 && name?.[0] === '"' && value !== undefined) return [name, value]
+  throw new FormatError('expected headers such as { "key": "source", "value": "test" } in the list')
 }
 
 function headerBytes(json: string): Buffer | null {

@@ -6,6 +6,7 @@ import { NAME_THE_ENCODING, utf8Text } from './encodings.js'
 import { brokenEntry, type Chunks, ENTRY_BYTES_MAX, type Entries, type Note, Pending, TOO_LARGE } from './entries.js'
 import { isJson, splitObject } from './json-parts.js'
 import { isExportedRecord } from './json-record.js'
+import { doubtAboutValue } from './other-dumps.js'
 import type { PartInput, RecordInput } from './record-input.js'
 
 const LF = 0x0a
@@ -13,6 +14,7 @@ const CR = 0x0d
 /** The size of the sample for detecting CR-only line endings. The sample must contain a CR but no LF. */
 const CR_ONLY_BYTES = 1024 * 1024
 const CSV_HEADER = /^"?\p{L}[\p{L}\d_.-]*"?(?:([,;\t])"?\p{L}[\p{L}\d_. -]*"?)+$/u
+const CONSOLE_CONSUMER = /^((CreateTime|LogAppendTime|Partition|Offset):\d+|NO_TIMESTAMP|NO_HEADERS)\t/
 const HEADER_LENGTH_MAX = 4096
 const NO_HEADERS: RecordInput['headers'] = []
 
@@ -47,6 +49,9 @@ export async function* lineEntries(input: Chunks, { keySeparator, note, isVerbat
     for (const bytes of lines) {
       const line = ++number
       if (line === 1 && separator === null && !isChosen) noteOtherFormat(bytes, lines[1], note)
+      if (line === 1 && !isChosen && CONSOLE_CONSUMER.test(bytes.toString('latin1', 0, 64))) {
+        note('the fields that kafka-console-consumer has added become content. For a copy, use `ottla consume --json`')
+      }
       if (checksText && (!isUtf8(bytes) || (line === 1 && bytes.includes(0)))) {
         checksText = false
         note(`line ${line} is not UTF-8 text, and is written as it is. If the input is text, ${NAME_THE_ENCODING}`)
@@ -78,9 +83,12 @@ function noteOtherFormat(line: Buffer, next: Buffer | undefined, note: Note): vo
   ) {
     note('each line is a value, also the first. For CSV with a header, add --format csv')
   }
-  if (text[0] === '{' && isJson(text) && unlessInvalid(() => isExportedRecord(splitObject(text)))) {
-    note('each line is a value. To write the records that the lines describe, add --json')
-  }
+  const members = text[0] === '{' && isJson(text) ? unlessInvalid(() => splitObject(text)) : undefined
+  if (members === undefined) return
+  const doubt = isExportedRecord(members)
+    ? 'each line is a value. To write the records that the lines describe, add --json'
+    : doubtAboutValue(members)
+  if (doubt !== undefined) note(doubt)
 }
 
 /** Yields each chunk's complete lines, without line endings. Stops after a line that exceeds `bytesMax`. */
