@@ -8,7 +8,8 @@ import { allFinished } from '../base/concurrency.js'
 import { sum } from '../base/lists.js'
 import { checked, refusal } from './failure.js'
 import { type PartitionBatch, produceToLeader } from './leader-requests.js'
-import { byLeader, findTopics, nameOf, partitionOf, partitionOfKey, type Topic } from './partitions.js'
+import { PARTITIONERS, type PartitionerName } from './partitioners.js'
+import { byLeader, findTopics, nameOf, partitionOf, type Topic } from './partitions.js'
 import { brokerTimeoutOf, type Transport } from './transport.js'
 
 /** The uncompressed size limit of a batch: half of the default max.message.bytes. */
@@ -46,11 +47,11 @@ export class Producer {
   readonly #sequences = new Map<number, number>()
   readonly #failure = new AbortController()
   readonly #topic: Topic
+  readonly #choosePartition: PartitionChooser
   /** The topic's latest metadata, for finding leaders. Partitioning uses `#topic`, so keys keep their partition. */
   #current: Topic
   #batchBytes = BATCH_BYTES
   #queuedBytes = 0
-  #keylessBytes: number
   #acknowledged = 0
   #lastWritten: WrittenRecord | null = null
   #refused: NewRecord | null = null
@@ -61,7 +62,7 @@ export class Producer {
     this.#topic = topic
     this.#current = topic
     this.#settings = settings
-    this.#keylessBytes = randomInt(topic.partitions.length) * BATCH_BYTES
+    this.#choosePartition = createPartitionChooser(topic)
   }
 
   static async open(transport: Transport, topic: Topic, compression: CompressionType): Promise<Producer> {
@@ -116,14 +117,6 @@ export class Producer {
     await this.send()
     await this.#sending
     this.failure.throwIfAborted()
-  }
-
-  /** Chooses a partition by key hash. Keyless records stick to one partition until they fill a batch. */
-  #choosePartition(record: NewRecord): number {
-    const { length } = this.#topic.partitions
-    if (record.key !== null) return partitionOfKey(Buffer.from(record.key), length)
-    this.#keylessBytes += bytesOf(record)
-    return Math.floor(this.#keylessBytes / BATCH_BYTES) % length
   }
 
   async #sendAll(): Promise<void> {
@@ -190,6 +183,19 @@ export class Producer {
     this.#sequences.set(index, incrementSequence(this.#sequences.get(index) ?? 0, count))
     this.#queuedBytes -= bytes
     this.#acknowledged += count
+  }
+}
+
+export type PartitionChooser = (record: NewRecord) => number
+
+/** Chooses partitions by key hash. Keyless records stick to one partition until they fill a batch. */
+export function createPartitionChooser(topic: Topic, partitioner: PartitionerName = 'murmur2'): PartitionChooser {
+  const { length } = topic.partitions
+  let keylessBytes = randomInt(length) * BATCH_BYTES
+  return record => {
+    if (record.key !== null) return PARTITIONERS[partitioner].choose(Buffer.from(record.key), length)
+    keylessBytes += bytesOf(record)
+    return Math.floor(keylessBytes / BATCH_BYTES) % length
   }
 }
 

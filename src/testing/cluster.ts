@@ -152,7 +152,7 @@ export class Cluster {
     if (this.#kept === null) await this.#create(brokers ?? 3)
     else await this.#reopen(this.#kept)
     await this.#security.store(this.#nodeSet.running())
-    await applySeed(this.#seed, this.#nodeSet.running, this.#registry)
+    for (const text of await applySeed(this.#seed, this.#nodeSet.running, this.#registry)) warn(text)
     this.#controls.lifecycle.saveInitial()
     this.#seeded.resolve()
     return Object.assign(this, this.#controls.forClusters)

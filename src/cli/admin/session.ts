@@ -4,8 +4,10 @@ import { HttpError } from '../../base/http.js'
 import type { Environment } from '../../config/sources.js'
 import { Client } from '../../kafka-client/client.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
+import { addressText } from '../../runtime/host-addresses.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
+import { DEFAULT_SERVER } from '../connection/client-settings.js'
 import { resolveTarget, type Target, type TargetFlags } from '../connection/target.js'
 import { errorLine } from '../json-errors.js'
 import { onSignals } from '../signals.js'
@@ -44,6 +46,19 @@ export class AdminSession {
       .registry()
       .then(one => one && remoteRegistry(one, this.#end.signal, this.#options.timeout))
     return this.#registry
+  }
+
+  /** The flags with which another command reaches the same cluster. Secrets stay in the files that they name. */
+  get connectionFlags(): string[] {
+    const { profile, commandConfig, settings } = this.target
+    if (profile !== null) return ['--profile', profile]
+    const servers = settings.bootstrap.map(addressText).join()
+    const flags = {
+      '-b': servers === DEFAULT_SERVER && !commandConfig ? this.#options.bootstrapServer : servers,
+      '--command-config': commandConfig,
+      '--msk-iam': this.#options.mskIam,
+    }
+    return Object.entries(flags).flatMap(([flag, value]) => (value ? [flag, value] : []))
   }
 
   close(): void {

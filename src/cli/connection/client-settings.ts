@@ -5,6 +5,8 @@ import { readCommandConfig } from '../../kafka-client/dial-security.js'
 import { usage } from '../../kafka-client/failure.js'
 import type { Address } from '../../runtime/host-addresses.js'
 
+export const DEFAULT_SERVER = 'localhost:9092'
+
 export interface ConnectionOptions {
   readonly bootstrapServer?: string | undefined
   readonly commandConfig?: string | undefined
@@ -22,7 +24,7 @@ export async function loadClientSettings(
   const { security, properties } = await readCommandConfig(path, options.mskIam).catch(error => {
     throw usage(error.message)
   })
-  const servers = options.bootstrapServer ?? properties.get('bootstrap.servers') ?? 'localhost:9092'
+  const servers = options.bootstrapServer ?? properties.get('bootstrap.servers') ?? DEFAULT_SERVER
   const clientId = properties.get('client.id')?.trim() ?? 'ottla'
   return { bootstrap: servers.split(',').map(parseServer), security, clientId, timeoutMs: options.timeout, properties }
 }

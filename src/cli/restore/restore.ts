@@ -1,9 +1,9 @@
 /** `ottla restore`. docs/operate/restore.md describes it. */
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { sum } from '../../base/lists.js'
+import { groupBy, sum } from '../../base/lists.js'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
 import { isDamage } from '../../tools/backup/format/document.js'
-import { Restore } from '../../tools/backup/restore/restore.js'
+import { type ExpiringTopic, Restore } from '../../tools/backup/restore/restore.js'
 import { textOfTime } from '../../tools/backup/restore/source.js'
 import { withDestination } from '../admin/backup/destination.js'
 import { reportFailure } from '../admin/session.js'
@@ -103,7 +103,7 @@ async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreF
     terminal.note('The restore has not finished, so no node starts with these directories. It can be run again.')
     throw error
   }
-  const further = restore.expiringTopics(Date.now()).filter(name => !known.includes(name))
+  const further = restore.expiringTopics(Date.now()).filter(({ name }) => !known.some(one => one.name === name))
   warnOfRetention(further, terminal)
   await terminal.print([`Restored. To start: ${target.startCommand}`])
 }
@@ -127,10 +127,12 @@ function summaryOf(restore: Restore, { nodes, brokers }: RestoreTarget): string[
   ]
 }
 
-function warnOfRetention(topics: readonly string[], terminal: Terminal): void {
-  if (topics.length === 0) return
-  terminal.note(
-    `Warning: soon after the start, retention will delete old records of ${topics.join(', ')}. ` +
-      'To keep them, restore with --keep-old-records.',
-  )
+function warnOfRetention(topics: readonly ExpiringTopic[], terminal: Terminal): void {
+  for (const [limit, some] of groupBy(topics, topic => topic.limit)) {
+    const names = some.map(({ name }) => name).join(', ')
+    terminal.note(
+      `Warning: soon after the start, retention will delete old records of ${names}. The limit is ${limit}. ` +
+        'To keep them, restore into empty directories with --keep-old-records.',
+    )
+  }
 }

@@ -3,8 +3,8 @@ import type {
   InputChoice,
   MessageDetails,
   Part,
-  Position,
   ProduceRequest,
+  ProduceResult,
   TopicFormats,
 } from '#src/services/console/api/messages/types.js'
 import { api, Checkbox, Dialog, Notice, notify, TextField, url, useData } from '../../ui/index.js'
@@ -73,13 +73,14 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
   // Resend an unchanged key to its original partition, because its producer may have used another partitioner.
   const partition = chosenPartition ?? (source && target === topic && !edits.key ? String(source.partition) : '')
   const send = async () => {
-    const written = await api<Position>('POST', url('/api/messages', { topic: target }), {
+    const written = await api<ProduceResult>('POST', url('/api/messages', { topic: target }), {
       ...requestOf(target, source, drafts, edits),
       source: source && { topic, partition: source.partition, offset: source.offset, timestamp: source.timestamp },
       partition: partition === '' ? undefined : Number(partition),
     } satisfies ProduceRequest)
     const offset = written.offset < 0 ? '' : `, offset ${written.offset}`
     notify(`Sent to ${target}, partition ${written.partition}${offset}.`)
+    if (written.warning !== undefined) notify(`Warning: ${written.warning}.`, 'warning')
     onSent()
   }
   const propsOf = (part: Part) => ({
@@ -114,7 +115,7 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
           onChange={headers => setEdits(old => ({ ...old, headers }))}
         />
       )}
-      <PartitionField value={partition} onChange={setPartition} />
+      <PartitionField hasKey={drafts.key.format !== 'null'} value={partition} onChange={setPartition} />
       {PARTS.map(part => (
         <SchemaWarning key={part} {...propsOf(part)} isEditing={isEditing} />
       ))}
@@ -143,9 +144,10 @@ function EditFirst({ isPossible, ...props }: { isPossible: boolean; value: boole
   )
 }
 
-function PartitionField(props: { value: string; onChange(value: string): void }) {
+function PartitionField({ hasKey, ...props }: { hasKey: boolean; value: string; onChange(value: string): void }) {
   const placeholder = "By the key, as Kafka's Java client does"
-  return <TextField type="number" label="Partition" min={0} placeholder={placeholder} {...props} />
+  const hint = hasKey && props.value !== '' && 'A key keeps its order only in one partition. Empty means by the key.'
+  return <TextField hint={hint} type="number" label="Partition" min={0} placeholder={placeholder} {...props} />
 }
 
 function Cautions({ problem, isTombstone }: { problem: string | undefined; isTombstone: boolean }) {

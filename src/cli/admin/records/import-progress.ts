@@ -84,7 +84,7 @@ export class ImportProgress {
   }
 }
 
-function lineText({ line, item }: InputPlace): string {
+export function lineText({ line, item }: InputPlace): string {
   return `line ${line}${item === 1 ? '' : `, record ${item}`}: `
 }
 

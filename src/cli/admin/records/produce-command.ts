@@ -1,19 +1,25 @@
 import { Option } from 'commander'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
+import { PARTITIONER_NAMES } from '../../../kafka-client/partitioners.js'
 import { integer, nonEmpty, once, pair, repeated } from '../../flag-values.js'
 import { type AddCommand, keySeparator, lazy, type RunTask } from '../definition.js'
 import { addCodecOptions } from './codec-flags.js'
 import { addImportOptions } from './import-options.js'
 
 export function addProduce(add: AddCommand, run: RunTask): void {
-  const json = 'read records as `consume --json` or `kcat -J` prints them, and print JSON'
+  const json = 'read records as `consume --json`, `kcat -J` or rpk prints them, and print JSON'
+  const partitioners = 'hash keys like Java (default), librdkafka or Sarama'
   const command = add('produce <topic>', 'write records from lines, JSON or CSV', json)
     .option('--file <file>', 'read this file instead of standard input', once(nonEmpty))
     .option('-k, --key <text>', 'the key of all records', once(String))
     .addOption(keySeparator('each line has a key, this text, and a value').conflicts('key'))
     .option('-H, --header <name=value>', 'a header for all records (repeatable)', repeated(pair))
     .option('-p, --partition <number>', "default: by the key, like Kafka's Java client", once(integer(0)))
-    .addOption(new Option('--repartition', 'ignore the partitions that the input names').conflicts('partition'))
+    .addOption(
+      new Option('--repartition', 'choose partitions by the key, not as the input says').conflicts('partition'),
+    )
+    .addOption(new Option('--partitioner <hash>', partitioners).choices(PARTITIONER_NAMES).conflicts('partition'))
+    .addOption(new Option('--new-timestamps', "the current time, not the input's").conflicts('timestampColumn'))
     .addOption(
       new Option('--compression <type>', 'compression of the batches').choices(compressionTypes).default('none'),
     )

@@ -1,9 +1,13 @@
 import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
-import { Failure } from '../../../kafka-client/failure.js'
-import { getTopics, partitionOf, type Topic } from '../../../kafka-client/partitions.js'
-import { Producer } from '../../../kafka-client/producer.js'
+import { Failure, missing, shellWord } from '../../../kafka-client/failure.js'
+import { ImportCheck } from '../../../kafka-client/imports/import-check.js'
+import { readTopicRules } from '../../../kafka-client/imports/read-rules.js'
+import { findExcess, type TopicRules } from '../../../kafka-client/imports/topic-rules.js'
+import type { PartitionerName } from '../../../kafka-client/partitioners.js'
+import { findTopics, partitionOf, type Topic, topicNames } from '../../../kafka-client/partitions.js'
+import { createPartitionChooser, type PartitionChooser, Producer } from '../../../kafka-client/producer.js'
 import { ENTRY_BYTES_MAX, type Entries, type InputEntry } from '../../../serde/files/entries.js'
 import { type InputOptions, readEntries } from '../../../serde/files/input-formats.js'
 import { inputOfBytes } from '../../../serde/files/lines.js'
@@ -12,19 +16,22 @@ import type { PartInput, RecordInput } from '../../../serde/files/record-input.j
 import { FormatError } from '../../../serde/formats/format.js'
 import { RecordCodec } from '../../../serde/record-codec.js'
 import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup.js'
+import type { RecordBytes } from '../../../serde/types.js'
 import type { Pair } from '../../flag-values.js'
 import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
 import { readAll } from '../terminal.js'
 import { type CodecFlags, openWritingCodec, wantsCodec } from './codec-options.js'
 import { chooseInputFormat, type ImportFlags } from './import-options.js'
-import { type ImportedRecord, ImportProgress } from './import-progress.js'
+import { type ImportedRecord, ImportProgress, lineText } from './import-progress.js'
 
 interface ProduceOptions extends CodecFlags, ImportFlags {
   readonly key?: string
   readonly header?: readonly Pair[]
   readonly partition?: number
   readonly repartition?: boolean
+  readonly partitioner?: PartitionerName
+  readonly newTimestamps?: boolean
   readonly compression: CompressionType
   readonly dryRun?: boolean
   /** The value of --registry; false for --no-registry. */
@@ -36,6 +43,9 @@ interface Import {
   readonly session: AdminSession
   readonly options: ProduceOptions
   readonly topic: Topic
+  readonly rules: TopicRules | null
+  readonly warnings: ImportCheck
+  readonly choosePartition: PartitionChooser
   readonly codec: RecordCodec
   readonly encoder: RecordEncoder
   readonly reading: InputOptions
@@ -44,7 +54,7 @@ interface Import {
 
 /** The destination of imported records. */
 interface Sink {
-  add(record: ImportedRecord, partition: number | undefined): void
+  add(record: ImportedRecord, partition: number): void
   /** Handles an invalid record. It may throw to end the import. */
   refuse(message: string): void
   /** Called after each chunk of the input. */
@@ -53,6 +63,7 @@ interface Sink {
 
 /** A dry run lists this many invalid records, and counts the others. */
 const LISTED_PROBLEMS_MAX = 20
+const REMEDIES = { newTimestamps: '--new-timestamps', repartition: '--repartition' }
 const OTHER_SUBJECT = '--value-subject names another subject'
 
 export async function produce(session: AdminSession, options: ProduceOptions, name: string): Promise<void> {
@@ -61,7 +72,7 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   const codec = wantsCodec(session, options)
     ? await openWritingCodec(session, options, name)
     : new RecordCodec(name, new SchemaLookup(null, new SchemaCache()))
-  const topic = (await getTopics(session.client, [name]))[0]!
+  const topic = await findTarget(session, name)
   if (options.partition !== undefined) partitionOf(topic, options.partition)
   const encoder = await RecordEncoder.open(codec, note)
   const reading: InputOptions = {
@@ -72,8 +83,27 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
     isVerbatim: part => encoder.isVerbatim(part),
     schemaOf: part => ({ schema: encoder.schemaOf(part), message: codec.choiceOf(part).message }),
   }
-  const run = { session, options, topic, codec, encoder, reading, progress: new ImportProgress(options.startLine) }
+  const { partitioner } = options
+  const progress = new ImportProgress(options.startLine)
+  const rules = await readTopicRules(session.client, name)
+  const target = { topic: name, partitionCount: topic.partitions.length, rules, partitioner, remedies: REMEDIES }
+  const warnings = new ImportCheck(target, ({ kind, message }) => {
+    const place = kind === 'partition' || options.raw ? '' : lineText(progress)
+    // Repeated keys are often meant, as in the copy of a compacted topic.
+    session.terminal.note(`${kind === 'compaction' ? 'Note' : 'Warning'}: ${place}${message}.`)
+  })
+  const choosePartition = createPartitionChooser(topic, partitioner)
+  const run = { session, options, topic, rules, warnings, choosePartition, codec, encoder, reading, progress }
   await (options.dryRun ? check(run) : write(run))
+}
+
+/** Describes the topic. A missing one is not created, even if the brokers would do so, because it may be a typo. */
+async function findTarget(session: AdminSession, name: string): Promise<Topic> {
+  const [topic] = await findTopics(session.client, [name])
+  if (topic !== undefined) return topic
+  const problem = missing('topic', name, await topicNames(session.client)).message.replace(/[^?]$/, '$&.')
+  const command = ['ottla', 'topics', 'create', name, ...session.connectionFlags].map(shellWord).join(' ')
+  throw new Failure(`${problem} To create it, run: ${command}`)
 }
 
 async function write(run: Import): Promise<void> {
@@ -158,17 +188,9 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
           const consequence = `so plain values stay as they are. ${OTHER_SUBJECT}`
           run.reading.note(`the registry has no subject ${subject}, ${consequence}`)
         }
-        const partition = partitionFor(run, given)
         const headers = given.headers.length === 0 ? added : given.headers.concat(added)
         const encoding = encoder.encode({ key: key ?? given.key, value: given.value, headers })
-        const bytes = encoding instanceof Promise ? await encoding : encoding
-        const { line, item } = progress
-        const timestamp = given.timestamp ?? Date.now()
-        const index = progress.count++
-        sink.add(
-          { key: bytes.key, value: bytes.value, headers: bytes.headers, timestamp, line, item, index },
-          partition,
-        )
+        deliver(run, given, encoding instanceof Promise ? await encoding : encoding, sink)
       } catch (error) {
         if (!(error instanceof FormatError)) throw error
         // If the registry is down, stop the import instead of reporting this record as invalid.
@@ -178,9 +200,29 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
     }
     await sink.pause()
   }
+  run.warnings.finish()
   if (options.startLine !== undefined && !progress.hasStarted) {
     run.reading.note(`the input has no records from line ${options.startLine.line} on`)
   }
+}
+
+/** Gives an encoded record its partition and time, checks it, and passes it to the sink. Throws FormatError. */
+function deliver(run: Import, given: RecordInput, { key, value, headers }: RecordBytes, sink: Sink): void {
+  const { options, progress, rules, warnings } = run
+  const nowMs = Date.now()
+  const timestamp = options.newTimestamps ? null : (given.timestamp ?? null)
+  const incoming = { key, value, headers, timestamp, partition: keptPartition(run, given) }
+  // Only a dry run refuses in the broker's place. A real import lets the broker decide, whose clock may differ.
+  if (options.dryRun && rules !== null) {
+    const excess = options.compression === 'none' ? findExcess(incoming, rules) : null
+    const refusal = warnings.explainRefusal(incoming, nowMs) ?? (excess && `the record ${excess}`)
+    if (refusal !== null) throw new FormatError(refusal)
+  }
+  const { line, item } = progress
+  const record = { key, value, headers, timestamp: timestamp ?? nowMs, line, item, index: progress.count++ }
+  const partition = options.partition ?? incoming.partition ?? run.choosePartition(record)
+  warnings.add(incoming, partition, nowMs)
+  sink.add(record, partition)
 }
 
 function isUnmarked(input: PartInput): boolean {
@@ -198,10 +240,10 @@ async function* rawEntries(input: Readable, encoder: RecordEncoder): Entries {
   yield [{ line: 1, lastLine: 1, read }]
 }
 
-/** Returns the partition for a record, or undefined to choose it by the key. Throws FormatError. */
-function partitionFor({ options, topic }: Import, { partition }: RecordInput): number | undefined {
-  if (options.partition !== undefined || options.repartition) return options.partition
-  if (partition === undefined || partition < topic.partitions.length) return partition
+/** Returns the partition that the input names, or null if it names none or a flag overrides it. Throws FormatError. */
+function keptPartition({ options, topic }: Import, { partition }: RecordInput): number | null {
+  if (partition === undefined || options.partition !== undefined || options.repartition) return null
+  if (partition < topic.partitions.length) return partition
   throw new FormatError(
     `topic '${topic.name}' has no partition ${partition}; add --repartition to choose partitions by the key`,
   )

@@ -1,8 +1,9 @@
 import { BATCH_HEADER_BYTES } from '#protocol/records/batch.js'
-import { buildBatch, varintBytes } from '#protocol/records/build.js'
+import { buildBatch } from '#protocol/records/build.js'
 import { groupBy } from '../../../base/lists.js'
 import type { TopicConfig } from '../../../config/topic-config.js'
 import type { ProducerIdentity } from '../../../coordinator/transaction/transaction-coordinator.js'
+import { findExcess, findRefusal, recordBytes } from '../../../kafka-client/imports/topic-rules.js'
 import { partitionOfKey } from '../../../kafka-client/partitions.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { counted } from '../../../runtime/text.js'
@@ -31,26 +32,20 @@ export function checkRecords(
 }
 
 function problemOf(record: InputRecord, partitions: number, config: TopicConfig, nowMs: Millis): string | null {
-  const { partition, key, timestamp } = record
+  const { partition } = record
   if ((partition ?? 0) >= partitions) {
     return `there is no partition ${partition}: the topic has ${counted(partitions, 'partition')}`
   }
-  if (key === null && config.cleanupPolicy.compact) return 'a record of a compacted topic needs a key'
-  const bytes = BATCH_HEADER_BYTES + recordBytes(record)
-  const tooLarge = (option: string, limit: number): string => `needs ${bytes} bytes, but ${option} is ${limit}`
-  if (bytes > config.maxMessageBytes) return tooLarge('max.message.bytes', config.maxMessageBytes)
-  if (bytes > config.segmentBytes) return tooLarge('segment.bytes', config.segmentBytes)
-  if (timestamp === null || config.messageTimestampType !== 'CreateTime') return null
-  if (timestamp - nowMs > config.messageTimestampAfterMaxMs) {
-    return 'the timestamp is later than message.timestamp.after.max.ms allows'
-  }
-  const isOld = nowMs - timestamp > config.messageTimestampBeforeMaxMs
-  return isOld ? 'the timestamp is earlier than message.timestamp.before.max.ms allows' : null
+  return findRefusal(record, config, nowMs) ?? findExcess(record, config)
+}
+
+export function choosePartition({ partition, key }: InputRecord, partitions: number): number {
+  return partition ?? (key === null ? 0 : partitionOfKey(key, partitions))
 }
 
 /** Groups records by their partition, and keeps their order. */
 export function byPartition(records: readonly InputRecord[], partitions: number): Map<number, InputRecord[]> {
-  return groupBy(records, ({ partition, key }) => partition ?? (key === null ? 0 : partitionOfKey(key, partitions)))
+  return groupBy(records, record => choosePartition(record, partitions))
 }
 
 /** Builds a batch of the records in [start, end), as many as fit. A record's index is its sequence number. */
@@ -70,12 +65,4 @@ export function batchFrom(
   }
   const stamped = records.slice(start, end).map(record => ({ ...record, timestamp: record.timestamp ?? nowMs }))
   return { batch: buildBatch({ ...producer, baseSequence: start, records: stamped }), end }
-}
-
-/** Returns a record's encoded size, assuming one byte each for its attributes, timestamp delta and offset delta. */
-function recordBytes({ key, value, headers }: InputRecord): number {
-  const sized = (length = 0): number => varintBytes(length) + length
-  let bytes = 3 + sized(key?.length) + sized(value?.length) + varintBytes(headers.length)
-  for (const header of headers) bytes += sized(Buffer.byteLength(header.key)) + sized(header.value?.length)
-  return sized(bytes)
 }

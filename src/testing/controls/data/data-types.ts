@@ -36,6 +36,10 @@ export type RecordsByTopic = Readonly<Record<string, readonly (RecordToProduce |
 /** The initial records of a topic, together with the format and schema options of `produce`. */
 export interface RecordsWithOptions extends WritingOptions {
   readonly records: readonly (RecordToProduce | string)[]
+  /** Gives the records the current time in place of their own, so that retention does not delete old ones. */
+  readonly newTimestamps?: boolean
+  /** Ignores the partitions that the records name, and chooses them by the key. */
+  readonly repartition?: boolean
 }
 
 /** Where a record was written. */

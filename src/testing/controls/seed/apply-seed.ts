@@ -14,6 +14,7 @@ import type { TopicRecords } from '../data/record-input.js'
 import type { Seed } from './seed.js'
 import { applyAccess, checkAccess } from './seed-access.js'
 import { needsRecords, writeRecords } from './seed-records.js'
+import { findWarnings } from './seed-warnings.js'
 
 export interface SeedTimeouts {
   /** The timeout for each step of applying a seed, such as waiting until enough brokers have started. */
@@ -28,14 +29,18 @@ const TIMEOUTS: SeedTimeouts = { stepMs: 120_000, leadersMs: 10_000 }
  * Validates a seed against the running cluster, then adds what is missing. Every step is idempotent, even if several
  * nodes run it at once. An invalid seed rejects with TypeError before anything changes. Only an incompatible schema is
  * detected later, during registration; by then, other schemas may have been registered.
+ *
+ * Warnings are logged. Those about expiring records are also returned, because an embedded broker logs nothing by
+ * default, and records that vanish after a while make a test flaky.
  */
 export async function applySeed(
   seed: Seed,
   brokers: () => readonly Broker[],
   registry: SchemaSupport['registry'],
   timeouts = TIMEOUTS,
-): Promise<void> {
-  if (seed.topics.length + seed.config.size + seed.users.length + seed.acls.length === 0 && !seed.schemas) return
+): Promise<string[]> {
+  if (seed.topics.length + seed.config.size + seed.users.length + seed.acls.length === 0 && !seed.schemas) return []
+  const expiries: string[] = []
   const title = seed.file === null ? 'creating topics and records' : `applying ${printable(seed.file)}`
   const begin = (timeoutMs: Millis): Operation => new Operation(title, brokers, { timeoutMs })
   await begin(timeouts.stepMs).run(async operation => {
@@ -63,9 +68,15 @@ export async function applySeed(
     const stillMissing = new Set(await missingRecords(begin(timeouts.leadersMs), older))
     for (const input of missing) {
       const isNew = created.has(input.topic)
-      if (isNew || stillMissing.has(input)) await writeRecords(operation, input, isNew)
+      if (!isNew && !stillMissing.has(input)) continue
+      for (const { kind, message } of await findWarnings(operation, input)) {
+        warn(operation, message)
+        if (kind === 'expiry') expiries.push(message)
+      }
+      await writeRecords(operation, input, isNew)
     }
   })
+  return expiries
 }
 
 /**

@@ -20,6 +20,8 @@ const YAML_LENGTH_MAX = 4 * MIB
 /** The maximum length of a name. It stays below the 32767 bytes that a string in a Kafka request can hold. */
 const NAME_BYTES_MAX = 32_000
 const SECTIONS = ['topics', 'schemas', 'records', 'config', 'users', 'acls'] as const
+/** The options beside a topic's records that are numbers or booleans. */
+const TYPED_OPTION = /Version$|^(newTimestamps|repartition)$/
 const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId', 'cluster', 'host'] as const
 
 /** Parses and checks a seed file. Rejects with a TypeError that begins with 'path:line:column'. */
@@ -60,7 +62,7 @@ function formOf(path: Path): ScalarForm {
   if (section === 'acls') return field === 'cluster' ? 'value' : 'text'
   if (section !== 'records') return section === 'schemas' ? 'exact' : 'text'
   const inRecord = pathInRecord(path)
-  if (inRecord === undefined) return path.length > 3 ? 'exact' : /Version$/.test(`${field}`) ? 'value' : 'text'
+  if (inRecord === undefined) return path.length > 3 ? 'exact' : TYPED_OPTION.test(`${field}`) ? 'value' : 'text'
   const [name = '', ...inside] = inRecord
   if (/^(partition|timestamp|offset|\w+SchemaId)$/.test(`${name}`)) return 'value'
   if (name === 'key' || name === 'value') return inside.length === 0 ? 'content' : 'exact'

@@ -54,6 +54,8 @@ export interface SeedAcl {
   readonly place: Place
 }
 
+const ENTRY_FIELDS = ['records', 'newTimestamps', 'repartition', ...WRITING_FIELDS]
+
 type Sections = { readonly [N in keyof SeedOptions]?: unknown }
 
 /** Builds a seed from the start options `topics`, `schemas` and `records`. Rejects with TypeError if invalid. */
@@ -82,10 +84,15 @@ export function parseContent(
     if (!topics.has(topic)) topics.set(topic, parseTopic(topic, null, optionsPlace))
     const entry = unwrap(given)
     const hasOptions = kindOf(entry) === 'Object' && 'records' in (entry as object)
-    const { records: list, ...options } = hasOptions
-      ? optionsPlace.fields(entry, ['records', ...WRITING_FIELDS])
-      : { records: entry }
+    const fields = optionsPlace.fields(hasOptions ? entry : { records: entry }, ENTRY_FIELDS)
+    const { records: all, newTimestamps, repartition, ...options } = fields
     const place = hasOptions ? optionsPlace.at('records') : optionsPlace
+    const ignored = {
+      ...(optionsPlace.at('newTimestamps').flag(newTimestamps) && { timestamp: undefined }),
+      ...(optionsPlace.at('repartition').flag(repartition) && { partition: undefined }),
+    }
+    const strip = (record: unknown) => (kindOf(record) === 'Object' ? { ...(record as object), ...ignored } : record)
+    const list = newTimestamps || repartition ? place.list(all ?? []).map(strip) : all
     const mayHaveSchema = schemas !== undefined || hasAny(options, WRITING_FIELDS)
     return { topic, records: parseRecords(list ?? [], place, mayHaveSchema), place, options, optionsPlace }
   })

@@ -6,6 +6,7 @@ import { sum, unique } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { EMPTY_CONFIG } from '../../../config/layers.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
+import { describeRetention } from '../../../kafka-client/imports/topic-rules.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { BackupManifest } from '../format/manifest.js'
 import { readBatches, type SavedBatches } from '../format/read-batches.js'
@@ -29,6 +30,12 @@ export interface RestoreOptions extends BackupChoices, PlanChoices {
   readonly sharesLabel?: boolean
   readonly folder?: ClusterFolder | undefined
   readonly signal?: AbortSignal | undefined
+}
+
+export interface ExpiringTopic {
+  readonly name: string
+  /** The option and its value, for a message. */
+  readonly limit: string
 }
 
 export class Restore {
@@ -81,15 +88,19 @@ export class Restore {
     return sum(ofTopics.map(sum))
   }
 
-  /** Lists the topics that retention will trim soon after startup. The list may be incomplete before `run`. */
-  expiringTopics(nowMs: number): string[] {
-    const expiring = this.plan.topics.filter(({ name, options, partitions }) => {
+  /**
+   * Lists the topics that retention will trim soon after startup, each with the limit that it exceeds. The list may be
+   * incomplete before `run`.
+   */
+  expiringTopics(nowMs: number): ExpiringTopic[] {
+    return this.plan.topics.flatMap(({ name, options, partitions }) => {
       const { cleanupPolicy, retentionMs, retentionBytes } = topicConfigOf(this.#broker, options)
       const ageMs = nowMs + EXPIRY_MARGIN_MS - (this.#source.oldestMs.get(name) ?? Infinity)
       const isLarge = retentionBytes >= 0 && partitions.some(({ bytes }) => bytes > retentionBytes)
-      return cleanupPolicy.delete && (isLarge || (retentionMs >= 0 && ageMs > retentionMs))
+      const isOld = retentionMs >= 0 && ageMs > retentionMs
+      if (!cleanupPolicy.delete || !(isOld || isLarge)) return []
+      return { name, limit: isOld ? describeRetention(retentionMs) : `retention.bytes=${retentionBytes}` }
     })
-    return expiring.map(({ name }) => name)
   }
 
   /** Writes the nodes' directories. It reports progress by calling `onBytes` with the size of each chunk. */

@@ -103,6 +103,7 @@ test('a dry run tells all and writes nothing, and an unfinished restore neither 
   const data = join(folder.path, 'single')
   const dry = await ottla(['restore', source, '--data', data, '--dry-run'])
   assert.match(dry.text, /1 topic, 3 partitions, 1 group.*replication factor is 1 instead of 3.*old records of t\./s)
+  assert.match(dry.text, /retention.ms=604800000 \(7 days\).*--keep-old-records/)
   assert.deepEqual([dry.code, existsSync(data)], [0, false])
   const object = join(source, 'data', `${id}-1.batches`)
   renameSync(object, `${object}.away`)

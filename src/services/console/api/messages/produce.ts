@@ -2,6 +2,8 @@ import { isRetriable } from '#protocol/errors.js'
 import { HttpError } from '../../../../base/http.js'
 import { sum } from '../../../../base/lists.js'
 import { Failure } from '../../../../kafka-client/failure.js'
+import { KeyPlacement } from '../../../../kafka-client/imports/key-placement.js'
+import type { Topic } from '../../../../kafka-client/partitions.js'
 import { Producer } from '../../../../kafka-client/producer.js'
 import type { Transport } from '../../../../kafka-client/transport.js'
 import { wallTime } from '../../../../runtime/node/real-time.js'
@@ -11,7 +13,7 @@ import { HEADERS_MAX } from './batch-records.js'
 import { existingTopic } from './browsed-topic.js'
 import { editedRecord } from './edited-record.js'
 import { recordAt } from './one-record.js'
-import type { Position, ProduceRequest } from './types.js'
+import type { ProduceRequest, ProduceResult } from './types.js'
 
 /** Writes one message with the current time. */
 export async function produce(
@@ -19,7 +21,7 @@ export async function produce(
   name: string,
   request: ProduceRequest,
   lookup: SchemaLookup,
-): Promise<Position> {
+): Promise<ProduceResult> {
   expectParsable(request)
   const topic = await existingTopic(client, name, request.partition === undefined ? [] : [request.partition])
   const source = request.source && (await recordAt(client, request.source.topic, request.source))
@@ -38,7 +40,15 @@ export async function produce(
     if (!(error instanceof Failure) || !isRetriable(error.code)) throw error
     throw new HttpError(503, `The message may or may not have been written: ${error.message}`)
   })
-  return producer.lastWritten!
+  const misfit = findMisfit(topic, request, record.key)
+  return { ...producer.lastWritten!, ...(misfit !== null && { warning: misfit }) }
+}
+
+function findMisfit(topic: Topic, { partition, source, key: edited }: ProduceRequest, key: Uint8Array | null) {
+  if (partition === undefined) return null
+  // A key that returns to its own partition may have been put there by any client's partitioner.
+  const isInPlace = source?.topic === topic.name && source.partition === partition && edited === undefined
+  return new KeyPlacement(topic.partitions.length, isInPlace ? undefined : 'murmur2').add(key, partition)
 }
 
 /** Limits the total size of the key, value and headers that need parsing, because parsing blocks the thread. */

@@ -91,6 +91,11 @@ export interface ProduceRequest {
   readonly headers?: readonly { readonly name: string; readonly value: ContentInput | null }[] | undefined
 }
 
+export interface ProduceResult extends Position {
+  /** Present if the requested partition does not fit the key. */
+  readonly warning?: string
+}
+
 export type ExportFormat = 'jsonl' | 'csv'
 
 /** Exports all results of a search, ignoring `limit`. For CSV, `columns` replaces the default columns. */

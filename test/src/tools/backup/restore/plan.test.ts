@@ -71,9 +71,11 @@ test('records that retention would delete are announced, and can be kept', async
     mixed: { partitions: [{ batches: [data(0, ['a']), data(1, ['b'], { timestamp: THEN + 8 * DAY_MS })] }] },
   }
   const { restore } = await planned(topics)
-  assert.deepEqual(restore.expiringTopics(THEN + DAY_MS), ['large'])
+  const large = { name: 'large', limit: 'retention.bytes=10' }
+  const limit = 'retention.ms=604800000 (7 days)'
+  assert.deepEqual(restore.expiringTopics(THEN + DAY_MS), [large])
   await restore.run()
-  assert.deepEqual(restore.expiringTopics(THEN + 8 * DAY_MS), ['old', 'large', 'mixed'])
+  assert.deepEqual(restore.expiringTopics(THEN + 8 * DAY_MS), [{ name: 'old', limit }, large, { name: 'mixed', limit }])
   const kept = await planned(topics, { keepsOldRecords: true })
   assert.deepEqual(
     [kept.restore.expiringTopics(THEN + 99 * DAY_MS), kept.optionsOf('compacted')],

@@ -63,3 +63,16 @@ test('an error names the part and the field', async () => {
   await fails(400, /^value: it is empty/, call, { value: { ...edit, text: ' ' } })
   await fails(404, /^key: .*pay-key/, call, { key: edit })
 })
+
+test('a replayed message gets a new time and the partition of its key; another partition gives a warning', async () => {
+  await kafka.createTopics({ dead: { config: { 'retention.ms': -1 } }, wide: 3 })
+  await kafka.produce('dead', { key: 'ben', value: 'a', timestamp: 5 })
+  const send = (request: object) => ok('POST /messages?topic=wide', request)
+  const source = { topic: 'dead', partition: 0, offset: 0 }
+  const [{ partition } = assert.fail()] = await kafka.produce('wide', { key: 'ben', value: 'b' })
+  assert.deepEqual(await send({ source }), { partition, offset: 1 })
+  assert.ok((await ok(`GET /message?topic=wide&partition=${partition}&offset=1`)).timestamp > 5)
+  assert.deepEqual(await send({ source, partition }), { partition, offset: 2 })
+  const { warning } = await send({ source, partition: (partition + 1) % 3 })
+  assert.match(warning, new RegExp(`sends it to partition ${partition}.*loses its order`))
+})
