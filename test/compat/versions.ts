@@ -19,6 +19,9 @@ export const versions = {
   testcontainersNode: '12.2.0',
   testcontainersJava: '2.0.5',
   confluentKafka: '2.16.1',
+  botocore: '1.45.8',
+  awsS3Client: '3.1194.0',
+  awsStsClient: '3.1193.0',
   pytest: '9.2.0',
   /** The launcher of JUnit 5.14. */
   junitPlatform: '1.14.3',

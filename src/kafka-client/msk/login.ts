@@ -5,7 +5,9 @@
 
 import { Deadline, Retry } from '../../base/retry.js'
 import type { ConfigMap } from '../../config/layers.js'
-import { readAwsSettings, readProfile, type Variables } from '../../object-store/s3/aws-settings.js'
+import type { Variables } from '../../object-store/s3/aws-profile.js'
+import { parseRegion } from '../../object-store/s3/aws-regions.js'
+import { createHttpClient, readAwsSettings } from '../../object-store/s3/aws-settings.js'
 import { CredentialCache } from '../../object-store/s3/credential-cache.js'
 import {
   type AwsCredentials,
@@ -13,14 +15,14 @@ import {
   findCredentials,
   signRequest,
 } from '../../object-store/s3/credential-sources.js'
-import { HttpClient } from '../../object-store/s3/http-client.js'
+import { Proxies } from '../../object-store/s3/proxies.js'
 import type { S3Error } from '../../object-store/s3/s3-error.js'
 import type { ClientMechanism, SaslPorts } from '../../security/sasl/mechanism.js'
 import { oauthClient } from '../../security/sasl/oauth/exchange.js'
 import { REGION_OPTION } from './properties.js'
 import { CREDENTIALS_OPTION, checkedRegion, type IamSettings, readIamSettings } from './settings.js'
 
-const BROKER_HOST = /\.kafka(?:-[a-z]+)?\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:amazonaws\.com(?:\.cn)?|(?:api|on)\.aws)\.?$/
+const BROKER_HOST = /\.kafka(?:-[a-z]+)?\.([a-z]+(?:-[a-z]+)+-\d+)\.(.+?)\.?$/
 /** Timeouts for loading credentials. They are below the 10 s login timeout, so the user sees the real cause. */
 const IDLE_MS = 4000
 const RETRY_MS = 5000
@@ -32,10 +34,9 @@ export function iamMechanism(properties: ConfigMap, ports: SaslPorts, variables:
   const wallTime = () => ports.clock.wallTime()
   let cache: CredentialCache | undefined
   const newToken = async (host: string) => {
-    const region =
-      settings.region ?? BROKER_HOST.exec(host.toLowerCase())?.[1] ?? (await defaultRegion(settings, variables))
+    const region = settings.region ?? regionInHost(host) ?? (await defaultRegion(settings, variables))
     cache ??= new CredentialCache(() => loadCredentials(settings, settings.stsRegion ?? region, variables), wallTime)
-    return signToken(await cache.get(), region, wallTime())
+    return signToken(await cache.get(), parseRegion(region).name, wallTime())
   }
   return {
     name: 'OAUTHBEARER',
@@ -45,9 +46,14 @@ export function iamMechanism(properties: ConfigMap, ports: SaslPorts, variables:
   }
 }
 
+function regionInHost(host: string): string | undefined {
+  const [, region = '', ending = ''] = BROKER_HOST.exec(host.toLowerCase()) ?? []
+  const { domain, dualStackDomain } = parseRegion(region)
+  return [domain, dualStackDomain, 'on.aws'].includes(ending) ? region : undefined
+}
+
 async function defaultRegion({ source }: IamSettings, variables: Variables): Promise<string> {
-  const given =
-    variables.AWS_REGION || variables.AWS_DEFAULT_REGION || (await readProfile(source, variables)).get('region')
+  const given = (await readAwsSettings(source, variables)).region?.value
   const region = checkedRegion(given, 'AWS_REGION, AWS_DEFAULT_REGION or the AWS profile')
   if (region !== undefined) return region
   throw new Error(`the host name has no AWS region. Give it with --msk-iam REGION, ${REGION_OPTION} or AWS_REGION`)
@@ -55,13 +61,13 @@ async function defaultRegion({ source }: IamSettings, variables: Variables): Pro
 
 async function loadCredentials(settings: IamSettings, region: string, variables: Variables): Promise<AwsCredentials> {
   const { source: location, role, retriesMax, backOffMsMax } = settings
-  const { authorities, proxies } = await readAwsSettings({ ...location, region }, variables)
-  const client = new HttpClient(IDLE_MS, authorities, proxies)
+  const proxies = new Proxies(variables, undefined)
+  const client = await createHttpClient(await readAwsSettings(location, variables), proxies, IDLE_MS)
   const instanceAdvice = `set ${CREDENTIALS_OPTION}=instance in the command config`
   const context = { location, variables, region, client, instanceAdvice }
   const retry = new Retry(new Deadline(RETRY_MS), {
     backOff: { firstMs: Math.min(FIRST_BACK_OFF_MS, backOffMsMax), factor: 2, maxMs: backOffMsMax },
-    isTemporary: error => (error as S3Error).kind === 'unavailable',
+    isTemporary: error => (error as S3Error).isTemporary,
     attemptsMax: retriesMax + 1,
   })
   const attempt = async () => {

@@ -62,7 +62,7 @@ export function readIamSettings(properties: ConfigMap, ports: SaslPorts): IamSet
 }
 
 export function checkedRegion(region: string | undefined, source: string): string | undefined {
-  if (region === undefined || /^[a-z]+(-[a-z]+)+-\d+$/.test(region)) return region
+  if (region === undefined || /^[a-z]+(-[a-z]+)+-\d+(-fips)?$/.test(region)) return region
   throw new Error(`${source} must name a region such as eu-west-1`)
 }
 

@@ -3,12 +3,15 @@ import { Limiter } from '#storage/queue/limiter.js'
 import { yieldToOthers } from '../../base/concurrency.js'
 import { Deadline, Retry } from '../../base/retry.js'
 import type { BucketLocation } from '../../config/tiering/store-url.js'
-import { dateOf, wallTime } from '../../runtime/node/real-time.js'
+import { wallTime } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import { type AwsSettings, domainOf, readAwsSettings, type Variables } from './aws-settings.js'
+import { type AwsEndpoint, configuredRegion, resolveBucket } from './aws-endpoints.js'
+import type { Variables } from './aws-profile.js'
+import { type AwsSettings, createHttpClient, readAwsSettings } from './aws-settings.js'
 import { CredentialCache } from './credential-cache.js'
-import { type AwsCredentials, findCredentials, signRequest } from './credential-sources.js'
-import { type HttpAnswer, HttpClient, type OutgoingRequest } from './http-client.js'
+import { type AwsCredentials, findClockOffset, findCredentials, signRequest } from './credential-sources.js'
+import type { HttpAnswer, HttpClient, OutgoingRequest } from './http-client.js'
+import { Proxies } from './proxies.js'
 import { asS3Error, errorOfAnswer, S3Error } from './s3-error.js'
 import { parseXml, textAt, type XmlElement } from './xml.js'
 
@@ -35,6 +38,8 @@ interface Connection {
   readonly settings: AwsSettings
   readonly http: HttpClient
   readonly credentials: CredentialCache
+  /** Is replaced when the server corrects the configured region. */
+  endpoint: AwsEndpoint
 }
 
 /** The credentials, region and clock correction with which a request was signed. */
@@ -47,8 +52,6 @@ interface Signing {
 const READS_MAX = 64
 const CHANGES_MAX = 32
 const PAUSE_MS_MAX: Millis = 5000
-/** We compensate for clock skew above this threshold. S3 rejects 15 minutes of skew, and some servers 5. */
-const SKEW_MS: Millis = 240_000
 const KEY_ERRORS = /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)/
 
 /** Signs, sends and retries the requests to one bucket. */
@@ -61,9 +64,7 @@ export class BucketClient {
   readonly #changes = new Limiter(CHANGES_MAX)
   readonly #signingKeys = new Map<string, ArrayBuffer>()
   #connection: Promise<Connection> | null = null
-  /** The bucket's region, once the server has corrected the configured one. */
-  #region: string | null = null
-  /** The server's time minus ours. Stays 0 until a rejected request reveals a skew above SKEW_MS. */
+  /** The server's time minus ours. Stays 0 until a rejected request reveals a large skew. */
   #clockOffsetMs: Millis = 0
 
   constructor(location: BucketLocation, variables: Variables, limits: S3Limits) {
@@ -83,7 +84,7 @@ export class BucketClient {
     const jitter = 0.5 + Math.random()
     const retry = new Retry(new Deadline(retryMs), {
       backOff: { firstMs: backOffMs * jitter, factor: 2, maxMs: PAUSE_MS_MAX * jitter },
-      isTemporary: error => !signal.aborted && (error as S3Error).kind === 'unavailable',
+      isTemporary: error => !signal.aborted && (error as S3Error).isTemporary,
       attemptsMax: request.attemptsMax ?? attemptsMax,
       signal,
     })
@@ -106,31 +107,29 @@ export class BucketClient {
 
   /** Reads the settings and creates the HTTP client on first use. A failure is not cached. */
   #connect(): Promise<Connection> {
-    this.#connection ??= readAwsSettings(this.#location, this.#variables).then(
-      settings => {
-        const http = new HttpClient(this.#limits.idleMs, settings.authorities, settings.proxies)
-        const context = { location: this.#location, variables: this.#variables, region: settings.region, client: http }
-        const serverTime = (): Millis => wallTime() + this.#clockOffsetMs
-        return { settings, http, credentials: new CredentialCache(() => findCredentials(context), serverTime) }
-      },
-      error => {
-        this.#connection = null
-        throw error
-      },
-    )
+    this.#connection ??= this.#createConnection().catch(error => {
+      this.#connection = null
+      throw error
+    })
     return this.#connection
+  }
+
+  async #createConnection(): Promise<Connection> {
+    const [location, variables] = [this.#location, this.#variables]
+    const settings = await readAwsSettings(location, variables)
+    const endpoint = resolveBucket(location, settings)
+    const http = await createHttpClient(settings, new Proxies(variables, location.proxy), this.#limits.idleMs)
+    const context = { location, variables, region: configuredRegion(location, settings), client: http }
+    const serverTime = (): Millis => wallTime() + this.#clockOffsetMs
+    return { settings, endpoint, http, credentials: new CredentialCache(() => findCredentials(context), serverTime) }
   }
 
   async #attempt<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
     const connection = await this.#connect()
     signal.throwIfAborted()
     const credentials = await connection.credentials.get()
-    const signing = {
-      credentials,
-      region: this.#region ?? connection.settings.region,
-      clockOffsetMs: this.#clockOffsetMs,
-    }
-    const url = buildUrl(this.#location, connection.settings.endpoint, signing.region, request)
+    const signing = { credentials, region: connection.endpoint.region, clockOffsetMs: this.#clockOffsetMs }
+    const url = buildUrl(connection.endpoint, request)
     const answer = await connection.http.send(
       { ...request, url, headers: await this.#sign(request, url, signing) },
       signal,
@@ -139,7 +138,7 @@ export class BucketClient {
     const error = errorOfAnswer(answer, [credentials.secretAccessKey, credentials.sessionToken])
     const isCorrected =
       error.kind === 'refused' &&
-      (this.#correct(answer, signing) ||
+      (this.#correct(connection, answer, signing) ||
         (KEY_ERRORS.test(error.code) && (await connection.credentials.replace(credentials))))
     throw isCorrected ? new S3Error('unavailable', error.message, error.code) : error
   }
@@ -159,15 +158,14 @@ export class BucketClient {
   }
 
   /** Corrects our region and clock offset from an error response. Returns whether either was wrong. */
-  #correct({ status, headers, body }: HttpAnswer, used: Signing): boolean {
+  #correct(connection: Connection, { status, headers, body }: HttpAnswer, used: Signing): boolean {
     if (![301, 307, 400, 403].includes(status)) return false
     const region = String(headers['x-amz-bucket-region'] ?? textAt(parseXml(body.toString()), 'Region'))
     const isOtherRegion = region !== used.region && /^[\w-]{1,64}$/.test(region)
-    if (isOtherRegion) this.#region = region
-    const offsetMs = dateOf(headers.date ?? '').getTime() - wallTime()
-    const isOtherTime = Math.abs(offsetMs - used.clockOffsetMs) > SKEW_MS
-    if (isOtherTime) this.#clockOffsetMs = offsetMs
-    return isOtherRegion || isOtherTime
+    if (isOtherRegion) connection.endpoint = resolveBucket(this.#location, connection.settings, region)
+    const offsetMs = findClockOffset(headers.date, used.clockOffsetMs)
+    if (offsetMs !== null) this.#clockOffsetMs = offsetMs
+    return isOtherRegion || offsetMs !== null
   }
 }
 
@@ -190,21 +188,10 @@ export function parseDocument(answer: HttpAnswer, name: string): XmlElement {
   )
 }
 
-export function buildUrl(
-  { bucket, isPathStyle }: BucketLocation,
-  endpoint: string | undefined,
-  region: string,
-  { key, query = {} }: Pick<S3Request<unknown>, 'key' | 'query'>,
-): URL {
-  const { protocol, host, pathname } = new URL(endpoint ?? `https://s3.${region}.${domainOf(region)}`)
-  // Bucket names with a dot go into the path, because AWS's wildcard certificate does not cover them.
-  const inPath = isPathStyle ?? (endpoint !== undefined || !/^[a-z0-9-]{3,63}$/.test(bucket))
-  const parts = [...(inPath ? [bucket] : []), ...(key?.split('/') ?? [])]
-  const path = `${pathname.replace(/\/$/, '')}/${parts.map(encoded).join('/')}`
+export function buildUrl({ url }: AwsEndpoint, { key, query = {} }: Pick<S3Request<unknown>, 'key' | 'query'>): URL {
+  const path = key === undefined ? url : `${url.replace(/\/$/, '')}/${key.split('/').map(encoded).join('/')}`
   const search = Object.entries(query).map(([name, value]) => `${name}=${encoded(value)}`)
-  return new URL(
-    `${protocol}//${inPath ? '' : `${bucket}.`}${host}${path}${search.length > 0 ? '?' : ''}${search.join('&')}`,
-  )
+  return new URL(`${path}${search.length > 0 ? '?' : ''}${search.join('&')}`)
 }
 
 /** Percent-encodes text exactly as AWS signatures do, so that the server computes the same signature. */

@@ -1,17 +1,11 @@
 import { AwsV4Signer } from 'aws4fetch'
-import { type AccessKey, expectEndpoint } from '../../config/tiering/store-url.js'
+import type { AccessKey } from '../../config/tiering/store-url.js'
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import {
-  type AwsLocation,
-  domainOf,
-  expectSetting,
-  type Profile,
-  readProfile,
-  readText,
-  type Variables,
-} from './aws-settings.js'
-import type { HttpClient, OutgoingRequest } from './http-client.js'
+import { resolveInstanceService, resolveSts } from './aws-endpoints.js'
+import { type Profile, readProfile, type Variables } from './aws-profile.js'
+import { type AwsLocation, readAwsSettings, readText } from './aws-settings.js'
+import type { HttpAnswer, HttpClient } from './http-client.js'
 import { asS3Error, errorOfAnswer, S3Error } from './s3-error.js'
 import { parseXml, textAt } from './xml.js'
 
@@ -36,11 +30,12 @@ export interface IamRole {
 }
 
 const CONTAINER_SERVICE = 'http://169.254.170.2'
-const INSTANCE_SERVICE = 'http://169.254.169.254'
 /** The only hosts that may get a container's token without TLS: loopback, and the ECS and EKS agents. */
 const LOCAL_HOSTS = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\]|169\.254\.170\.(2|23)|\[fd00:ec2::23\])$/
-const UNSUPPORTED_SETTINGS = ['credential_process', 'sso_session', 'sso_start_url']
+const UNSUPPORTED_SETTINGS = ['credential_process', 'sso_session', 'sso_start_url', 'sso_role_name', 'login_session']
 const CHAINED_ROLES_MAX = 5
+/** We compensate for clock skew above this threshold. AWS rejects 15 minutes of skew, and some servers 5. */
+const SKEW_MS: Millis = 240_000
 
 /** Loads credentials from the first configured source. We never fall back, as that could change our identity. */
 export async function findCredentials(context: CredentialContext): Promise<AwsCredentials> {
@@ -52,7 +47,7 @@ export async function findCredentials(context: CredentialContext): Promise<AwsCr
     const tokenFile = variables.AWS_WEB_IDENTITY_TOKEN_FILE
     if (tokenFile) return fromWebIdentity(context, tokenFile, variables.AWS_ROLE_ARN, variables.AWS_ROLE_SESSION_NAME)
   }
-  const found = await fromProfile(context, await readProfile(location, variables))
+  const found = await fromProfile(context, await readProfile(location.profile, variables))
   if (found !== null) return found
   if (variables.AWS_CONTAINER_CREDENTIALS_RELATIVE_URI || variables.AWS_CONTAINER_CREDENTIALS_FULL_URI) {
     return fromContainer(context)
@@ -66,7 +61,11 @@ export async function findCredentials(context: CredentialContext): Promise<AwsCr
 
 function fromVariables(variables: Variables): AwsCredentials {
   const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = variables
-  const key = { accessKeyId, secretAccessKey, sessionToken: variables.AWS_SESSION_TOKEN }
+  const key = {
+    accessKeyId,
+    secretAccessKey,
+    sessionToken: variables.AWS_SESSION_TOKEN || variables.AWS_SECURITY_TOKEN,
+  }
   return checked('AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', key)
 }
 
@@ -87,18 +86,21 @@ async function fromProfile(context: CredentialContext, profile: Profile, depth =
     const role = { arn, session: profile.get('role_session_name'), externalId: profile.get('external_id') }
     return assumeRole(context, await sourceOfRole(context, profile, depth), role)
   }
-  if (!hasKey) return null
+  if (!hasKey && !profile.has('aws_secret_access_key')) return null
   return checked('the profile', {
     accessKeyId: profile.get('aws_access_key_id'),
     secretAccessKey: profile.get('aws_secret_access_key'),
-    sessionToken: profile.get('aws_session_token'),
+    sessionToken: profile.get('aws_session_token') ?? profile.get('aws_security_token'),
   })
 }
 
 async function sourceOfRole(context: CredentialContext, profile: Profile, depth: number): Promise<AwsCredentials> {
   const [name, source] = [profile.get('source_profile'), profile.get('credential_source')]
+  if (name !== undefined && source !== undefined) {
+    throw new S3Error('refused', 'an AWS profile cannot have both source_profile and credential_source')
+  }
   if (name !== undefined && depth < CHAINED_ROLES_MAX) {
-    const found = await fromProfile(context, await readProfile({ profile: name }, context.variables), depth + 1)
+    const found = await fromProfile(context, await readProfile(name, context.variables), depth + 1)
     if (found !== null) return found
   } else if (source === 'Environment') return fromVariables(context.variables)
   else if (source === 'EcsContainer') return fromContainer(context)
@@ -120,22 +122,34 @@ export function signRequest(
   return new AwsV4Signer({ ...request, ...key, datetime: time.replace(/[:-]|\.\d+/g, '') }).sign()
 }
 
+/** Returns a server's time minus ours, from its Date header, or null if the offset `usedMs` is close enough. */
+export function findClockOffset(date: string | undefined, usedMs: Millis): Millis | null {
+  const offsetMs = dateOf(date ?? '').getTime() - wallTime()
+  return Math.abs(offsetMs - usedMs) > SKEW_MS ? offsetMs : null
+}
+
 /** Assumes an IAM role. The session name is constant, so that re-authentication keeps the same principal. */
 export async function assumeRole(
   context: CredentialContext,
   own: AwsCredentials,
   role: IamRole,
 ): Promise<AwsCredentials> {
-  const request = stsRequest(context, {
+  const { request, region } = await stsRequest(context, {
     Action: 'AssumeRole',
     RoleArn: role.arn,
     RoleSessionName: role.session || 'ottla',
     ...(role.externalId === undefined ? {} : { ExternalId: role.externalId }),
   })
-  const unsigned = { ...request, url: request.url.href, body: request.body.toString() }
-  const { headers } = await signRequest(own, wallTime(), { ...unsigned, service: 'sts', region: context.region })
-  const signed = { ...request, headers: Object.fromEntries(headers) }
-  return fromStsAnswer(await ask(context, 'STS', signed, own.sessionToken), 'AssumeRoleResult')
+  const unsigned = { ...request, url: request.url.href, body: request.body.toString(), service: 'sts', region }
+  const send = async (clockOffsetMs: Millis) => {
+    const { headers } = await signRequest(own, wallTime() + clockOffsetMs, unsigned)
+    return context.client.send({ ...request, headers: Object.fromEntries(headers) })
+  }
+  const answer = send(0).then(first => {
+    const offsetMs = first.status === 200 ? null : findClockOffset(first.headers.date, 0)
+    return offsetMs === null ? first : send(offsetMs)
+  })
+  return fromStsAnswer(await readAnswer('STS', answer, own.sessionToken), 'AssumeRoleResult')
 }
 
 async function fromWebIdentity(
@@ -147,26 +161,26 @@ async function fromWebIdentity(
   if (!role) throw new S3Error('refused', 'a web identity needs AWS_ROLE_ARN, or role_arn in its profile')
   // Read the file each time, because the platform replaces the token before it expires.
   const token = (await readText(tokenFile, 'the web identity token')).trim()
-  const request = stsRequest(context, {
+  if (token === '') throw retriedRefusal('the file of the web identity token is empty')
+  const { request } = await stsRequest(context, {
     Action: 'AssumeRoleWithWebIdentity',
     RoleArn: role,
     RoleSessionName: session || 'ottla',
     WebIdentityToken: token,
   })
-  return fromStsAnswer(await ask(context, 'STS', request, token), 'AssumeRoleWithWebIdentityResult')
+  return fromStsAnswer(await readAnswer('STS', context.client.send(request), token), 'AssumeRoleWithWebIdentityResult')
 }
 
-function stsRequest({ variables, region }: CredentialContext, fields: Readonly<Record<string, string>>) {
-  const endpoint =
-    variables.AWS_ENDPOINT_URL_STS || variables.AWS_ENDPOINT_URL || `https://sts.${region}.${domainOf(region)}`
-  expectSetting(() => expectEndpoint(endpoint, 'the endpoint of STS'))
+async function stsRequest(context: CredentialContext, fields: Readonly<Record<string, string>>) {
+  const { url, region } = resolveSts(await readAwsSettings(context.location, context.variables), context.region)
   const form = new URLSearchParams({ ...fields, Version: '2011-06-15' })
   const headers = { 'content-type': 'application/x-www-form-urlencoded' }
-  return { method: 'POST', url: new URL(endpoint), headers, body: Buffer.from(form.toString()) }
+  return { request: { method: 'POST', url: new URL(url), headers, body: Buffer.from(form.toString()) }, region }
 }
 
 function fromStsAnswer(text: string, result: string): AwsCredentials {
   const answer = parseXml(text)
+  if (answer === null) throw retriedRefusal('the answer of STS is not complete XML')
   const field = (name: string): string => textAt(answer, result, 'Credentials', name)
   const key = { accessKeyId: field('AccessKeyId'), secretAccessKey: field('SecretAccessKey') }
   return checked('the answer of STS', { ...key, sessionToken: field('SessionToken') }, field('Expiration'))
@@ -188,19 +202,21 @@ async function fromContainer(context: CredentialContext): Promise<AwsCredentials
   )?.trim()
   const source = 'the credential service of the container'
   const request = { method: 'GET', url, headers: token ? { authorization: token } : {}, isDirect: true }
-  return fromJson(source, await ask(context, source, request, token))
+  return fromJson(source, await readAnswer(source, context.client.send(request), token))
 }
 
 async function fromInstance(context: CredentialContext): Promise<AwsCredentials> {
-  const { variables } = context
-  if (variables.AWS_EC2_METADATA_DISABLED?.toLowerCase() === 'true') {
+  const settings = await readAwsSettings(context.location, context.variables)
+  if (settings.enabled('AWS_EC2_METADATA_DISABLED')) {
     throw new S3Error('refused', 'the credentials of the instance are asked for, but AWS_EC2_METADATA_DISABLED is true')
   }
-  const endpoint = variables.AWS_EC2_METADATA_SERVICE_ENDPOINT || INSTANCE_SERVICE
-  expectSetting(() => expectEndpoint(endpoint, 'AWS_EC2_METADATA_SERVICE_ENDPOINT'))
+  const endpoint = resolveInstanceService(settings)
   const source = 'the instance metadata service'
   const call = (method: string, path: string, headers: Record<string, string>): Promise<string> =>
-    ask(context, source, { method, url: new URL(`/latest/${path}`, endpoint), headers, isDirect: true })
+    readAnswer(
+      source,
+      context.client.send({ method, url: new URL(`/latest/${path}`, endpoint), headers, isDirect: true }),
+    )
   const token = await call('PUT', 'api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '60' })
   const headers = { 'x-aws-ec2-metadata-token': token.trim() }
   const roles = 'meta-data/iam/security-credentials/'
@@ -208,20 +224,27 @@ async function fromInstance(context: CredentialContext): Promise<AwsCredentials>
   return fromJson(source, await call('GET', roles + role, headers))
 }
 
-async function ask(
-  context: CredentialContext,
-  source: string,
-  request: OutgoingRequest,
-  secret?: string,
-): Promise<string> {
+/**
+ * Returns the body of a successful answer. Like AWS's SDKs, we retry two kinds of refusal. STS answers
+ * InvalidIdentityToken also when it cannot fetch the issuer's keys. The service of a container or instance may answer
+ * with any status while it does not yet know a new pod, token or role.
+ */
+async function readAnswer(source: string, pending: Promise<HttpAnswer>, secret?: string): Promise<string> {
   try {
-    const answer = await context.client.send(request)
+    const answer = await pending
     if (answer.status !== 200) throw errorOfAnswer(answer, [secret])
     return answer.body.toString()
   } catch (error) {
-    const { kind, message } = asS3Error(error)
-    throw new S3Error(kind === 'unavailable' ? kind : 'refused', `no credentials from ${source}: ${message}`)
+    const { kind, message, code } = asS3Error(error)
+    const text = `no credentials from ${source}: ${message}`
+    if (kind === 'unavailable') throw new S3Error(kind, text)
+    throw source !== 'STS' || code === 'InvalidIdentityToken' ? retriedRefusal(text) : new S3Error('refused', text)
   }
+}
+
+/** The caller's next attempt loads the credentials from the start, so it also reads the token file again. */
+function retriedRefusal(message: string): S3Error {
+  return new S3Error('refused', message, '', true)
 }
 
 function fromJson(source: string, text: string): AwsCredentials {
@@ -231,6 +254,7 @@ function fromJson(source: string, text: string): AwsCredentials {
   } catch {
     // Drop the parser's error, because it would quote text that may have secrets.
   }
+  if (!fields.AccessKeyId) throw retriedRefusal(`the answer of ${source} has no key`)
   const key = { accessKeyId: fields.AccessKeyId, secretAccessKey: fields.SecretAccessKey, sessionToken: fields.Token }
   return checked(`the answer of ${source}`, key, fields.Expiration)
 }

@@ -10,7 +10,7 @@ import type { BucketLocation } from '../../config/tiering/store-url.js'
 import { lookUpAllAddresses } from '../../runtime/node/name-lookups.js'
 import { now, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { Variables } from './aws-settings.js'
+import type { Variables } from './aws-profile.js'
 import { S3Error } from './s3-error.js'
 
 export interface HttpProxy {

@@ -3,22 +3,26 @@ import type { StoreFailureKind } from '../object-store.js'
 import type { HttpAnswer } from './http-client.js'
 import { parseXml, textAt } from './xml.js'
 
-/** The error of one request attempt. Only errors of kind 'unavailable' are retried. */
+/** The error of one request attempt. */
 export class S3Error extends Error {
   readonly kind: StoreFailureKind
   /** The S3 error code, such as NoSuchKey, or '' if there is none. */
   readonly code: string
+  /** Whether to retry. Some refusals are retried too, and remain refusals if all attempts fail. */
+  readonly isTemporary: boolean
 
-  constructor(kind: StoreFailureKind, message: string, code = '') {
+  constructor(kind: StoreFailureKind, message: string, code = '', isTemporary = kind === 'unavailable') {
     super(message)
     this.kind = kind
     this.code = code
+    this.isTemporary = isTemporary
   }
 }
 
-/** The S3 error codes that are worth a retry, whatever the HTTP status is. */
+/** The error codes of S3 and STS that are worth a retry, whatever the HTTP status is. */
 const PASSING = [
   /^(InternalError|ServiceUnavailable|SlowDown|Throttl|RequestTimeout|IDPCommunicationError)/,
+  /^(RequestThrottled|EC2Throttled|TooManyRequests|(Request|Bandwidth)?LimitExceeded|PriorRequestNotComplete)/,
   /^KMS\.(Throttling|KMSInternal|DependencyTimeout|KeyUnavailable)/,
   /^(OperationAborted|ConditionalRequestConflict|BadDigest|InvalidDigest|IncompleteBody)$/,
 ]

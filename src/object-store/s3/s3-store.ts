@@ -8,7 +8,7 @@ import {
   type UnfinishedUpload,
 } from '../object-store.js'
 import { StoreCalls } from '../store-calls.js'
-import type { Variables } from './aws-settings.js'
+import type { Variables } from './aws-profile.js'
 import { BucketClient, type S3Limits } from './bucket-client.js'
 import { abortUpload, deleteObjects } from './deletions.js'
 import { getObject, readRange } from './downloads.js'

@@ -1,4 +1,7 @@
-/** `npm run compat -- object-store [SERVER...]`: runs the contract of object stores on real S3 servers. */
+/**
+ * `npm run compat -- object-store [SERVER...] [sdks [--write]]`: runs the contract of object stores on real S3 servers.
+ * The part `sdks` checks the recorded endpoints of AWS's SDKs, and --write records them again.
+ */
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -13,8 +16,9 @@ import { allOf, failsAs, keysIn, STORE_CONTRACT } from '../../support/stores/sto
 import { eventually } from '../../support/wait.js'
 import { PrintedResults } from '../printed-results.js'
 import { check, type SuiteContext } from '../suite.js'
+import { checkSdkAnswers } from './aws-sdks.js'
 import { PROTECTED_BUCKETS } from './protected-buckets.js'
-import { S3_SERVERS, type S3Server, type S3ServerName, startS3Server } from './servers.js'
+import { S3_SERVERS, type S3Server, startS3Server } from './servers.js'
 import { startStoreProxy } from './store-proxy.js'
 
 const ONE = Buffer.from('1')
@@ -110,11 +114,16 @@ const CHECKS: Readonly<Record<string, (server: S3Server, store: ObjectStore) => 
 
 /** Returns the exit status. */
 export async function objectStoreMain(args: readonly string[]): Promise<number> {
-  const unknown = args.find(name => !S3_SERVERS.includes(name as S3ServerName))
-  if (unknown !== undefined) throw new Error(`${unknown} is not one of the servers ${S3_SERVERS.join(', ')}`)
+  const allowed = [...S3_SERVERS, 'sdks', '--write']
+  const unknown = args.find(name => !allowed.includes(name))
+  if (unknown !== undefined) throw new Error(`${unknown} is not one of ${allowed.join(', ')}`)
+  const isChosen = (name: string): boolean => args.length === 0 || args.includes(name)
   const results = new PrintedResults()
   const context: SuiteContext = { bootstrap: '', prefix: '', match: '', report: results.report }
-  for (const name of args.length > 0 ? (args as S3ServerName[]) : S3_SERVERS) {
+  if (isChosen('sdks')) {
+    await check(context, "AWS's SDKs choose the recorded endpoints", () => checkSdkAnswers(args.includes('--write')))
+  }
+  for (const name of S3_SERVERS.filter(isChosen)) {
     const server = await startS3Server(name)
     const run = (behaviour: string, body: (store: ObjectStore) => Promise<void>): Promise<void> =>
       check(context, `${name} ${behaviour}`, async () => {

@@ -9,8 +9,10 @@ import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { saslPorts } from '#src/kafka-client/dial-security.js'
 import { iamMechanism, signToken } from '#src/kafka-client/msk/login.js'
+import { answerError } from '../../../support/stores/mock-s3.js'
 import { testFolder } from '../../cli/admin/folder.js'
 import { commandsFor, numbered } from '../../cli/admin/run.js'
+import { mockBucket, mockNames } from '../../object-store/s3/support.js'
 import { checkLogin, SECRET, serveIam, signatureOf } from './iam-gateway.js'
 
 const { path, file } = testFolder()
@@ -93,6 +95,8 @@ test('the region comes from the option, the host name, the variables or the AWS 
   assert.equal((await loginWith('', { 'sasl.aws.region': 'ap-south-1' })()).region, 'ap-south-1')
   assert.equal((await login()).region, 'eu-west-1')
   assert.equal((await login('boot-x.c1.kafka-serverless.cn-north-1.amazonaws.com.cn')).region, 'cn-north-1')
+  assert.equal((await login('b-1.x.c1.kafka.eusc-de-east-1.amazonaws.eu')).region, 'eusc-de-east-1')
+  assert.equal((await loginWith('', {}, { AWS_REGION: 'fips-us-west-2' })('localhost')).region, 'us-west-2')
   assert.equal((await login('localhost')).region, 'us-east-2')
   assert.equal((await loginWith('awsProfileName=dev')('localhost')).region, 'sa-east-1')
   await assert.rejects(loginWith('')('localhost'), /no AWS region/)
@@ -124,6 +128,17 @@ test('each login has a new token, and a role is assumed again when it has expire
   }
   await assert.rejects(loginWith('awsRoleArn=busy awsMaxRetries="1" awsMaxBackOffTimeMs="1"')(), /from STS/)
   assert.equal(stsCalls, 4)
+})
+
+test('a login asks the STS of a services section, and repeats InvalidIdentityToken', async context => {
+  mockNames(context)
+  const { mock } = await mockBucket(context)
+  mock.intercept = (_request, answer) => answerError(answer, 400, 'InvalidIdentityToken')
+  const profile = `[profile pod]\nrole_arn=r\nweb_identity_token_file=${file('token', 'jwt')}\nservices=own`
+  const config = file('services', `${profile}\n[services own]\nsts=\n endpoint_url=${mock.endpoint}`)
+  const variables = { AWS_ENDPOINT_URL_STS: '', AWS_CONFIG_FILE: config }
+  await assert.rejects(loginWith('awsProfileName=pod awsMaxRetries="1"', {}, variables)(), /InvalidIdentityToken/)
+  assert.equal(mock.requests.length, 2)
 })
 
 test('settings that would have no effect are refused', async () => {

@@ -9,6 +9,10 @@ import { KEY, mockBucket, signerOf } from './support.js'
 const jsonKey = (id: string): string =>
   JSON.stringify({ AccessKeyId: id, SecretAccessKey: 's', Token: 'token', Expiration: '2999-01-01T00:00:00Z' })
 
+const stsKey = (action: string, id: string): string =>
+  `<R><${action}Result><Credentials><AccessKeyId>${id}</AccessKeyId><SecretAccessKey>s</SecretAccessKey>` +
+  `</Credentials></${action}Result></R>`
+
 test('the URL comes before the variables, and those before the profile', async context => {
   const { mock, open, file } = await mockBucket(context)
   const files = {
@@ -46,6 +50,11 @@ test('settings that cannot work are refused without a request, also to the insta
     [{ ...KEY, AWS_ENDPOINT_URL_S3: 'localhost:9' }, /AWS_ENDPOINT_URL_S3 must be http/],
     [{ ...KEY, AWS_REGION: 'a/b' }, /AWS_REGION must be a name/],
     [{ ...KEY, AWS_CA_BUNDLE: `${file('x', '')}-absent` }, /cannot read the CA bundle/],
+    [{ ...KEY, AWS_CA_BUNDLE: file('empty', '') }, /the file in AWS_CA_BUNDLE is empty/],
+    [{ AWS_CONFIG_FILE: file('login', '[default]\nlogin_session = s') }, /login_session in an AWS profile is not/],
+    [{ AWS_CONFIG_FILE: file('half', '[default]\naws_secret_access_key = s') }, /a part of the key is missing/],
+    [{ AWS_CONFIG_FILE: file('two', '[default]\nrole_arn=r\nsource_profile=a\ncredential_source=b') }, /have both/],
+    [{ AWS_WEB_IDENTITY_TOKEN_FILE: file('empty', ''), AWS_ROLE_ARN: 'r' }, /identity token is empty/],
   ] as const
   for (const [variables, message] of cases) await failsAs(open({ variables }).get('k', 99), 'refused', message)
   assert.equal(mock.requests.length, 0)
@@ -60,9 +69,7 @@ test('a web identity is exchanged once, and again with the new file when its key
     const form = new URLSearchParams(String(request.body))
     if (form.get('WebIdentityToken') === 'wrong')
       return answerError(answer, 400, 'InvalidIdentityToken', '<Message>wrong</Message>')
-    const key = `<AccessKeyId>${form.get('RoleArn')}-${form.get('WebIdentityToken')}</AccessKeyId><SecretAccessKey>s</SecretAccessKey>`
-    const result = 'AssumeRoleWithWebIdentityResult'
-    answer.end(`<Response><${result}><Credentials>${key}</Credentials></${result}></Response>`)
+    answer.end(stsKey(form.get('Action')!, `${form.get('RoleArn')}-${form.get('WebIdentityToken')}`))
     return true
   }
   await Promise.all([store.get('k', 99), store.get('k', 99)])
@@ -74,6 +81,64 @@ test('a web identity is exchanged once, and again with the new file when its key
   await failsAs(store.get('k', 99), 'refused', /ExpiredToken/)
   file('token', 'wrong')
   await failsAs(store.get('k', 99), 'refused', /no credentials from STS: InvalidIdentityToken \(400\): \[hidden\]$/)
+})
+
+test('a passing error of STS is repeated with the current token, and a lasting one keeps its kind', async context => {
+  const { mock, open, file } = await mockBucket(context)
+  for (const [code, kind, attempts] of [
+    ['InvalidIdentityToken', 'refused', 3],
+    ['IDPCommunicationError', 'unavailable', 3],
+    ['Throttling', 'unavailable', 3],
+    ['RequestLimitExceeded', 'unavailable', 3],
+    ['AccessDenied', 'refused', 1],
+  ] as const) {
+    const store = open({ variables: { AWS_WEB_IDENTITY_TOKEN_FILE: file('token', 'first'), AWS_ROLE_ARN: 'r' } })
+    let nextToken = 'first'
+    mock.intercept = ({ method, body }, answer) => {
+      if (method !== 'POST') return false
+      file('token', nextToken)
+      if (body.includes('=first')) return answerError(answer, 400, code)
+      return answer.end(stsKey('AssumeRoleWithWebIdentity', 'role')) !== undefined
+    }
+    await failsAs(store.get('k', 99), kind, new RegExp(code))
+    assert.equal(mock.requests.splice(0).length, attempts, code)
+    if (attempts === 1) continue
+    nextToken = 'second'
+    await store.get('k', 99)
+    assert.deepEqual(mock.requests.splice(0).map(signerOf), ['', '', 'role us-east-1'], code)
+  }
+})
+
+test('a role is assumed although our clock is wrong', async context => {
+  const { mock, open, file } = await mockBucket(context)
+  mock.intercept = ({ method, headers }, answer) => {
+    if (method !== 'POST') return false
+    answer.setHeader('date', 'Tue, 01 Jun 2010 12:00:00 GMT')
+    if (!String(headers['x-amz-date']).startsWith('20100601')) return answerError(answer, 403, 'SignatureDoesNotMatch')
+    return answer.end(stsKey('AssumeRole', 'role')) !== undefined
+  }
+  const config = '[default]\nrole_arn=r\nsource_profile=default\naws_access_key_id=own\naws_secret_access_key=s'
+  await open({ variables: { AWS_CONFIG_FILE: file('config', config) } }).get('k', 99)
+  assert.deepEqual(mock.requests.map(signerOf), ['own us-east-1', 'own us-east-1', 'role us-east-1'])
+})
+
+test('the service of a container or instance is asked again after any error or half an answer', async context => {
+  const { mock, open } = await mockBucket(context)
+  const variables = { AWS_CONTAINER_CREDENTIALS_FULL_URI: `${mock.endpoint}/role` }
+  for (const credentials of [undefined, 'instance'] as const) {
+    for (const status of [400, 401, 404, 200]) {
+      let calls = 0
+      mock.intercept = ({ path }, answer) => {
+        if (path.startsWith('/records')) return false
+        if (!path.endsWith('/role')) answer.end('role')
+        else if (calls++ === 0) answer.writeHead(status).end('{"Access')
+        else answer.end(jsonKey('id'))
+        return true
+      }
+      await open({ variables, location: { credentials } }).get('k', 99)
+      assert.equal(calls, 2)
+    }
+  }
 })
 
 test('a container asks its service with the token of the pod, and repeats a request that has failed', async context => {

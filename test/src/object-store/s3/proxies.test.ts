@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Variables } from '#src/object-store/s3/aws-settings.js'
+import type { Variables } from '#src/object-store/s3/aws-profile.js'
 import { Proxies } from '#src/object-store/s3/proxies.js'
 import { mockNames } from './support.js'
 

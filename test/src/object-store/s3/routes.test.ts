@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
-import type { Variables } from '#src/object-store/s3/aws-settings.js'
+import type { Variables } from '#src/object-store/s3/aws-profile.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { startForwardProxy } from '../../../support/network/forward-proxy.js'
 import { failsAs } from '../../../support/stores/store-contract.js'

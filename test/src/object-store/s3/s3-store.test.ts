@@ -3,6 +3,8 @@ import { EventEmitter, once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { test } from 'node:test'
 import { poll } from '#src/base/retry.js'
+import { resolveBucket } from '#src/object-store/s3/aws-endpoints.js'
+import { AwsSettings } from '#src/object-store/s3/aws-settings.js'
 import { buildUrl } from '#src/object-store/s3/bucket-client.js'
 import { partBytesOf } from '#src/object-store/s3/uploads.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
@@ -250,8 +252,11 @@ test('deletions go in batches of 1,000, and each key may fail by itself', async 
 })
 
 test('the bucket is part of the host name only where the certificate allows it', () => {
+  const none = new AwsSettings(new Map(), {})
   const url = (bucket: string, region: string, endpoint?: string, isPathStyle?: boolean): string =>
-    buildUrl({ kind: 'bucket', bucket, prefix: '', isPathStyle }, endpoint, region, { key: 'a b/c+(d)' }).href
+    buildUrl(resolveBucket({ kind: 'bucket', bucket, prefix: '', isPathStyle, endpoint, region }, none), {
+      key: 'a b/c+(d)',
+    }).href
   const key = 'a%20b/c%2B%28d%29'
   assert.equal(url('records', 'eu-west-1'), `https://records.s3.eu-west-1.amazonaws.com/${key}`)
   assert.equal(url('my.records', 'cn-north-1'), `https://s3.cn-north-1.amazonaws.com.cn/my.records/${key}`)

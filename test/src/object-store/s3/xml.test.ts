@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseIni } from '#src/object-store/s3/aws-settings.js'
+import { parseIni } from '#src/object-store/s3/aws-profile.js'
 import { escapeXml, parseXml, textAt, type XmlElement } from '#src/object-store/s3/xml.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
