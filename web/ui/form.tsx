@@ -1,11 +1,13 @@
 import type { ButtonHTMLAttributes, ComponentChildren } from 'preact'
-import { useId, useState } from 'preact/hooks'
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { Icon, type IconName } from './icon.js'
 import { ErrorNotice, notify } from './notice.js'
 import { useSession } from './session.js'
 
 /** Limits the suggestions shown, because browsers become slow with thousands of them. */
 const SUGGESTIONS_MAX = 50
+/** A longer text is no name, and is not repeated below its field. */
+const REPEATED_LENGTH_MAX = 300
 
 export interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement>, 'role'> {
   kind?: 'primary' | 'danger' | 'quiet'
@@ -85,8 +87,26 @@ interface TextFieldProps extends FieldProps<string> {
   suggestions?: readonly string[]
 }
 
+/** Returns a reference for an input element, and whether `text` is wider than that element. */
+function useOverflow(text: string) {
+  const input = useRef<HTMLInputElement>(null)
+  const [overflows, setOverflows] = useState(false)
+  useLayoutEffect(() => {
+    const element = input.current!
+    const measure = () => setOverflows(element.scrollWidth > element.clientWidth)
+    // Measure in the next frame: browsers report an error if the callback itself resizes the observed element.
+    const observer = new ResizeObserver(() => requestAnimationFrame(measure))
+    observer.observe(element)
+    measure()
+    return () => observer.disconnect()
+  }, [text])
+  return [input, overflows] as const
+}
+
+/** A field of one line. A text that does not fit is repeated below it, because long names differ at their end. */
 export function TextField({ suggestions, type = 'text', ...props }: TextFieldProps) {
   const [control, labelled] = useField(props)
+  const [input, overflows] = useOverflow(props.value)
   const list = suggestions && `${control.id}-list`
   const typed = props.value.toLowerCase()
   const offered = suggestions?.filter(text => text.toLowerCase().includes(typed)).slice(0, SUGGESTIONS_MAX)
@@ -94,12 +114,18 @@ export function TextField({ suggestions, type = 'text', ...props }: TextFieldPro
     <>
       <input
         type={type as 'text'}
+        ref={input}
         list={list}
         autocomplete="off"
         autocapitalize="off"
         spellcheck={false}
         {...control}
       />
+      {overflows && type === 'text' && props.value.length <= REPEATED_LENGTH_MAX && (
+        <div class="hint whole-text" aria-hidden="true">
+          {props.value}
+        </div>
+      )}
       {offered && (
         <datalist id={list}>
           {offered.map(text => (

@@ -4,11 +4,13 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
 import { eventually } from '../../support/wait.js'
+import { CUT_TEXTS } from './cut-texts.js'
 
 /** For names and values. Every check fails if this text becomes an element. */
 export const MARKUP = '"><img data-markup src=x><b data-markup>&amp;</b>'
 
 const DESKTOP = { width: 1200, height: 750 }
+const TABLET = { width: 820, height: 750 }
 export const PHONE = { width: 375, height: 700 }
 export const LAPTOP = { viewport: { width: 1440, height: 900 } }
 export const TOUCH_PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true }
@@ -159,6 +161,21 @@ export class Tab {
     await page.setViewportSize(PHONE)
     await inspect('phone', { runOnly: ['button-name', 'link-name', 'scrollable-region-focusable'] })
     await page.setViewportSize(DESKTOP)
+  }
+
+  /** Lists the texts that are cut off or out of view on a desktop, a tablet or a phone. `name` is for the pictures. */
+  async findCutTexts(name: string): Promise<string[]> {
+    const { page } = this
+    const found: string[] = []
+    for (const size of [PHONE, TABLET, DESKTOP]) {
+      await page.setViewportSize(size)
+      // The page learns its new size in one frame, and renders for it in the next ones.
+      for (let frames = 0; frames < 3; frames++) await page.evaluate('new Promise(requestAnimationFrame)')
+      if (this.#pictures !== undefined)
+        await page.screenshot({ path: join(this.#pictures, `${name}-${size.width}.png`) })
+      found.push(...(await page.evaluate<string[]>(CUT_TEXTS)).map(text => `${name}, ${size.width} px, ${text}`))
+    }
+    return found
   }
 
   async useTheme(colorScheme: 'light' | 'dark'): Promise<void> {

@@ -26,7 +26,7 @@ const ACLS: Kind<AclRow> = {
       ),
     },
     { title: 'Resource', hasNames: true, value: resourceOf },
-    { title: 'Host', value: hostOf, isOptional: true },
+    { title: 'Host', hasNames: true, value: hostOf, isOptional: true },
   ],
   emptyHint: 'Only super users have access, unless allow.everyone.if.no.acl.found is true.',
   Editor: AclDialog,

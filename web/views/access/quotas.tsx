@@ -36,7 +36,7 @@ const QUOTAS: Kind<QuotaRow> = {
   noun: 'quota',
   label: 'Quotas',
   columns: [
-    { title: 'Applies to', value: ownerOf },
+    { title: 'Applies to', hasNames: true, value: ownerOf },
     {
       title: 'Limits per broker',
       value: row =>

@@ -14,7 +14,7 @@ const USERS: Kind<ScramUser> = {
   noun: 'user',
   label: 'Users',
   columns: [
-    { title: 'User', value: row => row.user },
+    { title: 'User', hasNames: true, value: row => row.user },
     { title: 'Mechanisms', value: row => mechanismsOf(row).join(', ') },
     { title: 'Iterations', value: iterationsOf, isNumeric: true, isOptional: true },
     {

@@ -38,12 +38,13 @@ const TABS = [
 const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
   {
     title: 'Client',
+    hasNames: true,
     value: row => row.clientId,
     cell: ({ clientId }) => (clientId ? <a href={links.timeline(clientId)}>{clientId}</a> : NONE),
   },
-  { title: 'Host', value: row => row.host },
-  { title: 'Member', value: row => row.id, cell: row => <code>{row.id}</code>, isOptional: true },
-  { title: 'Partitions', value: row => shortList(row.partitions.map(partitionName), 12) },
+  { title: 'Host', hasNames: true, value: row => row.host },
+  { title: 'Member', hasNames: true, value: row => row.id, cell: row => <code>{row.id}</code>, isOptional: true },
+  { title: 'Partitions', hasNames: true, value: row => shortList(row.partitions.map(partitionName), 12) },
 ]
 
 export function GroupPage({ name }: { name: string }) {
@@ -118,7 +119,12 @@ function Partitions({ group }: { group: GroupDetail }) {
       cell: row => <a href={links.topic(row.topic)}>{row.topic}</a>,
     },
     { title: 'Partition', value: row => row.partition, isNumeric: true },
-    { title: 'Client', value: row => shortList(clients.get(partitionName(row)) ?? [], 3), isOptional: true },
+    {
+      title: 'Client',
+      hasNames: true,
+      value: row => shortList(clients.get(partitionName(row)) ?? [], 3),
+      isOptional: true,
+    },
     {
       title: group.type === 'share' ? 'Start offset' : 'Offset',
       value: row => row.offset,

@@ -39,7 +39,7 @@ const VALUE_FIELDS = {
 const changeOf = ({ previous, offset }: ResetRow) => (previous === null ? null : offset - previous)
 
 const COLUMNS: readonly Column<ResetRow>[] = [
-  { title: 'Partition', value: partitionName },
+  { title: 'Partition', hasNames: true, value: partitionName },
   { title: 'Current', value: row => row.previous, isNumeric: true },
   { title: 'New', value: row => row.offset, cell: row => <strong>{formatNumber(row.offset)}</strong>, isNumeric: true },
   { title: 'Change', value: changeOf, isNumeric: true, isOptional: true },

@@ -40,7 +40,7 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
 const COLUMNS: readonly Column<Check>[] = [
   { title: 'Check', cell: ({ name }) => name[0]!.toUpperCase() + name.slice(1) },
   { title: 'Result', cell: ({ status }) => <Status status={status} /> },
-  { title: 'Detail', cell: ({ detail }) => <span class="muted">{detail}</span> },
+  { title: 'Detail', hasNames: true, cell: ({ detail }) => <span class="muted">{detail}</span> },
 ]
 
 function Status({ status }: { status: Check['status'] }) {

@@ -158,7 +158,8 @@ function SchemaChoice({ part, topic, draft, onChange }: EditorProps) {
       {schema && schema.messages.length > 1 && (
         <Select
           label={`${label} type`}
-          options={schema.messages}
+          options={typeOptions(schema.messages)}
+          hint={message ?? schema.messages[0]}
           value={message ?? schema.messages[0]!}
           onChange={name => onChange({ message: name })}
         />
@@ -172,6 +173,12 @@ function SchemaChoice({ part, topic, draft, onChange }: EditorProps) {
       )}
     </>
   )
+}
+
+/** Labels the messages of a Protobuf file without their package. The first message is never a nested one. */
+function typeOptions(messages: readonly string[]) {
+  const packageLength = messages[0]!.lastIndexOf('.') + 1
+  return messages.map(value => ({ value, label: value.slice(packageLength) }))
 }
 
 function isLonger(name: string, start: string): boolean {

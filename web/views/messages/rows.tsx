@@ -11,6 +11,9 @@ import { Time } from './times.js'
 const LEAD_LENGTH = 24
 /** Previews are cut to this length, which fills any screen, to keep rendering fast during a live tail. */
 const PREVIEW_LENGTH = 320
+/** Matches a name or id that may be too long for its column: ASCII text without spaces, other than a time. */
+const LONG_NAME = /^(?!"?\d{4}-\d\d-\d\dT)[!-~]{22,200}$/
+const NAME_END_LENGTH = 14
 const NUMBER = /^-?\d[\d.e+-]*$/i
 
 export function MessageTable({ rows, selection }: { rows: readonly MessageRow[]; selection: ScanRequest }) {
@@ -39,7 +42,7 @@ export function MessageTable({ rows, selection }: { rows: readonly MessageRow[];
           <th scope="col">Key</th>
           {columns.map((path, at) => (
             <th key={path} scope="col" class={classes[at]} title={path}>
-              {titleOf(path)}
+              <Name text={titleOf(path)} />
             </th>
           ))}
           <th scope="col" class="value-cell">
@@ -95,7 +98,7 @@ function Row({ row, selection: { columns = [], search = '', scope }, classes, is
         </a>
       </td>
       <td class="key-cell" data-title="key">
-        {!row.problem && <Preview content={row.key} search={searchIn('key')} />}
+        {!row.problem && <Key content={row.key} search={searchIn('key')} />}
       </td>
       {columns.map((path, at) => (
         <td key={path} class={classes[at]} data-title={visible(titleOf(path))}>
@@ -128,7 +131,33 @@ function Field({ json }: { json: string | null }) {
   if (json === '""') return <i class="muted">empty</i>
   if (json[0] !== '"') return <span class="mono message-preview">{colored(json)}</span>
   const text = json.replace(/^"|\\(["\\/])|"$/g, '$1')
-  return <span class="mono message-preview">{text}</span>
+  return (
+    <span class="mono message-preview">
+      <Name text={text} />
+    </span>
+  )
+}
+
+/** Lets a long name lose its middle if it does not fit, because names with a common prefix differ at their end. */
+function Name({ text }: { text: string }) {
+  if (!LONG_NAME.test(text)) return <>{text}</>
+  return (
+    <span class="long-name">
+      <span class="name-start">{text.slice(0, -NAME_END_LENGTH)}</span>
+      {text.slice(-NAME_END_LENGTH)}
+    </span>
+  )
+}
+
+function Key({ content, search }: { content: Content | null; search: string }) {
+  const isString = content !== null && isJsonFormat(content.format) && content.text[0] === '"'
+  const isName = (isString || content?.format === 'text') && !content.isCut && LONG_NAME.test(content.text)
+  if (!isName || matchIn(content.text, search)) return <Preview content={content} search={search} />
+  return (
+    <span class={`mono message-preview ${isString ? 'json-string' : ''}`}>
+      <Name text={content.text} />
+    </span>
+  )
 }
 
 function Preview({ content, search }: { content: Content | null; search: string }) {

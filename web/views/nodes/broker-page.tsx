@@ -28,7 +28,7 @@ const PROBLEMS = {
 }
 
 const COLUMNS: readonly Column<LogDirRow>[] = [
-  { title: 'Directory', value: row => row.directory, cell: row => <code>{row.directory}</code> },
+  { title: 'Directory', hasNames: true, value: row => row.directory, cell: row => <code>{row.directory}</code> },
   { title: 'State', cell: stateOf },
   { title: 'Replicas', value: row => row.replicas, isNumeric: true, isOptional: true },
   { title: 'Size', value: row => row.bytes, cell: row => formatBytes(row.bytes), isNumeric: true, isOptional: true },

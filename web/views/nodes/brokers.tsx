@@ -47,8 +47,8 @@ const COLUMNS: readonly Column<BrokerRow>[] = [
     ),
   },
   { title: 'State', value: row => row.state, cell: row => <BrokerState of={row} /> },
-  { title: 'Address', value: row => row.address, isOptional: true },
-  { title: 'Rack', value: row => row.rack, isOptional: true },
+  { title: 'Address', hasNames: true, value: row => row.address, isOptional: true },
+  { title: 'Rack', hasNames: true, value: row => row.rack, isOptional: true },
   { title: 'Leaders', value: row => row.leaders, isNumeric: true },
   { title: 'Replicas', value: row => row.replicas, isNumeric: true },
   {

@@ -94,7 +94,7 @@ function Preview({ plan, onBack, onClose }: { plan: MovePlan; onBack(): void; on
     />
   )
   const columns: Column<PlannedMove>[] = [
-    { title: 'Partition', cell: partitionName },
+    { title: 'Partition', hasNames: true, cell: partitionName },
     { title: 'Replicas', cell: row => row.previous.join(', ') },
     { title: 'New replicas', cell: editor },
     {

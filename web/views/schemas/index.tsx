@@ -30,7 +30,7 @@ const PAGE_SIZE = 50
 const TYPING_MS = 150
 
 const COLUMNS: readonly Column<SubjectRow>[] = [
-  { title: 'Subject', cell: ({ subject }) => <a href={links.subject(subject)}>{subject}</a> },
+  { title: 'Subject', hasNames: true, cell: ({ subject }) => <a href={links.subject(subject)}>{subject}</a> },
   { title: 'Type', cell: ({ latest }) => (latest ? <Badge>{TYPE_NAMES[latest.type] ?? latest.type}</Badge> : NONE) },
   { title: 'Version', isNumeric: true, cell: ({ latest }) => latest?.version ?? NONE },
   { title: 'Schema id', isNumeric: true, isOptional: true, cell: ({ latest }) => latest?.id ?? NONE },

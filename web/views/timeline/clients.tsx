@@ -19,12 +19,13 @@ export const NO_CLIENT_ID = '(no client id)'
 const COLUMNS: readonly Column<ConnectedClient>[] = [
   {
     title: 'Client id',
+    hasNames: true,
     value: row => row.clientId,
     cell: row => <a href={links.timeline(row.clientId)}>{row.clientId || NO_CLIENT_ID}</a>,
   },
-  { title: 'User', value: row => row.users.join(', '), isOptional: true },
-  { title: 'Address', value: row => row.addresses.join(', '), isOptional: true },
-  { title: 'Software', value: row => row.software.join(', ') || null, isOptional: true },
+  { title: 'User', hasNames: true, value: row => row.users.join(', '), isOptional: true },
+  { title: 'Address', hasNames: true, value: row => row.addresses.join(', '), isOptional: true },
+  { title: 'Software', hasNames: true, value: row => row.software.join(', ') || null, isOptional: true },
   { title: 'Connections', value: row => row.connections, isNumeric: true },
 ]
 

@@ -35,7 +35,7 @@ export function Lanes({ entries }: { entries: readonly TimelineEntry[] }) {
         const failed = own.filter(hasFailed)
         return (
           <div key={api} class="timeline-lane">
-            <span class="truncate">{api}</span>
+            <span>{api}</span>
             <svg role="img" aria-label={`${formatCount(own.length, 'request')}, ${failed.length} failed`}>
               {[...own.filter(entry => !hasFailed(entry)), ...failed].map(bar)}
             </svg>

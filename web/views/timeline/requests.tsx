@@ -47,13 +47,18 @@ const COLUMNS: readonly Column<TimelineEntry>[] = [
     title: 'API',
     value: row => row.api,
     cell: row => (
-      <span class="nowrap" title={`From ${row.connection}`}>
+      <span title={`From ${row.connection}`}>
         {row.api} <span class="muted">v{row.version}</span>
       </span>
     ),
   },
-  { title: 'Topics and groups', value: row => [...row.topics.first, ...row.groups.first].join(' '), cell: subjects },
-  { title: 'Result', value: row => row.errors.join(' ') || STATES[row.state], cell: result },
+  {
+    title: 'Topics and groups',
+    hasNames: true,
+    value: row => [...row.topics.first, ...row.groups.first].join(' '),
+    cell: subjects,
+  },
+  { title: 'Result', hasNames: true, value: row => row.errors.join(' ') || STATES[row.state], cell: result },
   { title: 'Records', value: row => row.records, isNumeric: true, isOptional: true },
   { title: 'Size', value: row => row.bytes, cell: row => formatBytes(row.bytes), isNumeric: true, isOptional: true },
   {
