@@ -18,7 +18,7 @@ test('with --json, a refusal is a line of JSON with the message and the status',
     [run, 'cluster drain 7', 1, null],
     [run, 'cluster drain', 2, null],
     [local.run, 'backup verify dist/no-backups', 1, null],
-    [local.run, 'profiles use absent', 1, null],
+    [local.run, 'profiles use absent', 2, null],
     [local.run, 'set-aside list dist/no-logs', 1, null],
   ] as const) {
     const { status, stdout, stderr } = await runLine(`${line} --json`)
