@@ -239,6 +239,21 @@ groups:
             Find out why the job that runs `ottla backup` has stopped or fails. If the backup is no longer needed, delete
             its group ottla-backup.NAME, and silence this alert for 14 days.
 
+      # Only nodes of the Helm chart know the schedule. Without any backup, the age counts from when it was first seen.
+      - alert: OttlaScheduledBackupMissing
+        expr: >-
+          time() - (max by (job) (last_over_time(ottla_backup_completed_timestamp_seconds[14d])) or
+          min by (job) (min_over_time(timestamp(ottla_backup_expected_interval_seconds)[14d:30m])))
+          > max by (job) (ottla_backup_expected_interval_seconds) + 2 * 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.job }} has a schedule for backups, but has completed none for {{ $value | humanizeDuration }}.
+          description: >-
+            Run `kubectl describe` and `kubectl logs` for the pods with the label app.kubernetes.io/component=backup.
+            If a large first backup is still copying, wait for it. A backup without any topic does not count.
+
       - alert: OttlaProduceFailures
         expr: >-
           rate(kafka_server_brokertopicmetrics_failedproducerequests_total{topic=""}[5m]) /

@@ -15,6 +15,7 @@ const HARMLESS: Readonly<Record<string, readonly string[]>> = {
     'With `helm template`, Argo CD and similar tools, bring your own Secrets',
     'Renewing certificates',
     'Zones',
+    'As a subchart',
     'Limits',
   ],
 }

@@ -27,6 +27,8 @@ export const POD_SETTINGS: PodSettings = {
   external: null,
   stopWaitSeconds: 300,
   removeArguments: [],
+  upgradeWhileDown: [],
+  backupIntervalSeconds: 0,
 }
 
 /** Writes files as Kubernetes mounts them. The keys are paths such as auth/admin-password. */

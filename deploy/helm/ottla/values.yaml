@@ -1,4 +1,5 @@
-# The manual is docs/operate/kubernetes.md. values.schema.json refuses values that are not listed here.
+# The manual is docs/operate/kubernetes.md. values.schema.json refuses values that are not listed here,
+# except for `enabled` and `global`, which belong to a parent chart.
 
 # The number of nodes: 1 for development, or 3 and more. The first three are also the controllers.
 replicas: 3
@@ -16,6 +17,8 @@ imagePullSecrets: []
 
 # The name of the StatefulSet, with which all other names begin. By default RELEASE-ottla, or RELEASE if it has "ottla".
 fullnameOverride: ""
+# Replaces "ottla" in that name and in the selectors. Two clusters in one release need it. An upgrade cannot change it.
+nameOverride: ""
 # The DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 
@@ -46,6 +49,9 @@ backup:
   # As for tieredStorage.
   existingSecret: ""
   schedule: "*/15 * * * *"
+  # A Job is ended after this time, so that it cannot block the later ones. The next Job resumes its copy.
+  # 0 means an hour, a day, a week or a month: the shortest that always has a run of the schedule.
+  timeoutSeconds: 0
   # Older backups are deleted, but never the newest. Empty keeps all.
   keep: 30d
   # Further arguments, for example [--exclude, "tmp-*"].
@@ -158,9 +164,12 @@ shutdown:
   # How long the node may then take to hand over its partitions and to sync its logs.
   graceSeconds: 120
 
-# The Job that moves the data off the leaving pods before an upgrade or a rollback.
+# The ids of nodes that may be down while an upgrade restarts the others. That can cause an outage.
+upgradeWhileDown: []
+
+# The Job before an upgrade or a rollback. It refuses restarts while a pod is down, and moves the data off leaving pods.
 scaleDown:
-  # Without it, run `ottla cluster remove` yourself before you lower replicas.
+  # Without it, check the pods yourself before an upgrade, and run `ottla cluster remove` before you lower replicas.
   enabled: true
   # The --throttle of `ottla cluster remove`, such as 200MiB or none. Empty for its default.
   throttle: ""

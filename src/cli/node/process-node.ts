@@ -4,6 +4,7 @@ import { type Broker, createBroker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { addressText } from '../../runtime/host-addresses.js'
+import type { PodMonitoring } from '../../services/http/service.js'
 import { NodeServers } from '../../services/node-servers.js'
 import type { ServerUrls } from '../../testing/control-options.js'
 import type { SchemaSupport } from '../../testing/controls/data/encoding-input.js'
@@ -18,6 +19,7 @@ export interface NodeChoices {
   /** The directory of --ephemeral. */
   readonly temporary?: string | undefined
   readonly isImage?: boolean
+  readonly podMonitoring?: PodMonitoring
 }
 
 const EXIT_MS_MAX = 1000
@@ -44,7 +46,8 @@ export async function openNode(config: BrokerConfig, given: BrokerPorts, choices
   const controlled = await controlledNode(config, ports, choices, schemas)
   const node = controlled ?? createBroker(config, ports)
   const broker = (): Broker => ('broker' in node ? node.broker : node)
-  const options = { config, logger: ports.logger, broker, isImage: choices.isImage ?? false }
+  const { isImage = false, podMonitoring } = choices
+  const options = { config, logger: ports.logger, broker, isImage, podMonitoring }
   await servers.start(options, controlled?.controls.forHttp(controlled.controls.forClusters) ?? null)
   const { httpUrl, registryUrl, consoleUrl } = servers.urls
   const urls = Object.entries({ HTTP: httpUrl, 'schema registry': registryUrl, console: consoleUrl })

@@ -5,7 +5,15 @@ import { isVoter, replicaKey } from '../../metadata/voters.js'
 
 /** Why a node is not ready. The reason is public, so it must not contain names, paths or addresses. */
 export interface HealthReason {
-  readonly code: 'starting' | 'stopping' | 'failed' | 'no-controller' | 'fenced' | 'disk-stalled' | 'catching-up'
+  readonly code:
+    | 'starting'
+    | 'stopping'
+    | 'failed'
+    | 'no-controller'
+    | 'fenced'
+    | 'disk-stalled'
+    | 'catching-up'
+    | 'rollout-paused'
   readonly message: string
 }
 
@@ -22,6 +30,10 @@ const FENCED: HealthReason = {
 const DISK_STALLED: HealthReason = {
   code: 'disk-stalled',
   message: 'a log directory has stalled: check its disk, which the log and the metrics of this node name',
+}
+export const ROLLOUT_PAUSED: HealthReason = {
+  code: 'rollout-paused',
+  message: 'the node is in sync, but the rollout must wait for another pod: see the log of this node',
 }
 
 export class HealthCheck {

@@ -3,10 +3,10 @@ import { createNodeClock } from '../../runtime/node/clock.js'
 import { Collector } from '../metrics/collector.js'
 import { PROMETHEUS_CONTENT_TYPE, PrometheusText } from '../metrics/prometheus-text.js'
 import { isLoopback } from './address.js'
-import { HealthCheck, type HealthReason } from './health.js'
+import { HealthCheck, type HealthReason, ROLLOUT_PAUSED } from './health.js'
 import { type HttpResponse, json, type Route } from './route.js'
 import { type HttpServer, startHttpServer } from './server.js'
-import type { ServiceOptions } from './service.js'
+import type { PodMonitoring, ServiceOptions } from './service.js'
 import { type HttpSettings, NODE_HEADER, nodeTagOf, readHttpSettings, readOtlpUrl } from './settings.js'
 
 export interface MonitoringOptions extends ServiceOptions {
@@ -25,12 +25,14 @@ export interface Monitoring {
 
 /** Starts the HTTP server and the OTLP export. On failure, it closes both and rejects with a readable message. */
 export async function startMonitoring(options: MonitoringOptions): Promise<Monitoring> {
-  const { config, logger, broker, routes = [], isImage = false } = options
+  const { config, logger, broker, podMonitoring, isImage = false } = options
+  const routes = [...(options.routes ?? []), ...(podMonitoring?.routes ?? [])]
   const settings = readHttpSettings(config, isImage)
   const url = readOtlpUrl(config)
   const clock = createNodeClock()
   const health = new HealthCheck(broker)
-  const collector = new Collector({ broker, clock, isReady: () => health.whyNotReady().length === 0 })
+  const isReady = (): boolean => health.whyNotReady().length === 0
+  const collector = new Collector({ broker, clock, isReady, reportPod: podMonitoring?.reportMetrics })
   let server: HttpServer | null = null
   let exporter: { close(): void } | null = null
   const close = async (): Promise<void> => {
@@ -40,7 +42,10 @@ export async function startMonitoring(options: MonitoringOptions): Promise<Monit
   }
   try {
     if (settings !== null) {
-      const own = [...healthRoutes(health, nodeTagOf(config)), metricsRoute(collector, settings.showsNames)]
+      const own = [
+        ...healthRoutes(health, nodeTagOf(config), podMonitoring),
+        metricsRoute(collector, settings.showsNames),
+      ]
       server = await listen(settings, [...own, ...routes.map(route => afterStart(route, health))], options)
     }
     if (url !== null) {
@@ -96,7 +101,11 @@ function afterStart(route: Route, health: HealthCheck): Route {
 
 const NAMES_HIDDEN = '# This node uses TLS, SASL or ACLs. Set http.token to get the series of topics and groups.\n'
 
-function healthRoutes(health: HealthCheck, nodeTag: string): readonly Route[] {
+function healthRoutes(health: HealthCheck, nodeTag: string, pod: PodMonitoring | undefined): readonly Route[] {
+  const whyNotInSync = async (): Promise<readonly HealthReason[]> => {
+    const reasons = health.whyNotInSync()
+    return reasons.length === 0 && (await pod?.isRolloutPaused()) ? [ROLLOUT_PAUSED] : reasons
+  }
   const respond = (reasons: readonly HealthReason[]): HttpResponse => {
     const ok = reasons.length === 0
     const response = json({ ok, reasons }, ok ? 200 : 503)
@@ -108,7 +117,7 @@ function healthRoutes(health: HealthCheck, nodeTag: string): readonly Route[] {
       method: 'GET',
       path: '/readyz',
       isPublic: true,
-      handle: ({ query }) => respond(query.has('in-sync') ? health.whyNotInSync() : health.whyNotReady()),
+      handle: async ({ query }) => respond(query.has('in-sync') ? await whyNotInSync() : health.whyNotReady()),
     },
   ]
 }

@@ -4,9 +4,11 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import type { Logger } from '../../runtime/ports.js'
 import { printable } from '../../runtime/text.js'
+import type { ReportSeries } from '../metrics/catalog.js'
 import type { HttpAddress } from './address.js'
 import { chooseLoginListener, type LoginListener } from './login-listener.js'
 import { Logins } from './logins.js'
+import type { Route } from './route.js'
 import { addressOfOption } from './settings.js'
 
 export interface ServiceOptions {
@@ -16,6 +18,15 @@ export interface ServiceOptions {
   readonly broker: () => Broker | null
   /** Whether we run in the container image. If so, the default bind host is the Kafka listeners' host. */
   readonly isImage?: boolean | undefined
+  readonly podMonitoring?: PodMonitoring | undefined
+}
+
+/** What a pod of the Helm chart adds to the monitoring of its node. */
+export interface PodMonitoring {
+  readonly routes: readonly Route[]
+  /** Whether /readyz?in-sync must fail although the node is in sync, so that Kubernetes stops no further pod. */
+  isRolloutPaused(): Promise<boolean>
+  reportMetrics(report: ReportSeries): void
 }
 
 export interface ServiceParts extends ServiceOptions {

@@ -165,6 +165,7 @@ export const METRICS = {
   // Backup metrics
   ottla_backup_completed_timestamp_seconds: metric('End of the last completed run, since 1970.', 'backup'),
   ottla_backup_overdue_timestamp_seconds: metric('When that run is too old, since 1970.', 'backup'),
+  ottla_backup_expected_interval_seconds: metric('Longest time between two backups, if the Helm chart schedules them.'),
   ottla_backup_problems: metric('Things that this run has reported as missing or not proven.', 'backup'),
   ottla_backup_unsaved_records: metric(
     'Offsets that were written since, in the partitions that it has saved.',

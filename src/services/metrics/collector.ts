@@ -28,6 +28,8 @@ export interface CollectorParts {
   /** Returns the running node, or null if there is none. */
   readonly broker: () => Broker | null
   readonly isReady: () => boolean
+  /** Reports the metrics of the node's pod, if it has one. */
+  readonly reportPod?: ((report: ReportSeries) => void) | undefined
   /** A real-time clock, even if the node uses a virtual clock. */
   readonly clock: Clock
 }
@@ -74,6 +76,7 @@ export class Collector {
     }
     await this.#collectNode(report, target, showsNames)
     this.#eventLoop.report(report)
+    this.#parts.reportPod?.(report)
     await reportProcess(report)
     report('ottla_metrics_omitted_series', omitted)
   }

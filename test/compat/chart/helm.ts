@@ -15,6 +15,7 @@ export interface Manifest {
 
 export interface Release {
   readonly name?: string
+  readonly chart?: string
   readonly values?: object
   /** The version of Kubernetes. */
   readonly version?: string
@@ -43,8 +44,8 @@ export class Helm {
     return finished.stdout
   }
 
-  async render({ name = 'k', values, version = '1.34.0' }: Release): Promise<Manifest[]> {
-    const text = await this.succeed(['template', name, CHART, '--kube-version', version, '--values', '-'], values)
+  async render({ name = 'k', chart = CHART, values, version = '1.34.0' }: Release): Promise<Manifest[]> {
+    const text = await this.succeed(['template', name, chart, '--kube-version', version, '--values', '-'], values)
     // Kubernetes reads YAML 1.1, in which words such as `no` are booleans.
     return parseAllDocuments(text, { version: '1.1' }).flatMap(document => {
       if (document.errors.length > 0) throw document.errors[0]

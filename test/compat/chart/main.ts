@@ -18,8 +18,9 @@ import {
   expectVersionsAgree,
   settingsIn,
 } from './rendered.js'
-import { expectBackupStarts, expectNodesHaveStore } from './stores.js'
-import { expectUpgradesKeepSecrets } from './upgrades.js'
+import { expectBackupDeadlines, expectBackupStarts, expectNodesHaveStore } from './stores.js'
+import { expectWorksAsSubchart } from './subchart.js'
+import { expectReleasesUpgrade, expectUpgradesKeepSecrets } from './upgrades.js'
 
 type Rendered = Record<keyof typeof RELEASES, Manifest[]>
 
@@ -43,6 +44,8 @@ export async function chartMain(): Promise<number> {
     const [rendered] = await Promise.all([checkRendering(context, helm), server.start()])
     await checkContents(context, helm, rendered, schemas)
     await checkWithServer(context, helm, server, rendered)
+    await check(context, 'each released chart upgrades with its values', () => expectReleasesUpgrade(helm, folder))
+    await check(context, 'a parent chart can switch it, and use it twice', () => expectWorksAsSubchart(helm, folder))
   } finally {
     await server.stop()
     rmSync(folder, { recursive: true, force: true })
@@ -88,6 +91,7 @@ async function checkContents(context: SuiteContext, helm: Helm, rendered: Render
       assert.doesNotMatch(JSON.stringify(rendered.defaults), /CronJob|envFrom|remote\.log/)
     },
   )
+  await check(context, 'the deadline of a backup follows its schedule', () => expectBackupDeadlines(helm))
   await check(context, 'Kubernetes 1.35 needs no ClusterRole for racks', async () => {
     assert.ok(rendered['load balancers'].every(({ kind }) => kind !== 'ClusterRole'))
   })

@@ -35,6 +35,7 @@ const everything = {
   serviceMonitor: { enabled: true, labels: { release: 'prometheus' } },
   scaleDown: { throttle: '200MiB', podAnnotations: { a: 'b' } },
   paused: [4],
+  upgradeWhileDown: [4],
   commonLabels: { team: 'shop', 'app.kubernetes.io/component': 'other' },
   podLabels: { 'app.kubernetes.io/name': 'other' },
   nodeSelector: { disk: 'fast' },
@@ -102,6 +103,8 @@ export const RELEASES = {
 export const REFUSED: readonly (readonly [object, RegExp])[] = [
   [{ replicaCount: 5 }, /replicaCount/],
   [{ console: { enable: true } }, /enable/],
+  [{ enabled: false }, /condition: ottla.enabled/],
+  [{ upgradeWhileDown: true }, /upgradeWhileDown/],
   [{ replicas: 0 }, /replicas/],
   [{ replicas: 2 }, /replicas/],
   [{ replicationFactor: 4 }, /replicationFactor cannot be greater/],

@@ -5,7 +5,7 @@ import { backupCommandOf } from '#src/cli/container/pod/subcommands.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { mount, temporaryPod } from '../../support/pod-files.js'
-import { type Manifest, only } from './helm.js'
+import { type Helm, type Manifest, only } from './helm.js'
 import { HARD_TEXT, RELEASES } from './releases.js'
 import { settingsIn } from './rendered.js'
 
@@ -52,5 +52,24 @@ export async function expectBackupStarts(manifests: readonly Manifest[]): Promis
     await accessOfFile(command.at(-1)!)
   } finally {
     for (const cleanUp of cleanUps) cleanUp()
+  }
+}
+
+/** By default, no Job is ended before the next one is due, which then resumes its copy. */
+export async function expectBackupDeadlines(helm: Helm): Promise<void> {
+  const cases = [
+    { given: { schedule: '5,35  */1 * * ?' }, hours: [1, 1] },
+    { given: { schedule: '*/5 8-18 * * *' }, hours: [24, 24] },
+    { given: { schedule: '0 * * * MON-FRI' }, hours: [168, 168] },
+    { given: { schedule: '0 3 1 * *', arguments: ['--no-group'] }, hours: [744, 0] },
+    { given: { schedule: '@daily', timeoutSeconds: 7200 }, hours: [2, 24] },
+    { given: { timeoutSeconds: 3_600_000 }, hours: [1000, 1000] },
+  ]
+  for (const { given, hours } of cases) {
+    const values = { backup: { url: 's3://backups', ...given }, tls: { existingSecret: 'tls' } }
+    const manifests = await helm.render({ values })
+    const { activeDeadlineSeconds } = only(manifests, 'CronJob').spec.jobTemplate.spec
+    const seconds = hours.map(count => count * 3600)
+    assert.deepEqual([activeDeadlineSeconds, settingsIn(manifests).backupIntervalSeconds], seconds, given.schedule)
   }
 }

@@ -1,7 +1,14 @@
 /** Checks of what depends on the objects in the cluster, which `helm template` does not see. */
 import assert from 'node:assert/strict'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { RELEASE_COMMITS } from '../../releases/commits.js'
+import { runOrThrow } from '../process.js'
 import type { ApiServer } from './api-server.js'
 import { CHART, type Helm, type Manifest, NAMESPACE, only } from './helm.js'
+
+/** The first release with a chart. It had no backups. */
+const FIRST_CHART = '0.5.0'
 
 export async function expectUpgradesKeepSecrets(helm: Helm, server: ApiServer): Promise<void> {
   const kubectl = (...args: string[]) => server.kubectl(['--namespace', NAMESPACE, ...args])
@@ -14,7 +21,11 @@ export async function expectUpgradesKeepSecrets(helm: Helm, server: ApiServer): 
   }
   await kubectl('create', 'secret', 'generic', 'options', '--from-literal', 'delegation.token.secret.key=first')
   const first = await deploy({})
-  assert.deepEqual(await deploy({ replicas: 5, paused: [4] }), first, 'another number of pods restarts no pod')
+  assert.deepEqual(
+    await deploy({ replicas: 5, paused: [4], upgradeWhileDown: [0] }),
+    first,
+    'another number of pods restarts no pod',
+  )
 
   await helm.succeed(['uninstall', 'live'])
   await kubectl('patch', 'secret', 'options', '--patch', '{"stringData": {"delegation.token.secret.key": "second"}}')
@@ -27,4 +38,23 @@ export async function expectUpgradesKeepSecrets(helm: Helm, server: ApiServer): 
   const changed = Object.entries(third.secrets[0]!).filter(([key, value]) => first.secrets[0]![key] !== value)
   assert.deepEqual(Object.keys(Object.fromEntries(changed)), ['node2-password'], 'a deleted password is generated anew')
   assert.notDeepEqual(third.pod, second.pod)
+}
+
+/** The API server refuses a change of an immutable field, and `--reuse-values` leaves out all newer values. */
+export async function expectReleasesUpgrade(helm: Helm, folder: string): Promise<void> {
+  const versions = Object.keys(RELEASE_COMMITS)
+  const upgradeFrom = async (version: string) => {
+    const name = `from-${version.replaceAll('.', '-')}`
+    const chart = join(folder, name)
+    mkdirSync(chart)
+    await runOrThrow('git', ['archive', '--output', `${chart}.tar`, `${RELEASE_COMMITS[version]}:deploy/helm/ottla`])
+    await runOrThrow('tar', ['-C', chart, '-xf', `${chart}.tar`])
+    const flags = ['--no-hooks', '--disable-openapi-validation']
+    const backup = version === FIRST_CHART ? undefined : { url: 's3://backups' }
+    await helm.succeed(['install', name, chart, ...flags, '--values', '-'], { backup, tls: { existingSecret: 'tls' } })
+    const { manifest } = JSON.parse(await helm.succeed(['upgrade', name, CHART, ...flags, '--reuse-values', '-o=json']))
+    if (backup) assert.match(manifest, /activeDeadlineSeconds: 3600$/m)
+    await helm.succeed(['template', CHART, '--values', join(chart, 'values.yaml'), '--set', 'tls.existingSecret=tls'])
+  }
+  await Promise.all(versions.slice(0, versions.indexOf(FIRST_CHART) + 1).map(upgradeFrom))
 }

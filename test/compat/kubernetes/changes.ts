@@ -27,7 +27,7 @@ import { OTTLA_IMAGE } from './rig/images.js'
 import { apply, kubectl } from './rig/kubectl.js'
 import { TOPIC } from './writer.js'
 
-const POLL_MS = 1000
+export const POLL_MS = 1000
 const RETENTION_MS = 123_456_789
 /** The values from the first upgrade on. */
 const upgraded = {
@@ -36,9 +36,12 @@ const upgraded = {
   ...featureValues,
 }
 
-export async function install(): Promise<void> {
+export async function createNamespace(): Promise<void> {
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' }
   await apply([{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: NAMESPACE, labels } }])
+}
+
+export async function install(): Promise<void> {
   succeeded(await deploy('install', {}))
   await healthy(3)
 }
@@ -116,11 +119,15 @@ export async function scaleDown(): Promise<void> {
   assert.equal(await countReplicas(), before)
 }
 
-export async function reinstall(): Promise<void> {
-  const { id, brokers } = await describeCluster()
+export async function uninstall(): Promise<void> {
   succeeded(await helm(['uninstall', NAME]))
   // The grace period is longer than this wait, so pods that wait until it is safe to stop fail here.
   await eventually(async () => assert.equal((await nodePods()).length, 0), 180_000, POLL_MS)
+}
+
+export async function reinstall(): Promise<void> {
+  const { id, brokers } = await describeCluster()
+  await uninstall()
   succeeded(await deploy('install', { ...upgraded, replicas: brokers.length }))
   await healthy(brokers.length)
   assert.equal((await describeCluster()).id, id)
@@ -132,7 +139,7 @@ async function scaleTo(replicas: number): Promise<void> {
 }
 
 /** Waits until there are exactly these pods and brokers, with three voters and all replicas in sync. */
-async function healthy(count: number): Promise<void> {
+export async function healthy(count: number): Promise<void> {
   const ids = [...Array(count).keys()]
   const podsAreUp = async () => {
     const states = (await nodePods()).map(pod => [pod.metadata.name, isUp(pod)])
@@ -169,6 +176,6 @@ async function assertHasRecords(nodeId: number): Promise<void> {
   )
 }
 
-function succeeded(finished: Finished): void {
+export function succeeded(finished: Finished): void {
   assert.equal(finished.code, 0, `helm ${describeEnd(finished)}`)
 }

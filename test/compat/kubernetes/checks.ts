@@ -5,6 +5,7 @@ import * as changes from './changes.js'
 import { adminKcat, startClientPod } from './client-pod.js'
 import { smallestIsrs } from './disruption.js'
 import * as features from './features.js'
+import * as mishaps from './mishaps.js'
 import { describeNamespace, logDirOf, ottla } from './release.js'
 import { daemonLogs } from './rig/daemon.js'
 import { PARTITIONS, TOPIC, Writer } from './writer.js'
@@ -12,8 +13,9 @@ import { PARTITIONS, TOPIC, Writer } from './writer.js'
 /** The default of the chart. */
 const MIN_ISR = 2
 
-/** Takes one release through its life. Each step builds on the earlier ones, so the first failure ends the run. */
+/** Takes two installations through their lives. Each step builds on earlier ones, so a failure ends the run. */
 export async function checkChart(folder: string): Promise<number> {
+  await changes.createNamespace()
   let writer: Writer
   const startWriter = async () => {
     await ottla('topics', 'create', TOPIC, '--partitions', String(PARTITIONS))
@@ -27,6 +29,13 @@ export async function checkChart(folder: string): Promise<number> {
     await assertMinIsr()
   }
   const steps: Record<string, () => Promise<void>> = {
+    'the notes repair a wrong first install, with a user id as on OpenShift': mishaps.repairFirstInstall,
+    'a right upgrade repairs one with a wrong image and one with a wrong option': mishaps.repairWrongUpgrades,
+    'while pod 0 is down, an upgrade is refused unless it restarts no pod': mishaps.refuseUpgrade,
+    'a rollout that has begun waits for pod 0': mishaps.pauseRollout,
+    'with the override, an upgrade repairs pod 0': mishaps.repairByUpgrade,
+    'backups run after a Job whose pod never starts': mishaps.outliveStuckBackup,
+    'that installation is removed with its volumes': mishaps.removeInstallation,
     'the default values give three nodes': changes.install,
     'pods run without root and read-only, under Pod Security "restricted"': features.checkConfinement,
     'pods are spread over the zones, which are their racks': features.checkRacks,

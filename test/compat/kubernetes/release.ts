@@ -26,17 +26,21 @@ export function inNamespace(...args: string[]): Promise<string> {
   return kubectl(['--namespace', NAMESPACE, ...args], { timeoutMs: WAIT_MS })
 }
 
-/** Runs `helm` and waits until the objects are ready or gone. */
-export function helm(args: readonly string[], input = ''): Promise<Finished> {
+/** Runs `helm` and waits until the objects are ready or gone, unless the arguments say otherwise. */
+export function helm([command, ...args]: readonly [string, ...string[]], input = ''): Promise<Finished> {
   const common = ['--namespace', NAMESPACE, '--wait', `--timeout=${WAIT_MS}ms`]
-  return run('helm', [...args, ...common], { input, timeoutMs: 2 * WAIT_MS })
+  return run('helm', [command, ...common, ...args], { input, timeoutMs: 2 * WAIT_MS })
 }
 
 /** Installs or upgrades the release. Apart from the image, only these values differ from the defaults. */
-export function deploy(command: 'install' | 'upgrade', values: object): Promise<Finished> {
+export function deploy(
+  command: 'install' | 'upgrade',
+  values: object,
+  flags: readonly string[] = [],
+): Promise<Finished> {
   const image = { repository: OTTLA_IMAGE.repository, tag: OTTLA_IMAGE.tag }
   const chart = join(projectDirectory, 'deploy', 'helm', 'ottla')
-  return helm([command, NAME, chart, '--values', '-'], JSON.stringify({ image, ...values }))
+  return helm([command, NAME, chart, '--values', '-', ...flags], JSON.stringify({ image, ...values }))
 }
 
 export function podName(nodeId: number): string {

@@ -23,6 +23,9 @@ const DELETIONS = 'kafka_server_brokertopicmetrics_remotedeletelagsegments{job="
 const DELETION_ERRORS = DELETIONS.replace('lagsegments', 'errors_total')
 const overdueOn = (node: string) => `ottla_backup_overdue_timestamp_seconds{job="ottla",instance="${node}",backup="b"}`
 const setAside = (kind: string) => `ottla_set_aside_bytes{job="ottla",instance="a",directory="/data",kind="${kind}"}`
+const expectedOn = (node: string) => `ottla_backup_expected_interval_seconds{job="ottla",instance="${node}"}`
+const COMPLETED = 'ottla_backup_completed_timestamp_seconds{job="ottla",instance="one",backup="b"}'
+const MISSING = 'OttlaScheduledBackupMissing'
 const FILLS = 'OttlaUploadBacklogFillsDisk'
 
 const STORIES: readonly Story[] = [
@@ -88,6 +91,27 @@ const STORIES: readonly Story[] = [
     interval: '1h',
     series: { [overdueOn('one')]: '93600x168', [overdueOn('two')]: '_x240 957600x10' },
     fires: { '25h': false, '29h': true, '239h': true, '242h': false },
+  },
+  {
+    name: 'backups are scheduled after five hours, a pod is replaced, and the first one succeeds after ten',
+    alert: MISSING,
+    interval: '5m',
+    series: { [expectedOn('one')]: '_x60 3600x20', [expectedOn('two')]: '_x82 3600x60', [COMPLETED]: '_x120 36000x20' },
+    fires: { '4h': false, '7h30m': false, '8h30m': true, '10h30m': false },
+  },
+  {
+    name: 'scheduled backups stop after four hours, and later the schedule is removed',
+    alert: MISSING,
+    interval: '5m',
+    series: { [expectedOn('one')]: '3600x108', [COMPLETED]: '0+300x48 14400x80' },
+    fires: { '4h': false, '6h30m': false, '7h30m': true, '10h': false },
+  },
+  {
+    name: 'a daily backup is left out',
+    alert: MISSING,
+    interval: '1h',
+    series: { [expectedOn('one')]: '86400x30', [COMPLETED]: '0x30' },
+    fires: { '25h': false, '29h': true },
   },
 ]
 

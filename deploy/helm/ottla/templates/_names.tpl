@@ -4,7 +4,8 @@ characters. A name that had to be changed ends with a hash, so that it stays uni
 */}}
 {{- define "ottla.name" -}}
 {{- $release := .Release.Name -}}
-{{- $wanted := .Values.fullnameOverride | default (contains "ottla" $release | ternary $release (print $release "-ottla")) -}}
+{{- $app := .Values.nameOverride | default "ottla" -}}
+{{- $wanted := .Values.fullnameOverride | default (contains $app $release | ternary $release (print $release "-" $app)) -}}
 {{- if regexMatch "^[a-z][a-z0-9-]{0,49}$" $wanted -}}
 {{- $wanted -}}
 {{- else -}}
@@ -40,7 +41,7 @@ characters. A name that had to be changed ends with a hash, so that it stays uni
 
 {{/* Selects the pods of the nodes, and not those of the Jobs. */}}
 {{- define "ottla.selector" -}}
-app.kubernetes.io/name: ottla
+app.kubernetes.io/name: {{ .Values.nameOverride | default "ottla" | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: node
 {{- end -}}

@@ -1,5 +1,8 @@
 {{/* Refuses contradictions that values.schema.json cannot express. */}}
 {{- define "ottla.check" -}}
+{{- if and (hasKey .Values "enabled") (not .Values.enabled) -}}
+{{- fail (printf "enabled: false needs a parent chart whose dependency has `condition: %s.enabled`" .Chart.Name) -}}
+{{- end -}}
 {{- $replicas := int .Values.replicas -}}
 {{- if gt (int .Values.replicationFactor) $replicas -}}
 {{- fail "replicationFactor cannot be greater than replicas" -}}
@@ -70,7 +73,30 @@
 {{- define "ottla.liveSettings" -}}
 {{- $throttle := .Values.scaleDown.throttle -}}
 {{- $arguments := empty $throttle | ternary list (list "--throttle" $throttle) -}}
-{{- dict "replicas" .Values.replicas "paused" .Values.paused "removeArguments" $arguments | toJson -}}
+{{- $backupInterval := 0 -}}
+{{- /* With --no-group, the nodes do not learn of completed backups, so they must not expect any. */ -}}
+{{- if and (.Values.backup).url (not (has "--no-group" (.Values.backup).arguments)) -}}
+{{- $backupInterval = max (include "ottla.backupPeriod" .) (int .Values.backup.timeoutSeconds) -}}
+{{- end -}}
+{{- dict
+  "replicas" .Values.replicas
+  "paused" .Values.paused
+  "removeArguments" $arguments
+  "upgradeWhileDown" (.Values.upgradeWhileDown | default list)
+  "backupIntervalSeconds" $backupInterval
+  | toJson
+-}}
+{{- end -}}
+
+{{/* The seconds of an hour, a day or a week, if backup.schedule has a run in each. Otherwise those of 31 days. */}}
+{{- define "ottla.backupPeriod" -}}
+{{- $fields := regexReplaceAll `\s+` (trim .Values.backup.schedule) " " -}}
+{{- $schedule := regexReplaceAll `\?|\*/1\b` $fields "*" -}}
+{{- if regexMatch `^(@hourly|@every ([1-5]?\d[sm]|1h)|\S+ \* \* \* \*)$` $schedule -}}3600
+{{- else if regexMatch `^(@daily|@midnight|@every (\d{1,3}[sm]|(1?\d|2[0-4])h)|.* \* \* \*)$` $schedule -}}86400
+{{- else if regexMatch `^(@weekly|.* \* \* \S+|.* \*/[2-7] \* \*)$` $schedule -}}604800
+{{- else -}}2678400
+{{- end -}}
 {{- end -}}
 
 {{/*

@@ -16,6 +16,11 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      {{- /*
+      A Job whose pod never starts would forbid all later ones. By default, the deadline ends a Job only when the next
+      one is due. That one starts at once and resumes the copy, so a backup may take longer than the deadline.
+      */}}
+      activeDeadlineSeconds: {{ int $backup.timeoutSeconds | default (include "ottla.backupPeriod" .) }}
       template:
         metadata:
           labels: {{- include "ottla.labels" (dict "root" . "component" "backup") | nindent 12 }}

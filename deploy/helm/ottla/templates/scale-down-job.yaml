@@ -5,6 +5,7 @@ metadata: {{- include "ottla.metadata" (dict "root" . "suffix" "-scale-down" "co
   annotations:
     helm.sh/hook: pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 0
   ttlSecondsAfterFinished: 86400
@@ -29,6 +30,8 @@ spec:
         - name: scale-down
           {{- include "ottla.containerFields" (list . "shrink") | nindent 10 }}
           resources: {{- toYaml .Values.scaleDown.resources | nindent 12 }}
+          env:
+            - {name: POD_CHART_REVISION, value: {{ include "ottla.revision" . | quote }}}
           volumeMounts:
             - {name: run, mountPath: /mnt/shared/config}
             - {name: settings, mountPath: /etc/ottla/settings, readOnly: true}
@@ -48,6 +51,7 @@ spec:
             optional: true
             items:
               - {key: {{ .Values.auth.nodeUser }}-password, path: {{ .Values.auth.nodeUser }}-password}
+              - {key: metrics-token, path: metrics-token}
         - name: tls
           secret:
             secretName: {{ include "ottla.tlsSecret" . | quote }}

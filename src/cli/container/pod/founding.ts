@@ -69,7 +69,7 @@ export async function tryToFormat(
   const told = await peers.clusterId().catch((error: Error) => error)
   if (typeof told === 'string') return formatAs(told, { kind: 'noInitialControllers' }, 'joining')
   const noBroker = `no broker responds (${told.message})`
-  if (!mayFound) return waiting(noBroker)
+  if (!mayFound) return waiting(`${noBroker}. If other pods still fail with earlier values, delete those pods`)
   return waiting(`${noBroker}. A new cluster needs all pods, but these are down or have data: ${unknown.join(', ')}`)
 }
 

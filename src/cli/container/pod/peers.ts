@@ -1,6 +1,6 @@
 /** Requests and DNS lookups with which a pod learns the state of the other pods. */
 import { lookup } from 'node:dns/promises'
-import { get, type IncomingMessage } from 'node:http'
+import { get, type IncomingMessage, type RequestOptions } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { Client } from '../../../kafka-client/client.js'
 import { loadClientSettings } from '../../connection/client-settings.js'
@@ -15,14 +15,33 @@ export interface Readiness {
   readonly emptyPod?: string
 }
 
-/** Requests /readyz from a pod. Resolves with null if the pod does not respond. */
-export async function fetchReadiness(host: string, port: number): Promise<Readiness | null> {
+/** Two hashes of the template from which a pod was made. */
+export interface Revisions {
+  /** The chart's hash, which is known before an upgrade. */
+  readonly chart: string
+  /** The StatefulSet's hash, which `kubectl rollout restart` changes too. */
+  readonly kubernetes: string
+}
+
+export const REVISIONS_PATH = '/pod/revisions'
+
+/** Requests /readyz from a pod. Resolves with null if the pod does not respond, or if a proxy responds instead. */
+export async function fetchReadiness(host: string, port: number, query = ''): Promise<Readiness | null> {
+  const body = await fetchJson<Readiness>({ host, port, path: `/readyz${query}` })
+  return Array.isArray(body?.reasons) ? (body as Readiness) : null
+}
+
+/** The fields are missing if the pod has another token, or runs a version before 0.9.0. */
+export function fetchRevisions(host: string, port: number, token: string): Promise<Partial<Revisions> | null> {
+  return fetchJson({ host, port, path: REVISIONS_PATH, headers: { authorization: `Bearer ${token}` } })
+}
+
+async function fetchJson<T>(request: RequestOptions): Promise<Partial<T> | null> {
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const signal = AbortSignal.timeout(HTTP_TIMEOUT_MS)
-      get({ host, port, path: '/readyz', agent: false, signal }, resolve).on('error', reject)
+      get({ ...request, agent: false, signal: AbortSignal.timeout(HTTP_TIMEOUT_MS) }, resolve).on('error', reject)
     })
-    return (await json(response)) as Readiness
+    return (await json(response)) as Partial<T> | null
   } catch {
     return null
   }

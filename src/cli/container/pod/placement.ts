@@ -15,6 +15,8 @@ const TIMEOUT_MS = 10_000
 export interface PodPlacement {
   readonly rack: string | null
   readonly external: Address | null
+  /** Says why there is no rack, if the values ask for one. */
+  readonly warning?: string
 }
 
 interface KubernetesNode {
@@ -43,7 +45,10 @@ export async function findPlacement(
   const node = () => read(`/api/v1/nodes/${nodeName}`) as Promise<KubernetesNode>
   const service = () => read(`/api/v1/namespaces/${namespace}/services/${serviceName}`) as Promise<KubernetesService>
   const rack = podRack || (rackLabel !== null && (await node()).metadata.labels?.[rackLabel]) || null
-  if (external === null) return { rack, external: null }
+  // With `rack.source: none`, the chart does not set POD_RACK at all.
+  const lacksRack = rack === null && podRack !== undefined && settings.replicas > 1
+  const zone = lacksRack ? { rack, warning: explainMissingRack(rackLabel, nodeName) } : { rack }
+  if (external === null) return { ...zone, external: null }
 
   const assignedHost = async (): Promise<string> => {
     if (external.type === 'LoadBalancer') {
@@ -55,10 +60,19 @@ export async function findPlacement(
     return found?.address ?? missing(`the Kubernetes node ${nodeName} has no ExternalIP`)
   }
   const host = external.host.replaceAll('{id}', String(nodeId)) || (await assignedHost())
-  if (external.type === 'LoadBalancer') return { rack, external: { host, port: external.port } }
+  if (external.type === 'LoadBalancer') return { ...zone, external: { host, port: external.port } }
   const { firstNodePort } = external
   const port = firstNodePort === null ? (await service()).spec.ports[0]!.nodePort : firstNodePort + nodeId
-  return { rack, external: { host, port } }
+  return { ...zone, external: { host, port } }
+}
+
+function explainMissingRack(rackLabel: string | null, nodeName = ''): string {
+  const cause =
+    rackLabel === null
+      ? 'The pod lacks the label in rack.label, which Kubernetes copies from its node only since 1.35. ' +
+        'Set rack.source=node, or give --kube-version to helm template'
+      : `The Kubernetes node ${nodeName} has no label ${rackLabel}. Label it, or correct rack.label`
+  return `no rack was found, so replicas are not spread over zones. ${cause}. Without zones, set rack.source=none`
 }
 
 function missing(message: string): never {

@@ -1,17 +1,24 @@
 /**
- * `ottla pod shrink`: the Job that removes nodes from the cluster before Helm deletes their pods.
+ * `ottla pod shrink`: the Job before an upgrade. It refuses an unsafe rollout, and removes nodes from the cluster
+ * before Helm deletes their pods.
  *
  * The chart cannot know in advance whether pods will be deleted, because Helm renders a rollback's hooks long before
  * they run. So the Job runs before every upgrade and asks the cluster. If the cluster is down and no running pod would
  * be deleted, the Job succeeds, so that it does not block an upgrade that repairs the cluster.
  */
 import { ascending } from '../../../base/lists.js'
+import { poll } from '../../../base/retry.js'
 import { registeredBrokers } from '../../../kafka-client/admin/registrations.js'
 import { say } from '../../output.js'
 import { writeCommandConfig } from './node-options.js'
 import { isGone, withClient } from './peers.js'
+import { findUpgradeBlocker, surveyPods } from './rollout.js'
 import { CONTROLLERS, hostOf, type Pod, type PodSettings } from './settings.js'
 import { runOwnCommand } from './subcommands.js'
+
+/** A pod that has just restarted gets this time to become ready, and DNS caches to learn its address. */
+const READY_WAIT_MS = 45_000
+const READY_POLL_MS = 2000
 
 export interface ShrinkSteps {
   /** The registered brokers, fenced ones included. Rejects if the cluster does not respond. */
@@ -50,6 +57,17 @@ export async function shrink(pod: Pod): Promise<number> {
     return runOwnCommand([...command, ...settings.removeArguments])
   }
   const brokers = async () => withClient(config(), registeredBrokers)
+  await expectSafeRollout(pod)
   await removeLeavingNodes(settings, { brokers, isGone, remove, say })
   return 0
+}
+
+async function expectSafeRollout(pod: Pod): Promise<void> {
+  const settings = pod.settings()
+  let blocker: string | null = null
+  const isSafe = await poll(READY_WAIT_MS, READY_POLL_MS, async () => {
+    blocker = findUpgradeBlocker(settings, await surveyPods(pod, settings.replicas, 'chart'))
+    return blocker === null
+  })
+  if (!isSafe) throw new Error(`the upgrade is refused, and nothing has changed: ${blocker}`)
 }

@@ -7,6 +7,7 @@ import type { BrokerConfig } from '../../../config/broker-config.js'
 import type { Logger } from '../../../runtime/ports.js'
 import { json, type Route } from '../../../services/http/route.js'
 import { startHttpServer } from '../../../services/http/server.js'
+import type { PodMonitoring } from '../../../services/http/service.js'
 import { loadConfig } from '../../node/load-config.js'
 import { createLogger } from '../../node/logger.js'
 import { listenForStop, runBroker, type StopRequests } from '../../node/start.js'
@@ -14,8 +15,9 @@ import { complain, say } from '../../output.js'
 import { inspectVolumes, type Peers, tryToFormat } from './founding.js'
 import { KeyStore } from './key-store.js'
 import { writeCommandConfig, writeNodeOptions, writeRunFile } from './node-options.js'
-import { fetchReadiness, type Readiness, withClient } from './peers.js'
+import { fetchReadiness, REVISIONS_PATH, type Readiness, withClient } from './peers.js'
 import { apiOf, findPlacement, type PodPlacement } from './placement.js'
+import { ownRevisions, RolloutPause, surveyPods } from './rollout.js'
 import { hostOf, nodeIdOf, PORTS, type Pod } from './settings.js'
 
 const ATTEMPT_PAUSE_MS = 1000
@@ -52,6 +54,7 @@ export async function start(pod: Pod): Promise<number> {
   const logging = await createLogger(settings.logLevel)
   const { logger } = logging
   for (const line of loaded.warnings) logger.warn({}, line)
+  if (placement.warning && !loaded.config.get('broker.rack')) logger.warn({}, placement.warning)
   setInterval(() => {
     try {
       keyStore.refresh(Date.now())
@@ -61,7 +64,24 @@ export async function start(pod: Pod): Promise<number> {
   }, KEY_STORE_CHECK_MS).unref()
   if (!(await prepareVolumes(pod, loaded.config, logger, stopRequests))) return 0
   const seed = settings.hasSeed ? `${pod.mounts}/seed/seed.yaml` : undefined
-  return runBroker(loaded.config, {}, logging, stopRequests, { seed, isImage: true })
+  const podMonitoring = createPodMonitoring(pod, nodeId, logger)
+  return runBroker(loaded.config, {}, logging, stopRequests, { seed, isImage: true, podMonitoring })
+}
+
+function createPodMonitoring(pod: Pod, nodeId: number, logger: Logger): PodMonitoring {
+  const pause = new RolloutPause(
+    () => pod.settings(),
+    () => surveyPods(pod, nodeId, 'kubernetes'),
+    line => logger.warn({}, line),
+  )
+  return {
+    routes: [{ method: 'GET', path: REVISIONS_PATH, handle: () => json(ownRevisions()) }],
+    isRolloutPaused: () => pause.isPaused(),
+    reportMetrics: report => {
+      const { backupIntervalSeconds } = pod.settings()
+      if (backupIntervalSeconds) report('ottla_backup_expected_interval_seconds', backupIntervalSeconds)
+    },
+  }
 }
 
 /**

@@ -67,6 +67,24 @@ export const podProcedures: readonly Procedure[] = [
   }),
 
   procedure({
+    name: 'pods: replace a broken pod, then the others',
+    sections: ['kubernetes.md: While a pod is down', 'kubernetes.md: A first install with wrong values'],
+    async prepare(operator: Operator) {
+      const set = await StatefulSet.install(operator)
+      set.setValues({ paused: [0] })
+      await set.deletePods(0)
+      return set
+    },
+    steps: {
+      'correct the values': set => set.setValues({ paused: [] }),
+      'replace pod 0': set => set.deletePods(0),
+      'replace all pods': set => set.rollOut(),
+    },
+    mistakes: [{ leftOut: 'correct the values' }, { swapped: ['correct the values', 'replace all pods'] }],
+    resume: unpause,
+  }),
+
+  procedure({
     name: 'pods: scale down',
     sections: ['kubernetes.md: Adding and removing nodes'],
     async prepare(operator: Operator) {

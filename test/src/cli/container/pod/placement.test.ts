@@ -28,6 +28,18 @@ test('the rack is the label of the pod, or else that of its node', async () => {
   await assert.rejects(rackOf('zone', ''), /no right/)
 })
 
+test('a missing rack is reported, unless the values ask for none or for a single node', async () => {
+  const warningFor = async (settings: object, POD_RACK?: string) => {
+    const read = api({ [NODE]: { metadata: {} } })
+    return (await findPlacement({ ...POD_SETTINGS, ...settings }, 0, { ...ENVIRONMENT, POD_RACK }, read)).warning ?? ''
+  }
+  assert.match(await warningFor({}, ''), /rack\.source=node, or give --kube-version/)
+  assert.match(await warningFor({ rackLabel: 'zone' }, ''), /worker has no label zone/)
+  assert.equal(await warningFor({}, 'a'), '')
+  assert.equal(await warningFor({}), '')
+  assert.equal(await warningFor({ replicas: 1 }, ''), '')
+})
+
 test('a node port is fixed or chosen by Kubernetes, at an address of the node or at a given host', async () => {
   assert.equal(await addressOf({ firstNodePort: 30100 }), '10.0.0.5:30102')
   assert.equal(await addressOf({ firstNodePort: 30100, host: 'k{id}.example.com' }), 'k2.example.com:30102')
