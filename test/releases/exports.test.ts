@@ -24,3 +24,13 @@ test('release with exports: a profile that is in use', async () => {
     { name: 'staging', inUse: true, bootstrapServer: 'localhost:9094', registry: 'http://localhost:8081' },
   ])
 })
+
+for (const file of ['unions.jsonl', 'unions.csv']) {
+  test(`release 0.8.0: ${file} keeps the branches of Avro unions`, async () => {
+    const topics = { unions: { config: { 'retention.ms': -1 } } }
+    await using kafka = await startBroker({ schemas: { 'unions-value': `${FOLDER}/unions.avsc` }, topics })
+    const { ok } = commandsFor(kafka)
+    await ok(`produce unions --file ${FOLDER}/${file} --registry ${kafka.registryUrl}`)
+    assert.equal(await ok('consume unions --json'), readFileSync(`${FOLDER}/unions.bytes.jsonl`, 'utf8'))
+  })
+}

@@ -56,6 +56,15 @@ export function keepsDigits(number: JsonNumber, kind: FloatKind): boolean {
     .some(({ digits, exponent }) => digits === given.digits && exponent === given.exponent)
 }
 
+/**
+ * Whether every reader gets the same number back. This asks more than `keepsDigits`: Python and JavaScript widen a
+ * float to a double, so they read 0.1 as 0.10000000149, and 123456790 as 123456792.
+ */
+export function holdsExactly(number: JsonNumber, kind: FloatKind): boolean {
+  if (storedAs(kind, number) !== number.value || !keepsDigits(number, 'double')) return false
+  return !number.isInteger || BigInt(number.value) === BigInt(number.text)
+}
+
 function storedAs(kind: FloatKind, { value }: JsonNumber): number {
   return kind === 'float' ? Math.fround(value) : value
 }

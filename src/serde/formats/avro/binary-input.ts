@@ -25,7 +25,7 @@ export const EXPECTED_UUID = `expected a UUID such as "${UUID_EXAMPLE}"`
 /** The parsed bytes, an error message, or undefined if the parser does not recognize the notation. */
 type Outcome = Buffer | string | undefined
 
-/** Parses bytes given in Avro's JSON encoding or as a decimal number. Unions try these notations first. */
+/** Parses bytes given in Avro's JSON encoding or as a decimal number. Unions try these before `readableBytes`. */
 export function strictBytes({ logical, size }: AvroLayout, value: Json, isDefault: boolean): Outcome {
   const isLatin1 = typeof value === 'string' && !/[\u0100-\uffff]/.test(value)
   if (logical === undefined) return isLatin1 ? Buffer.from(value, 'latin1') : undefined

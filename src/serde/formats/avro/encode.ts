@@ -4,7 +4,15 @@
  */
 
 import { Budget } from '../budget.js'
-import { floatProblem, keepsDigits, labelledBytes, NON_FINITE, numberOf, unicodeProblem } from '../exact-values.js'
+import {
+  floatProblem,
+  holdsExactly,
+  keepsDigits,
+  labelledBytes,
+  NON_FINITE,
+  numberOf,
+  unicodeProblem,
+} from '../exact-values.js'
 import { FormatError } from '../format.js'
 import { excerpt, type Json, type JsonMap, JsonNumber, parseJson, textOf } from '../json-text.js'
 import { decimalAsWritten, twosComplement } from '../readable/decimals.js'
@@ -26,17 +34,29 @@ interface Mismatch {
   readonly isUnfit?: boolean
 }
 
+/**
+ * A union tries its branches in up to three passes, each of which accepts more. A pass also applies to values inside
+ * a branch, so it can tell two records apart by the types of their fields.
+ *
+ *   exact     text stays text, and no number is rounded
+ *   strict    also the rest of Avro's JSON encoding (text for bytes, "NaN", rounded fractions), and text for decimals
+ *   lenient   also conversions, such as from "5" to 5 and from "2025-01-31" to a date
+ */
+const PASSES = ['exact', 'strict', 'lenient'] as const
+type Pass = (typeof PASSES)[number]
+
 /** One attempt to encode a value as a certain branch of a union. */
 interface Attempt {
   readonly index: number
   readonly content: Json
-  readonly isStrict: boolean
+  readonly pass: Pass
   readonly wrapper?: string
 }
 
 const SYMBOLS_SHOWN_MAX = 20
 const PROBLEM_LENGTH_MAX = 300
 const NOT_NULL = expected('null')
+const NOT_EXACT = expected('a value that the type holds unchanged')
 /** The output buffer. All payloads can share it, because encoding is synchronous. */
 const wire = new WireWriter()
 
@@ -64,11 +84,7 @@ class AvroEncoder {
   readonly #budget: Budget
   /** Whether the value being encoded comes from a default in the schema. */
   #isInDefault: boolean
-  /**
-   * True during the first pass over a union's branches, which accepts only Avro's JSON encoding and decimals. So "5"
-   * and "2025-01-31" stay strings if the union has a string branch.
-   */
-  #isStrict = false
+  #pass: Pass = 'lenient'
 
   constructor(budget = new Budget('The value'), isDefault = false) {
     this.#budget = budget
@@ -78,6 +94,15 @@ class AvroEncoder {
   payload(layout: AvroLayout, value: Json): Mismatch | undefined {
     // Like Confluent's serializers, write a top-level "bytes" value without a length prefix.
     return layout.kind === 'bytes' ? this.#binary(layout, value, false) : this.#value(layout, value)
+  }
+
+  get #isStrict(): boolean {
+    return this.#pass !== 'lenient'
+  }
+
+  /** Defaults are exempt from the exact pass, because Avro gives them to the first branch that can read them. */
+  get #isExact(): boolean {
+    return this.#pass === 'exact' && !this.#isInDefault
   }
 
   #value(layout: AvroLayout, value: Json): Mismatch | undefined {
@@ -154,17 +179,17 @@ class AvroEncoder {
     const { members } = layout
     this.#budget.spend(members.length / 4 + (numberLengthOf(value) * members.length) / 32)
     const start = wire.at
-    const wasStrict = this.#isStrict
+    const outerPass = this.#pass
     let best: Mismatch | undefined
-    for (const { index, content, isStrict, wrapper } of listAttempts(layout, value, wasStrict, this.#isInDefault)) {
+    for (const { index, content, pass, wrapper } of listAttempts(layout, value, outerPass, this.#isInDefault)) {
       wire.at = start
       wire.int(index)
-      this.#isStrict = isStrict
+      this.#pass = pass
       const found = this.#value(members[index]!.layout, content)
-      this.#isStrict = wasStrict
+      this.#pass = outerPass
       if (found === undefined) return undefined
-      // Branches are tried strictly first, then leniently. Keep only the lenient attempt's error, which is clearer.
-      if (isStrict !== wasStrict) continue
+      // Keep only the errors of the last pass, which are the clearest.
+      if (pass !== outerPass) continue
       best = betterMismatch(best, wrapper === undefined ? found : inside(wrapper, found))
     }
     return best ?? expected(this.#budget.text(`one of [${members.map(({ name }) => name).join(', ')}]`))
@@ -189,10 +214,11 @@ class AvroEncoder {
   }
 
   #float(kind: 'float' | 'double', value: Json): Mismatch | undefined {
-    if (NON_FINITE.includes(value)) return wire[kind](Number(value))
+    if (NON_FINITE.includes(value) && !this.#isExact) return wire[kind](Number(value))
     const number = this.#isStrict && typeof value === 'string' ? undefined : numberOf(value)
     if (number === undefined) return expected('a number')
     this.#budget.spend(number.text.length / 32)
+    if (this.#isExact && !holdsExactly(number, kind)) return NOT_EXACT
     // Skip the precision check for a field's default value, because all Avro readers round it in the same way.
     const problem = this.#isInDefault ? undefined : floatProblem(number, kind)
     return problem === undefined ? wire[kind](number.value) : unfit(problem)
@@ -218,6 +244,7 @@ class AvroEncoder {
   }
 
   #binary(layout: AvroLayout, value: Json, withLength: boolean): Mismatch | undefined {
+    if (this.#isExact && typeof value === 'string') return NOT_EXACT
     this.#spendOnLabelled(value)
     if (layout.logical !== undefined) this.#budget.spend(numberLengthOf(value))
     let bytes = strictBytes(layout, value, this.#isInDefault)
@@ -282,14 +309,10 @@ function numberLengthOf(value: Json): number {
  * name a branch (a wrapper), or be ordinary data. The reading that matches our decoder's output comes first, so that a
  * round trip keeps the branch. Schema defaults never have a wrapper.
  */
-function listAttempts(
-  { members, isOptional }: AvroLayout,
-  value: Json,
-  isStrict: boolean,
-  isDefault: boolean,
-): Attempt[] {
-  const wrapped = wrappedAttempt(members, value, isStrict)
-  const plain: Attempt[] = members.map((_, index) => ({ index, content: value, isStrict }))
+function listAttempts({ members, isOptional }: AvroLayout, value: Json, pass: Pass, isDefault: boolean): Attempt[] {
+  // A wrapper names its branch, so the content need not be exact: {"bytes": "a"} means bytes in every pass.
+  const wrapped = wrappedAttempt(members, value, pass === 'exact' ? 'strict' : pass)
+  let plain: Attempt[] = members.map((_, index) => ({ index, content: value, pass }))
   if (isOptional) return wrapped === undefined ? plain : [...plain, wrapped]
   const number = isDefault ? undefined : numberOf(value)
   if (number !== undefined) {
@@ -300,20 +323,27 @@ function listAttempts(
     })
     plain.sort((a, b) => losses[a.index]! - losses[b.index]!)
   }
-  // Try string branches last for an object. They accept {"hex": …}, but it usually means bytes.
-  const isString = ({ index }: Attempt) => Number(members[index]!.layout.kind === 'string')
-  if (value instanceof Map) plain.sort((a, b) => isString(a) - isString(b))
-  const unwrapped = isStrict ? plain : [...plain.map(attempt => ({ ...attempt, isStrict: true })), ...plain]
+  if (value instanceof Map) {
+    // Strings accept {"hex": …} and {"text": …}, but an object must not turn into text unless a wrapper says so. The
+    // exception is a uuid, whose error message suggests that form. It comes last, because the form usually means bytes.
+    const isString = ({ index }: Attempt) => members[index]!.layout.kind === 'string'
+    const uuids = plain.filter(attempt => isString(attempt) && members[attempt.index]!.layout.logical !== undefined)
+    plain = [...plain.filter(attempt => !isString(attempt)), ...uuids]
+  }
+  const unwrapped: Attempt[] = []
+  for (const next of PASSES.slice(0, PASSES.indexOf(pass) + 1)) {
+    for (const { index } of plain) unwrapped.push({ index, content: value, pass: next })
+  }
   if (wrapped === undefined) return unwrapped
   return isDefault ? [...unwrapped, wrapped] : [wrapped, ...unwrapped]
 }
 
-function wrappedAttempt(members: readonly AvroMember[], value: Json, isStrict: boolean): Attempt | undefined {
+function wrappedAttempt(members: readonly AvroMember[], value: Json, pass: Pass): Attempt | undefined {
   if (!(value instanceof Map) || value.size !== 1) return undefined
   const [wrapper, content] = value.entries().next().value!
   let index = members.findIndex(({ name }) => name === wrapper)
   if (index < 0) index = members.findIndex(({ layout: { type } }) => isNamed(type) && type.name === wrapper)
-  return index < 0 ? undefined : { index, content, isStrict, wrapper }
+  return index < 0 ? undefined : { index, content, pass, wrapper }
 }
 
 /** Picks which of two union branch errors to report, preferring the deeper path. Equally likely errors are joined. */

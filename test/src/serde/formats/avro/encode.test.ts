@@ -187,3 +187,39 @@ test('a payload is not changed by those that are encoded after it', () => {
     texts,
   )
 })
+
+const mapOf = (values: unknown) => ({ type: 'map', values })
+
+test('a union takes the branch that leaves the value unchanged, also inside of records and maps', () => {
+  const pair = (first: string, second: string) => [record('A', { x: first }), record('B', { x: second })]
+  const cases: [unknown[], string, string][] = [
+    [['bytes', 'null', 'string'], '"Grüße"', 'string'],
+    [[{ type: 'fixed', name: 'F', size: 2 }, 'string'], '"ok"', 'string'],
+    [['bytes', { type: 'enum', name: 'E', symbols: ['PAID'] }], '"PAID"', 'E'],
+    [[money, 'string'], '"Grüße"', 'string'],
+    [[money, 'string'], '"007"', 'string'],
+    [[{ type: 'fixed', name: 'U', size: 16, logicalType: 'uuid' }, 'string'], '"sixteen letters!"', 'string'],
+    [['double', 'string'], '"NaN"', 'string'],
+    [['double', 'long'], '"NaN"', 'double'],
+    [['float', 'double'], '0.1', 'double'],
+    [['float', 'double'], '0.5', 'float'],
+    [['float', 'string'], '0.1', 'float'],
+    [['float', 'long'], '123456790', 'long'],
+    [['double', 'long'], '1738324800123456800', 'long'],
+    [pair('bytes', 'string'), '{"x":"ü"}', 'B'],
+    [pair('float', 'double'), '{"x":1234567.89}', 'B'],
+    [[mapOf('bytes'), record('R', { x: 'string' })], '{"x":"ü"}', 'R'],
+  ]
+  for (const [type, json, branch] of cases) assert.equal(shown(type, json), `{"${branch}":${json}}`)
+})
+
+test('in a union like the data of CloudEvents, a wrapper or a default chooses bytes, and no object becomes text', () => {
+  const data = ['bytes', 'null', mapOf(['null', 'double', 'string']), 'double', 'string']
+  assert.equal(shown(data, '{"bytes":"ü"}'), '{"bytes":{"hex":"fc"}}')
+  assert.equal(shown(data, '{"string":{"hex":"fc"}}'), '{"string":{"hex":"fc"}}')
+  refused(() => shown(data, '{"colour":{"hex":"ff0000"}}'), /at \/colour: expected one of/)
+  const event = { type: 'record', name: 'R', fields: [{ name: 'data', type: data, default: 'ü' }] }
+  for (const json of ['{}', '{"data":{"bytes":"ü"}}']) {
+    assert.equal(shown(['int', event], json), '{"R":{"data":{"bytes":{"hex":"fc"}}}}')
+  }
+})
