@@ -4,7 +4,7 @@
  *   magic byte 0, then a 4-byte schema id, or
  *   magic byte 1, then a 16-byte schema GUID
  *
- * For Protobuf, message indexes follow. They select one of the schema's message types.
+ * For Protobuf, message indexes usually follow. They select one of the schema's message types.
  */
 import { formatUuid } from './formats/values.js'
 import { bufferOf } from './plain.js'

@@ -1,5 +1,5 @@
 import { HttpError } from '../base/http.js'
-import { type DecodedPayload, FormatError, isSchemaType, type ParsedSchema } from './formats/format.js'
+import { FormatError, isSchemaType, type ParsedSchema } from './formats/format.js'
 import type { Value } from './formats/values.js'
 import { framed, ID_HEADERS, prefixBytesOf, readSchemaId, type SchemaId } from './framing.js'
 import { bufferOf, cut, plainBytes, plainContent, plainText, plainValue, Undecodable } from './plain.js'
@@ -31,7 +31,7 @@ export interface PartChoice {
   readonly schemaId?: number | undefined
   /** Overrides the default subject, TOPIC-key or TOPIC-value. */
   readonly subject?: string | undefined
-  /** The default Protobuf message type, for inputs that do not specify one and payloads without a schema id. */
+  /** The default Protobuf message type, for inputs that do not specify one and payloads without message indexes. */
   readonly message?: string | undefined
 }
 
@@ -117,7 +117,7 @@ export class RecordCodec {
     const bytes = record[part]
     if (bytes === null) return null
     const result = this.#withSchema(record, part, ({ schema, payload, schemaId }): Content => {
-      const { json, message } = schema.decode(payload)
+      const { json, message } = schema.decode(payload, this.#choices[part].message)
       return { format: schema.type, text: json, size: bytes.length, schemaId, message }
     })
     if (typeof result === 'object') return cut(result, length)
@@ -132,7 +132,9 @@ export class RecordCodec {
   value(record: RecordBytes, part: Part, fields?: ReadonlySet<string>): Value | Undecodable {
     const bytes = record[part]
     if (bytes === null) return null
-    const result = this.#withSchema(record, part, ({ schema, payload }) => ({ value: schema.read(payload, fields) }))
+    const result = this.#withSchema(record, part, ({ schema, payload }) => ({
+      value: schema.read(payload, fields, this.#choices[part].message),
+    }))
     if (result === undefined) return plainValue(bufferOf(bytes), this.decodingOf(part), fields)
     return typeof result === 'object' ? result.value : new Undecodable(result)
   }
@@ -141,7 +143,8 @@ export class RecordCodec {
   text(record: RecordBytes, part: Part): string | null {
     const bytes = record[part]
     if (bytes === null) return null
-    const result = this.#withSchema(record, part, decoded)
+    const { message } = this.#choices[part]
+    const result = this.#withSchema(record, part, ({ schema, payload }) => schema.decode(payload, message))
     return typeof result === 'object' ? result.json : plainText(bufferOf(bytes), this.decodingOf(part))
   }
 
@@ -327,10 +330,6 @@ export class RecordCodec {
 /** Converts decoded content to the input for `encode`. */
 export function toInput({ format, text, schemaId, message }: Content): ContentInput {
   return isSchemaType(format) ? { format: 'schema', text, schemaId, message } : { format, text }
-}
-
-function decoded({ schema, payload }: Payload): DecodedPayload {
-  return schema.decode(payload)
 }
 
 function headerOf({ headers }: RecordBytes, part: Part): Uint8Array | undefined {

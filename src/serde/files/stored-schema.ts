@@ -51,7 +51,7 @@ export function decodesTo(stored: StoredSchema, bytes: Uint8Array, json: string)
   if (schemaId !== undefined && readSchemaId(bytes) !== schemaId) return false
   const payload =
     schemaId === undefined ? Buffer.concat([omittedIndexes(stored), bytes]) : bytes.subarray(prefixBytesOf(schemaId))
-  const decoded = unlessInvalid(() => schema.decode(payload))
+  const decoded = unlessInvalid(() => schema.decode(payload, stored.message))
   if (decoded === undefined || (decoded.message !== undefined && decoded.message !== stored.message)) return false
   return isSameJson(decoded.json, json)
 }

@@ -75,10 +75,10 @@ export interface ParsedSchema {
   withTags(changes: readonly TagChange[]): string
   /** Lists why this schema cannot read `writer`'s data, in Confluent's wording. Empty if they are compatible. */
   incompatibilities(writer: ParsedSchema, roles: SchemaRoles): string[]
-  /** Decodes the payload (the bytes after the schema id) to JSON. Protobuf payloads start with message indexes. */
-  decode(payload: Uint8Array): DecodedPayload
+  /** Decodes the bytes after the schema id to JSON. `message` is for Protobuf without message indexes. */
+  decode(payload: Uint8Array, message?: string): DecodedPayload
   /** Decodes a payload to a typed value. If the payload has all the top-level `fields`, the rest may be skipped. */
-  read(payload: Uint8Array, fields?: ReadonlySet<string>): Value
+  read(payload: Uint8Array, fields?: ReadonlySet<string>, message?: string): Value
   /** The reverse of `decode`. `message` selects a Protobuf message; the default is the first one. */
   encode(json: string, message?: string): Uint8Array
   /** Returns the type of the field at a path of names, or undefined if the schema does not specify it. */

@@ -5,12 +5,14 @@
  *     refuse   expect that the registry refuses the third version with `status`
  *     read     consume both orders, with an empty schema cache
  */
+import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
+import { commandsFor } from '../../src/cli/admin/run.js'
 import { compatDirectory } from '../broker.js'
 import { newNode, npmPackages, pythonPackages } from '../cache.js'
 import { compileJava } from '../java.js'
-import { type ClientProgram, runClientProgram, type SuiteContext } from '../suite.js'
+import { type ClientProgram, check, runClientProgram, type SuiteContext } from '../suite.js'
 import { copyClient } from '../suites/kafkajs.js'
 import { versions } from '../versions.js'
 import { ORDERS, SCHEMA_TYPES } from './orders.js'
@@ -97,6 +99,13 @@ export async function checkSerializers(context: SuiteContext, clients: Clients, 
       ),
     ),
   )
+  await check(context, 'ottla consume reads what all clients wrote', async () => {
+    const { ok } = commandsFor({ bootstrapServers: context.bootstrap })
+    for (const topic of topicsOf(clients)) {
+      const csv = await ok(`consume ${topic} --registry ${url} --columns value.id,value.customer.name`)
+      assert.deepEqual(csv.split('\n').slice(1, -1).sort(), ['1,Ada', '2,Grace'], topic)
+    }
+  })
 }
 
 /** The same users and ACLs apply to the topics and to their subjects. */

@@ -106,9 +106,9 @@ function createSchema(symbols: Symbols): ParsedProtobuf {
       writer.type === 'PROTOBUF'
         ? incompatibilities(symbols, (writer as ParsedProtobuf).symbols, roles)
         : [DIFFERENT_TYPE],
-    decode: payload => payloads().decode(payload),
-    read: payload => payloads().read(payload),
     allowedTexts: path => payloads().allowedTexts(path),
+    decode: (payload, message) => payloads().decode(payload, message),
+    read: (payload, _fields, message) => payloads().read(payload, message),
     fieldType: (path, message) => payloads().fieldType(path, message),
     template: message => payloads().template(message),
     indexesOf: message => payloads().indexesOf(message),

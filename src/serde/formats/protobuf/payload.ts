@@ -3,6 +3,10 @@
  * type nested in the file's second message. They are written as zigzag varints, preceded by their count. The common
  * case [0] is shortened to a single zero byte.
  *
+ * @kafkajs/confluent-schema-registry writes no indexes, so its payloads are empty or start with the tag of a field. A
+ * tag is at least 8, which as a count would mean a message type on the fourth level of nesting or deeper. Such a
+ * payload is read with indexes only if the schema has that type and the rest of the payload fits it.
+ *
  * The modules above the line decode (left to right), and those below it encode:
  *
  *            read-message              show-message
@@ -12,7 +16,7 @@
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import type { AllowedTexts, PathStep } from '../allowed-texts.js'
-import { type DecodedPayload, type FieldType, FormatError } from '../format.js'
+import { type DecodedPayload, type FieldType, FormatError, unlessInvalid } from '../format.js'
 import { parseJson } from '../json-text.js'
 import { JSON_OUTPUT, VALUE_OUTPUT } from '../readable/outputs.js'
 import type { Value } from '../values.js'
@@ -21,7 +25,7 @@ import { protobufFieldType } from './field-type.js'
 import { budget, LISTED_NAMES_MAX, NESTING_MAX, PAYLOAD_VALUES_MAX, type Spend, withFormatErrors } from './limits.js'
 import { MessageInput } from './message-input.js'
 import { type MessageData, type MessageType, MessageTypes } from './message-types.js'
-import { MessageReader } from './read-message.js'
+import { MessageReader, readMessage } from './read-message.js'
 import { Display } from './show-message.js'
 import { enter, type NameScope, type Symbols } from './symbols.js'
 import type { Container } from './syntax-tree.js'
@@ -29,10 +33,18 @@ import { messageTemplate } from './template.js'
 import { runtimeTypes } from './to-descriptor.js'
 import { writeMessage } from './write-message.js'
 
+const TAG_MIN = 8
+/** A payload without indexes is tried with at most this many message types. */
+const CANDIDATES_MAX = 50
+
 export class Payloads {
   readonly #symbols: Symbols
   readonly #indexes = new Map<string, readonly number[]>()
   readonly #names = new Map<string, string>()
+  /** The first top-level messages. */
+  readonly #candidates: string[] = []
+  /** Whether the indexes of some message begin with a byte that could be a tag. */
+  #hasDeepTypes = false
   /** The types, built on first use. A failure is cached too, so that it is not repeated for each record. */
   #types: MessageTypes | Error | undefined
 
@@ -45,15 +57,15 @@ export class Payloads {
     return [...this.#indexes.keys()]
   }
 
-  decode(payload: Uint8Array): DecodedPayload {
+  decode(payload: Uint8Array, unindexed?: string): DecodedPayload {
     const spend = valueBudget()
-    const message = this.#message(payload, spend)
+    const message = this.#message(payload, unindexed, spend)
     return { json: new Display(JSON_OUTPUT, spend).message(message), message: message.type.name }
   }
 
-  read(payload: Uint8Array): Value {
+  read(payload: Uint8Array, unindexed?: string): Value {
     const spend = valueBudget()
-    return new Display(VALUE_OUTPUT, spend).message(this.#message(payload, spend))
+    return new Display(VALUE_OUTPUT, spend).message(this.#message(payload, unindexed, spend))
   }
 
   indexesOf(message?: string): Uint8Array {
@@ -82,8 +94,35 @@ export class Payloads {
     return protobufFieldType(this.#type(this.#fullName(message)), path)
   }
 
-  #message(payload: Uint8Array, spend: Spend): MessageData {
-    const reader = new MessageReader(Buffer.from(payload.buffer, payload.byteOffset, payload.length), spend)
+  #message(payload: Uint8Array, unindexed: string | undefined, spend: Spend): MessageData {
+    const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length)
+    if (bytes.length > 0 && bytes[0]! < TAG_MIN) return this.#withIndexes(bytes, spend)
+    const deep = this.#hasDeepTypes ? unlessInvalid(() => this.#withIndexes(bytes, spend)) : undefined
+    if (deep !== undefined) return deep
+    const fitting = unindexed === undefined && this.#candidates.length > 1 ? this.#findFitting(bytes, spend) : undefined
+    return fitting ?? readMessage(this.#type(this.#fullName(unindexed)), bytes, spend)
+  }
+
+  /**
+   * Reads a payload without indexes as the first message, which is the default of its writer. If the payload does not
+   * fit that type, the writer chose another one, so it is read as the only top-level message that has all its fields.
+   */
+  #findFitting(bytes: Buffer, spend: Spend): MessageData | undefined {
+    const fitting: MessageData[] = []
+    for (const name of this.#candidates) {
+      const reader = new MessageReader(bytes, spend)
+      const message = unlessInvalid(() => reader.message(this.#type(name), 1))
+      if (message === undefined || reader.hasUnknownFields) continue
+      if (name === this.#candidates[0]) return message
+      fitting.push(message)
+    }
+    if (fitting.length <= 1) return fitting[0]
+    const names = fitting.slice(0, LISTED_NAMES_MAX).map(({ type }) => type.name)
+    throw new FormatError(`The payload has no message indexes, and may be ${names.join(' or ')}; name its message`)
+  }
+
+  #withIndexes(bytes: Buffer, spend: Spend): MessageData {
+    const reader = new MessageReader(bytes, spend)
     const count = reader.sint32()
     if (count < 0 || count > NESTING_MAX) throw new FormatError(`Invalid number of message indexes: ${count}`)
     const path = count === 0 ? '0' : Array.from({ length: count }, () => reader.sint32()).join()
@@ -114,6 +153,8 @@ export class Payloads {
       const indexes = [...path, index]
       this.#indexes.set(scope.fullName.slice(1), indexes)
       this.#names.set(indexes.join(), scope.fullName.slice(1))
+      if (path.length === 0 && index < CANDIDATES_MAX) this.#candidates.push(scope.fullName.slice(1))
+      this.#hasDeepTypes ||= 2 * indexes.length >= TAG_MIN
       this.#index(message, scope, indexes)
     }
   }

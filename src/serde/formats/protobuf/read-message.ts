@@ -23,6 +23,8 @@ export function readMessage(type: MessageType, bytes: Buffer, spend: Spend, dept
 }
 
 export class MessageReader {
+  /** Whether a field was read, at any depth, that its message type lacks. */
+  hasUnknownFields = false
   readonly #bytes: Buffer
   readonly #spend: Spend
   #at = 0
@@ -66,6 +68,7 @@ export class MessageReader {
       }
       this.#skip(tag, depth)
       this.#spend(1 + (this.#at - start) / BYTES_PER_VALUE)
+      this.hasUnknownFields = true
       message.unknown ??= []
       message.unknown.push({ number, bytes: this.#bytes.subarray(start, this.#at) })
     }

@@ -58,7 +58,7 @@ test('fields may have the names of built-in properties, and names that are equal
 
 test('wrong payloads and values are refused with the reason', () => {
   const payloads = {
-    '': /Invalid Protobuf payload/,
+    '02': /Invalid Protobuf payload/,
     '01': /number of message indexes/,
     '020a': /indexes \[5\]/,
     '000a00': /wire type 2 instead of 0/,
@@ -136,4 +136,30 @@ test('a damaged payload is refused or gives JSON, and damaged JSON is refused or
     const encoded = unlessRefused(() => order.encode(damaged(Buffer.from(json), random).toString()))
     if (encoded !== undefined) assert.equal(order.decode(encoded).message, 'shop.v1.Order')
   }
+})
+
+test('a payload without message indexes is the first message, the only one that fits, or the named one', () => {
+  const schema = proto3(`message A { string item = 1; int32 count = 2; }
+    message B { int32 id = 1; float rate = 3; bool far = 16; } message C { sint32 delta = 1; }`)
+  for (const [hex, message, json] of [
+    ['0a03696e6b1002', 'A', '{"item":"ink","count":2}'],
+    ['', 'A', '{"item":"","count":0}'],
+    ['1d0000003f', 'B', '{"id":0,"rate":0.5,"far":false}'],
+    ['800101', 'B', '{"id":0,"rate":0,"far":true}'],
+    ['10027803', 'A', '{"item":"","count":2,"@unknown":{"hex":"7803"}}'],
+  ] as const) {
+    assert.deepEqual(schema.decode(bytes(hex)), { json, message })
+  }
+  assert.throws(() => schema.decode(bytes('0801')), refusal(/no message indexes, and may be B or C/))
+  assert.throws(() => schema.decode(bytes('0a0369')), refusal(/incomplete/))
+  assert.equal(schema.decode(bytes('0801'), 'C').json, '{"delta":-1}')
+  assert.equal(schema.decode(bytes('02020801'), 'C').message, 'B')
+})
+
+test('the byte 8 begins the indexes of a deeply nested message, or else the first field', () => {
+  const schema = proto3(
+    'message A { int32 a = 1; string s = 2; message B { message C { message D { int32 d = 1; } } } }',
+  )
+  assert.deepEqual(schema.decode(bytes('08000000000805')), { json: '{"d":5}', message: 'A.B.C.D' })
+  assert.deepEqual(schema.decode(bytes('0800120161')), { json: '{"a":0,"s":"a"}', message: 'A' })
 })
