@@ -5,6 +5,7 @@ import { dateOf } from '../runtime/node/real-time.js'
 import { toCamelCase } from './formats/allowed-texts.js'
 import { FormatError, unlessInvalid } from './formats/format.js'
 import { type Json, JsonNumber, parseJson, printJson } from './formats/json-text.js'
+import type { Value } from './formats/values.js'
 import { isNumberFormat } from './numbers.js'
 import { bufferOf, plainContent } from './plain.js'
 import type { RecordCodec } from './record-codec.js'
@@ -63,12 +64,18 @@ export function memberNamed<T>(members: ReadonlyMap<string, T>, name: string): T
  * first. Consecutive calls for the same record decode it only once.
  */
 export function fieldText(record: PlacedRecord, codec: RecordCodec, { root, steps }: FieldPath): string | null {
-  let json: Json | undefined = decodeRoot(record, codec, root)
-  for (const step of steps) {
-    if (json instanceof Map) json = memberNamed<Json>(json, String(step))
-    else json = Array.isArray(json) && typeof step === 'number' ? json[step] : undefined
-  }
+  const json = followSteps(decodeRoot(record, codec, root), steps)
   return json === undefined ? null : printJson(json)
+}
+
+/** Returns the field at `steps` inside JSON or a typed value, or undefined if there is none. */
+export function followSteps<T extends Json | Value>(root: T, steps: FieldPath['steps']): T | undefined {
+  let field: unknown = root
+  for (const step of steps) {
+    if (field instanceof Map) field = memberNamed(field, String(step))
+    else field = Array.isArray(field) && typeof step === 'number' ? field[step] : undefined
+  }
+  return field as T | undefined
 }
 
 /** Lists the field paths in the key, value and headers. Lists are not expanded. Call `codec.load` first. */

@@ -1,6 +1,8 @@
 /** Converts CSV cells to JSON. The type of a column comes from the schema, or is inferred from the first rows. */
 import { shown } from '../../base/place.js'
-import type { FieldType } from '../formats/format.js'
+import { keepsDigits } from '../formats/exact-values.js'
+import { type FieldType, FormatError } from '../formats/format.js'
+import { JsonNumber } from '../formats/json-text.js'
 import { type DecimalMark, numberWith, parseNumber, provenMark, refuseRounded } from './csv-numbers.js'
 import type { Note } from './entries.js'
 import { isJson } from './json-parts.js'
@@ -8,18 +10,28 @@ import { isJson } from './json-parts.js'
 /** Converts a cell to JSON, or returns undefined to omit the field. Throws FormatError. */
 export type CellReader = (cell: string) => string | undefined
 
-/** Longer numbers stay text, because many consumers read JSON numbers as doubles and would round them. */
+/** Longer integers stay text, because many consumers read JSON numbers as doubles and would round them. */
 const DIGITS_MAX = 15
+/** No program prints a double with more characters by default. */
+const FLOAT_LENGTH_MAX = 40
 const SIMPLE_INTEGER = /^-?(0|[1-9]\d{0,14})$/
 const BOOLEAN = /^(true|false)$/i
 const TRUE = /^(true|yes|1|wahr|vrai)$/i
 const FALSE = /^(false|no|0|falsch|faux)$/i
+const NAN = /^[+-]?nan$/i
+const INFINITY = /^[+-]?inf(inity)?$/i
+/** How programs and people write a missing value. Such cells are never converted; they only affect the notes. */
+const MISSING = /^(#?n\/?a|<na>|null|none|\\N|-)$/i
+/** Ids that seem to have an exponent: a code such as 12E3, or 16 to 20 digits that a spreadsheet has rounded. */
+const ID_WITH_EXPONENT = /^-?\d+[eE]\d|E\+0?1[5-9]$/
 
 /** Whether the cell can become a JSON number without losing anything. 007, +49, 1e5 and long ids cannot. */
 function isPlainNumber(cell: string, mark: DecimalMark): boolean {
-  if (!/^[\u2212-]?(0(?!\d)|[1-9])[^e]*$/i.test(cell)) return false
+  if (!/^[\u2212-]?(0(?!\d)|[1-9])/.test(cell) || ID_WITH_EXPONENT.test(cell)) return false
   const number = numberWith(mark, cell)
-  return number !== undefined && number.replace(/\D/g, '').length <= DIGITS_MAX
+  if (number === undefined) return false
+  if (!/e/i.test(number) && number.replace(/\D/g, '').length <= DIGITS_MAX) return true
+  return /[.e]/i.test(number) && number.length <= FLOAT_LENGTH_MAX && keepsDigits(new JsonNumber(number), 'double')
 }
 
 /**
@@ -29,29 +41,53 @@ function isPlainNumber(cell: string, mark: DecimalMark): boolean {
 export function areNumbers(cells: readonly string[]): boolean {
   const hasFraction = cells.some(cell => provenMark(cell) !== undefined)
   const isNumber = (cell: string) =>
-    (hasFraction || /^[\u2212-]?\d+([.,]\d+)?$/.test(cell)) && (isPlainNumber(cell, '.') || isPlainNumber(cell, ','))
+    (hasFraction || /^[\u2212-]?\d+([.,]\d+)?(e.+)?$/i.test(cell)) &&
+    (isPlainNumber(cell, '.') || isPlainNumber(cell, ','))
   return cells.length > 0 && cells.every(isNumber)
+}
+
+/** Whether a person would take the cell for a number, as with nan, $5 and 12%. */
+function looksNumeric(given: string): boolean {
+  const cell = given.replace(/\s?[\p{Sc}%]\s?/u, '')
+  return (numberWith('.', cell) ?? numberWith(',', cell)) !== undefined || NAN.test(cell) || INFINITY.test(cell)
+}
+
+/** Says why a column is text although at least half of its values look like numbers or booleans. */
+function explainText(sample: readonly string[]): string | undefined {
+  const values = sample.filter(cell => !MISSING.test(cell))
+  const areMost = (test: (cell: string) => boolean) => values.filter(test).length >= Math.max(1, values.length / 2)
+  if (areMost(cell => BOOLEAN.test(cell))) return `${shown(sample.find(cell => !BOOLEAN.test(cell))!)} is no boolean`
+  // Codes such as 007 are meant as text, so they need no note.
+  const odd = areMost(looksNumeric) ? sample.find(cell => !/^0\d+$/.test(cell) && !areNumbers([cell])) : undefined
+  if (odd === undefined) return undefined
+  const isLong = /^-?[\d.,]+$/.test(odd) && odd.replace(/\D/g, '').length > DIGITS_MAX
+  return `${shown(odd)} ${isLong ? `has more than ${DIGITS_MAX} digits` : 'is no plain number'}`
 }
 
 /** Creates the reader of a column whose type is inferred from `sample`. Cells of another type stay text. */
 export function untypedReader(sample: readonly string[], mark: DecimalMark | undefined, note: Note): CellReader {
   const hasNumbers = areNumbers(sample)
-  const others = sample.filter(cell => !areNumbers([cell]))
-  // Warn if a few cells such as n/a turn a numeric column into text. Codes such as 007 need no warning.
-  const odd = others.length <= sample.length / 2 ? others.find(cell => /\D/.test(cell)) : undefined
-  if (!hasNumbers && odd !== undefined) note(`is read as text, because ${shown(odd)} is no plain number`)
-  let isMixed = false
   const hasBooleans = sample.length > 0 && sample.every(cell => BOOLEAN.test(cell))
+  let isNoted = false
+  const noteOnce = (text: string) => {
+    if (!isNoted) note(text)
+    isNoted = true
+  }
+  const reason = hasNumbers || hasBooleans ? undefined : explainText(sample)
+  if (reason !== undefined) noteOnce(`is read as text, because ${reason}; a schema or --text-columns sets its type`)
   return given => {
     if (hasNumbers && SIMPLE_INTEGER.test(given)) return given
     const cell = given.trim()
     refuseRounded(cell)
-    if (!hasNumbers && !hasBooleans) return JSON.stringify(given)
-    if (cell === '') return 'null'
-    if (hasBooleans) return BOOLEAN.test(cell) ? cell.toLowerCase() : JSON.stringify(given)
-    if (isPlainNumber(cell, '.') || isPlainNumber(cell, ',')) return parseNumber(cell, mark)
-    if (!isMixed) note(`has numbers, but ${shown(cell)} stays text; --text-columns makes all of it text`)
-    isMixed = true
+    if (hasNumbers || hasBooleans) {
+      if (cell === '') return 'null'
+      if (hasBooleans && BOOLEAN.test(cell)) return cell.toLowerCase()
+      if (hasNumbers && (isPlainNumber(cell, '.') || isPlainNumber(cell, ','))) return parseNumber(cell, mark)
+      const type = hasNumbers ? 'numbers' : 'booleans'
+      noteOnce(`has ${type}, but ${shown(cell)} stays text; --text-columns makes all of it text`)
+    } else if (sample.length === 0 && !isNoted && cell !== '' && (looksNumeric(cell) || BOOLEAN.test(cell))) {
+      noteOnce(`is read as text, because its first rows are empty; ${shown(cell)} stays text too`)
+    }
     return JSON.stringify(given)
   }
 }
@@ -70,7 +106,22 @@ export function typedReader({ kind, isNullable }: FieldType, mark: DecimalMark |
     if (kind !== 'float') refuseRounded(cell)
     if (kind === 'structure') return JSON.stringify(given)
     if (kind === 'symbol') return JSON.stringify(cell)
+    if (kind === 'float' && NAN.test(cell)) return '"NaN"'
+    if (kind === 'float' && INFINITY.test(cell)) return cell[0] === '-' ? '"-Infinity"' : '"Infinity"'
     const number = parseNumber(cell, mark)
-    return (kind === 'integer' ? number?.replace(/\.0+$/, '') : number) ?? JSON.stringify(cell)
+    if (number === undefined) return JSON.stringify(cell)
+    return kind === 'integer' ? toInteger(number) : number
   }
+}
+
+/**
+ * Removes the fraction from 7.0. pandas keeps integers as doubles if their column has an empty cell, and spreadsheets
+ * always do. Throws FormatError for a number that is printed as a double and is too large to be exact in one.
+ */
+function toInteger(number: string): string {
+  const limit = /\.\d+e/i.test(number) ? 10 ** DIGITS_MAX : number.endsWith('.0') ? 2 ** 53 : undefined
+  if (limit !== undefined && Math.abs(Number(number)) >= limit) {
+    throw new FormatError(`${shown(number)} seems to be a long number that was rounded; save the column as text`)
+  }
+  return number.replace(/\.0+$/, '')
 }

@@ -128,7 +128,8 @@ class CsvReader {
     const unnamed = names.findIndex((name, at) => name === '' && cells[at]!.trim() !== '')
     // Allow an unnamed first column in an export, because pandas and R add one for the row numbers.
     if (unnamed >= 0 && !(this.#isExport && unnamed === 0)) {
-      throw new FormatError(`column ${unnamed + 1} has no name in the header on line ${this.#headerLine}`)
+      const advice = unnamed === 0 ? '. If it has the row numbers of pandas, save the file with index=False' : ''
+      throw new FormatError(`column ${unnamed + 1} has no name in the header on line ${this.#headerLine}${advice}`)
     }
     if (!this.#hasTotals && TOTAL.test(cells[0]!) && cells.includes('')) {
       this.#hasTotals = true

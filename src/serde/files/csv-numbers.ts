@@ -14,6 +14,8 @@ const ROUNDED = /^-?\d([.,]\d{1,5})?E\+(1[1-9]|[2-9]\d)$/
 export function numberWith(mark: DecimalMark, cell: string): string | undefined {
   const [, sign, whole = '', fraction, exponent = ''] = PATTERNS[mark].exec(cell) ?? []
   if (whole === '' && fraction === undefined) return undefined
+  // A number with an exponent has no thousands separators, so 1.234e-05 is not ambiguous.
+  if (exponent !== '' && /\D/.test(whole)) return undefined
   const digits = whole.replace(/\D/g, '').replace(/^0+/, '') || '0'
   return `${sign && sign !== '+' ? '-' : ''}${digits}${fraction === undefined ? '' : `.${fraction}`}${exponent}`
 }

@@ -1,13 +1,13 @@
 /** Writes records as CSV rows. The default columns contain everything that an import needs to recreate them. */
 
-import { unquote } from '../../base/json-scanner.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { printable } from '../../runtime/text.js'
-import { type FieldPath, fieldText, parseFieldPath } from '../fields.js'
+import { type FieldPath, parseFieldPath } from '../fields.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { PlacedRecord } from '../types.js'
 import { escapeCell } from './cells.js'
 import { exportedPart, type JsonMember } from './exported-part.js'
+import { formatFields } from './field-cells.js'
 import { joinObject } from './json-parts.js'
 import { headerMembers } from './json-writer.js'
 
@@ -25,14 +25,13 @@ export class CsvWriter {
   /** Writes the field paths in `columns`, or else the default columns. Throws FormatError for an invalid path. */
   constructor(columns: readonly string[] = []) {
     this.#paths = columns.length === 0 ? null : columns.map(column => parseFieldPath(column))
-    this.header = formatRow(columns.length === 0 ? RECORD_COLUMNS : columns)
+    this.header = formatRow(columns.length === 0 ? RECORD_COLUMNS : columns.map(escapeCell))
   }
 
   /** Formats one record. First call `codec.loadSubjects` once, and `codec.load` for this record. */
   row(record: PlacedRecord, codec: RecordCodec): string {
-    return formatRow(
-      this.#paths?.map(path => textOfField(fieldText(record, codec, path))) ?? recordTexts(record, codec),
-    )
+    const paths = this.#paths
+    return formatRow(paths === null ? recordTexts(record, codec).map(escapeCell) : formatFields(record, codec, paths))
   }
 }
 
@@ -56,13 +55,8 @@ function recordTexts(record: PlacedRecord, codec: RecordCodec): (string | null)[
   return [topic, `${partition}`, `${offset}`, time, ...contents, headers, marks]
 }
 
-function textOfField(json: string | null): string | null {
-  if (json === null || json === 'null') return null
-  return json[0] === '"' ? unquote(json) : printable(json)
-}
-
-function formatRow(texts: readonly (string | null)[]): string {
-  const cells = texts.map(escapeCell).map(cell => (/[",;|]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell))
+function formatRow(escaped: readonly string[]): string {
+  const cells = escaped.map(cell => (/[",;|]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell))
   // Write an empty row as "", because readers skip blank lines.
   return cells.join(',') || '""'
 }

@@ -57,10 +57,15 @@ test('an export has the results of the search from its start, each partition old
 })
 
 test('CSV has a byte-order mark and the chosen columns, and no cell is a formula', async () => {
-  await kafka.produce('sheet', { value: { name: '=1+1', city: 'Köln' } })
-  const response = await (await start('sheet', { format: 'csv', columns: ['value.name', 'value.city'] })).download()
+  await kafka.produce('sheet', { value: { name: '=1+1', city: 'Köln', n: -3.25 } })
+  const response = await (
+    await start('sheet', { format: 'csv', columns: ['value.name', 'value.city', 'value.n'] })
+  ).download()
   assert.equal(response.headers.get('content-disposition'), 'attachment; filename="sheet.csv"')
-  assert.equal(Buffer.from(await response.arrayBuffer()).toString(), "\ufeffvalue.name,value.city\r\n'=1+1,Köln\r\n")
+  assert.equal(
+    Buffer.from(await response.arrayBuffer()).toString(),
+    "\ufeffvalue.name,value.city,value.n\r\n'=1+1,Köln,-3.25\r\n",
+  )
 })
 
 test('aborted and open transactions are left out unless they are asked for', async () => {
