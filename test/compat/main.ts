@@ -37,6 +37,7 @@ import { registryNodesMain } from './registry-nodes/main.js'
 import { securityMain } from './security/main.js'
 import { setupsMain } from './setups/main.js'
 import { slowMain } from './slow/main.js'
+import { spreadsheetsMain } from './spreadsheets/main.js'
 import { streamsMain } from './streams/main.js'
 import type { CheckResult, Suite } from './suite.js'
 import { confluentSuite } from './suites/confluent.js'
@@ -99,6 +100,7 @@ npm run compat -- readme      tests the commands and quick-starts in the README
 npm run compat -- security    tests TLS, SASL, ACLs and quotas with clients, tools and clusters
 npm run compat -- setups      compares what Ottla and Apache Kafka do with TLS stores, JAAS files and OAuth key sets
 npm run compat -- slow        measures how long clients wait beside slow disks, slow lookups and large batches
+npm run compat -- spreadsheets  exchanges files with pandas, DuckDB and LibreOffice; --keep FOLDER keeps them
 npm run compat -- streams     tests a Kafka Streams application while nodes fail
 npm run compat -- tiered      compares tiered storage with that of Apache Kafka
 npm run compat -- tiered-cluster  tests a tiered topic with clients while three nodes and an S3 server fail
@@ -258,6 +260,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   security: securityMain,
   setups: setupsMain,
   slow: slowMain,
+  spreadsheets: spreadsheetsMain,
   streams: streamsMain,
   tiered: tieredMain,
   'tiered-cluster': tieredClusterMain,

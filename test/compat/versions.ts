@@ -22,6 +22,9 @@ export const versions = {
   botocore: '1.45.8',
   awsS3Client: '3.1194.0',
   awsStsClient: '3.1193.0',
+  pandas: '3.1.2',
+  duckdb: '2.0.1',
+  openpyxl: '3.1.5',
   pytest: '9.2.0',
   /** The launcher of JUnit 5.14. */
   junitPlatform: '1.14.3',
