@@ -312,7 +312,7 @@ function numberLengthOf(value: Json): number {
 function listAttempts({ members, isOptional }: AvroLayout, value: Json, pass: Pass, isDefault: boolean): Attempt[] {
   // A wrapper names its branch, so the content need not be exact: {"bytes": "a"} means bytes in every pass.
   const wrapped = wrappedAttempt(members, value, pass === 'exact' ? 'strict' : pass)
-  let plain: Attempt[] = members.map((_, index) => ({ index, content: value, pass }))
+  const plain: Attempt[] = members.map((_, index) => ({ index, content: value, pass }))
   if (isOptional) return wrapped === undefined ? plain : [...plain, wrapped]
   const number = isDefault ? undefined : numberOf(value)
   if (number !== undefined) {
@@ -323,13 +323,9 @@ function listAttempts({ members, isOptional }: AvroLayout, value: Json, pass: Pa
     })
     plain.sort((a, b) => losses[a.index]! - losses[b.index]!)
   }
-  if (value instanceof Map) {
-    // Strings accept {"hex": …} and {"text": …}, but an object must not turn into text unless a wrapper says so. The
-    // exception is a uuid, whose error message suggests that form. It comes last, because the form usually means bytes.
-    const isString = ({ index }: Attempt) => members[index]!.layout.kind === 'string'
-    const uuids = plain.filter(attempt => isString(attempt) && members[attempt.index]!.layout.logical !== undefined)
-    plain = [...plain.filter(attempt => !isString(attempt)), ...uuids]
-  }
+  // Try string branches last for an object. They accept {"hex": …}, but it usually means bytes.
+  const isString = ({ index }: Attempt) => Number(members[index]!.layout.kind === 'string')
+  if (value instanceof Map) plain.sort((a, b) => isString(a) - isString(b))
   const unwrapped: Attempt[] = []
   for (const next of PASSES.slice(0, PASSES.indexOf(pass) + 1)) {
     for (const { index } of plain) unwrapped.push({ index, content: value, pass: next })

@@ -213,11 +213,11 @@ test('a union takes the branch that leaves the value unchanged, also inside of r
   for (const [type, json, branch] of cases) assert.equal(shown(type, json), `{"${branch}":${json}}`)
 })
 
-test('in a union like the data of CloudEvents, a wrapper or a default chooses bytes, and no object becomes text', () => {
+test('in a union like the data of CloudEvents, a wrapper or a default chooses bytes', () => {
   const data = ['bytes', 'null', mapOf(['null', 'double', 'string']), 'double', 'string']
   assert.equal(shown(data, '{"bytes":"ü"}'), '{"bytes":{"hex":"fc"}}')
   assert.equal(shown(data, '{"string":{"hex":"fc"}}'), '{"string":{"hex":"fc"}}')
-  refused(() => shown(data, '{"colour":{"hex":"ff0000"}}'), /at \/colour: expected one of/)
+  assert.equal(shown(['int', 'string'], '{"hex":"fc"}'), '{"string":{"hex":"fc"}}')
   const event = { type: 'record', name: 'R', fields: [{ name: 'data', type: data, default: 'ü' }] }
   for (const json of ['{}', '{"data":{"bytes":"ü"}}']) {
     assert.equal(shown(['int', event], json), '{"R":{"data":{"bytes":{"hex":"fc"}}}}')
