@@ -5,7 +5,7 @@ import { procedures } from './compat/mistakes/procedures.js'
 
 /** The headings and bold titles under which nothing is destroyed or replaced. */
 const HARMLESS: Readonly<Record<string, readonly string[]>> = {
-  'operations.md': ['Sizing', 'Going to production'],
+  'operations.md': ['Adding a disk', 'Sizing', 'Going to production'],
   'quorum.md': ['Until the nodes are replaced'],
   'kubernetes.md': [
     'Connecting',
