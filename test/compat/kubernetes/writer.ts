@@ -23,7 +23,9 @@ export class Writer {
   /** `kcat`: the command with its address and login. */
   constructor(kcat: readonly string[]) {
     this.#kcat = kcat
-    const exact = settings({ acks: 'all', 'enable.idempotence': 'true' })
+    // With several requests in flight, librdkafka can raise its epoch during an election and then repeat a stored
+    // batch, which no broker can recognize: https://github.com/confluentinc/librdkafka/issues/4953
+    const exact = settings({ acks: 'all', 'enable.idempotence': 'true', 'max.in.flight': '1' })
     // -E: continue when all brokers are unreachable for a moment.
     const command = [...kcat, '-P', '-E', '-t', TOPIC, '-K', ':', ...exact]
     this.#program = new Program(`kubernetes/writer-${Date.now()}`, ['kubectl', ...execArguments(command)])
