@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { parseArgs } from 'node:util'
 import { condaPackages, npmPackages } from '../cache.js'
 import { PrintedResults } from '../printed-results.js'
 import { check, type SuiteContext } from '../suite.js'
@@ -25,7 +26,8 @@ import { expectReleasesUpgrade, expectUpgradesKeepSecrets } from './upgrades.js'
 type Rendered = Record<keyof typeof RELEASES, Manifest[]>
 
 /** Returns the exit status. */
-export async function chartMain(): Promise<number> {
+export async function chartMain(args: readonly string[]): Promise<number> {
+  const { values } = parseArgs({ args: [...args], options: { long: { type: 'boolean', default: false } } })
   const [programs, schemas] = await Promise.all([
     condaPackages('chart', {
       'kubernetes-server': versions.kubernetes,
@@ -44,7 +46,9 @@ export async function chartMain(): Promise<number> {
     const [rendered] = await Promise.all([checkRendering(context, helm), server.start()])
     await checkContents(context, helm, rendered, schemas)
     await checkWithServer(context, helm, server, rendered)
-    await check(context, 'each released chart upgrades with its values', () => expectReleasesUpgrade(helm, folder))
+    if (values.long) {
+      await check(context, 'each released chart upgrades with its values', () => expectReleasesUpgrade(helm, folder))
+    }
     await check(context, 'a parent chart can switch it, and use it twice', () => expectWorksAsSubchart(helm, folder))
   } finally {
     await server.stop()
