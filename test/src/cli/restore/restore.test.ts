@@ -137,7 +137,8 @@ test('`ottla cluster` starts the nodes that were restored for it, without recove
   const { output } = start(context, ['cluster', ...flags, '--port', String(port), '--log-level', 'debug'])
   await expectRestored([port, port + 1, port + 2])
   assert.equal(output().match(/loaded the logs.*recovered\W+0\b.*wasClean\W+true/g)?.length, 3, output())
-  assert.doesNotMatch(output(), /truncat.* t-\d|stray|unclean/i)
+  // After a contested election, a voter sets its uncommitted metadata aside, in a folder whose name has 'stray'.
+  assert.doesNotMatch(output(), /truncat.* t-\d|stray(?!\/__cluster_metadata-0)|unclean/i)
 })
 
 test('nodes that restore by themselves write the same logs, and one that was left out copies them', async context => {
