@@ -50,7 +50,7 @@ export function decodeBackupMark(metadata: string | null): BackupMark | null {
 }
 
 /** Whether the value is a whole number from 0 to the largest time that a Date can hold. */
-function isCount(value: unknown): value is number {
+export function isCount(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 8.64e15
 }
 
