@@ -27,13 +27,15 @@ const ALWAYS_KEPT = [
   'max.message.bytes',
 ]
 
+type NamedOptions = Pick<SavedTopic, 'name' | 'options' | 'inherited'>
+
 export interface TopicChoices {
   readonly broker: BrokerConfig
   readonly replicationFactor: number
   readonly keepsOldRecords: boolean
 }
 
-export function adaptTopicOptions(topic: SavedTopic, choices: TopicChoices, changes: Changes): Map<string, string> {
+export function adaptTopicOptions(topic: NamedOptions, choices: TopicChoices, changes: Changes): Map<string, string> {
   const { broker, replicationFactor } = choices
   const note = (change: string): void => changes.add('topic', topic.name, change)
   const inherited = keptDefaults(topic, broker, note)
@@ -79,7 +81,7 @@ export function adaptSubscriptionOptions(name: string, options: Readonly<Record<
  * options are always pinned. Others are pinned only if the old cluster had overridden Kafka's default.
  * min.insync.replicas is never pinned below the new default.
  */
-function keptDefaults({ options, inherited }: SavedTopic, broker: BrokerConfig, note: (change: string) => void) {
+function keptDefaults({ options, inherited }: NamedOptions, broker: BrokerConfig, note: (change: string) => void) {
   return Object.entries(inherited).filter(([name, value]) => {
     if (Object.hasOwn(options, name) || !differsFromDefault(broker, name, value)) return false
     if (ONLY_FOR_TIERED.test(name) && options[TIERED] !== 'true') return false

@@ -1,0 +1,74 @@
+/** Reads and writes the offsets of groups in a running target cluster. */
+import { ErrorCode } from '#protocol/errors.js'
+import { OffsetCommit } from '#protocol/messages/offset-commit.js'
+import { batches } from '../../base/lists.js'
+import { fetchOffsets, groupOffsets } from '../../kafka-client/admin/group-offsets.js'
+import type { Client } from '../../kafka-client/client.js'
+import { fallback } from '../../kafka-client/failure.js'
+import { byTopic, inOrder } from '../../kafka-client/partitions.js'
+import type { SavedGroup, SavedOffset } from '../backup/format/manifest.js'
+
+/** The coordinator stores a commit as one batch, which may have 1 MiB by default. */
+const COMMIT_BYTES_MAX = 512 * 1024
+/** The most bytes of a stored offset, without its texts. */
+const RECORD_BYTES = 80
+
+type GroupName = Pick<SavedGroup, 'id' | 'type'>
+
+/** Reads the committed offsets of a group, or the start offsets of a share group. An unknown group has none. */
+export async function readTargetOffsets(client: Client, { id, type }: GroupName): Promise<SavedOffset[]> {
+  const read = type === 'share' ? readStartOffsets : readCommitted
+  return (await read(client, id).catch(fallback(null, ErrorCode.GROUP_ID_NOT_FOUND))) ?? []
+}
+
+/**
+ * Sets offsets of a group, and creates the group if necessary. The coordinator refuses that while the group has
+ * members, and the result is then 'active'. A share group forgets what it has acknowledged in these partitions.
+ */
+export async function writeTargetOffsets(
+  client: Client,
+  { id, type }: GroupName,
+  offsets: readonly SavedOffset[],
+): Promise<'written' | 'active'> {
+  if (offsets.length === 0) return 'written'
+  const writing = type === 'share' ? groupOffsets(client, id, type).write(offsets) : commit(client, id, offsets)
+  return writing.then(() => 'written', fallback('active', ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.NON_EMPTY_GROUP))
+}
+
+async function readStartOffsets(client: Client, groupId: string): Promise<SavedOffset[]> {
+  const offsets = await groupOffsets(client, groupId, 'share').read()
+  return offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset, leaderEpoch: -1, metadata: '' }))
+}
+
+async function readCommitted(client: Client, groupId: string): Promise<SavedOffset[]> {
+  const { topics } = await fetchOffsets(client, groupId)
+  const all = topics.flatMap(({ name, partitions }) =>
+    partitions.map(one => ({
+      topic: name,
+      partition: one.partitionIndex,
+      offset: one.committedOffset,
+      leaderEpoch: one.committedLeaderEpoch,
+      metadata: one.metadata ?? '',
+    })),
+  )
+  return inOrder(all.filter(({ offset }) => offset >= 0))
+}
+
+async function commit(client: Client, groupId: string, offsets: readonly SavedOffset[]): Promise<void> {
+  const textBytes = offsets.reduce(
+    (most, one) => Math.max(most, Buffer.byteLength(groupId + one.topic + one.metadata)),
+    0,
+  )
+  for (const some of batches(offsets, Math.ceil(COMMIT_BYTES_MAX / (RECORD_BYTES + textBytes)))) {
+    const topics = byTopic(some, ({ partition, offset, metadata }) => ({
+      partitionIndex: partition,
+      committedOffset: offset,
+      // Drop the source's leader epoch. A consumer would wait until the target's leader has reached it.
+      committedLeaderEpoch: -1,
+      committedMetadata: metadata,
+    }))
+    await client.toCoordinator(groupId, OffsetCommit, { groupId, memberId: '', topics }, response =>
+      response.topics.flatMap(({ partitions }) => partitions),
+    )
+  }
+}
