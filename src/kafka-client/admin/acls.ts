@@ -29,7 +29,7 @@ export interface Acl extends Pattern {
 }
 
 export async function findAcls(client: Client, wanted: Partial<Acl>): Promise<Acl[]> {
-  const { resources } = checked(await client.toAny(DescribeAcls, filterOf(wanted)), 'ACLs')
+  const { resources } = checked(await client.toAny(DescribeAcls, toAclFilter(wanted)), 'ACLs')
   return resources.flatMap(({ acls, ...resource }) => acls.map(acl => ({ ...resource, ...acl })))
 }
 
@@ -40,13 +40,16 @@ export async function createAcls(client: Client, acls: readonly Acl[]): Promise<
 
 /** Deletes exactly these ACLs, with one filter for each. Resolves with the number that existed. */
 export async function deleteAcls(client: Client, acls: readonly Acl[]): Promise<number> {
-  const response = await client.toController('ACLs', DeleteAcls, { filters: acls.map(filterOf) }, ({ filterResults }) =>
-    filterResults.flatMap(result => [result, ...result.matchingAcls]),
+  const response = await client.toController(
+    'ACLs',
+    DeleteAcls,
+    { filters: acls.map(toAclFilter) },
+    ({ filterResults }) => filterResults.flatMap(result => [result, ...result.matchingAcls]),
   )
   return sum(response.filterResults.map(({ matchingAcls }) => matchingAcls.length))
 }
 
-function filterOf(acl: Partial<Acl>) {
+export function toAclFilter(acl: Partial<Acl>) {
   return {
     resourceTypeFilter: acl.resourceType ?? ANY,
     resourceNameFilter: acl.resourceName ?? null,

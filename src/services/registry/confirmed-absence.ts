@@ -1,6 +1,6 @@
+import type { ReplayedState } from '../../serde/registry/stored/replayed-log.js'
 import type { HttpRequest, Route } from '../http/route.js'
 import { errors } from './operations/errors.js'
-import type { ReplayedState } from './store/log.js'
 import type { TopicLog } from './store/topic-log.js'
 
 const NOT_FOUND = 404

@@ -1,12 +1,12 @@
 import type { Broker } from '../../broker/create-broker.js'
 import { JobThread, scriptBeside } from '../../runtime/node/job-thread.js'
+import { RegistryState } from '../../serde/registry/state/registry-state.js'
 import type { CompatibilityLevel } from '../../serde/registry/stored/records.js'
 import type { Identify } from '../http/logins.js'
 import type { Route } from '../http/route.js'
 import { withConfirmedAbsence } from './confirmed-absence.js'
 import { ParsedSchemas, type SchemaThread } from './operations/parsed-schemas.js'
 import { registryRoutes } from './rest/routes.js'
-import { RegistryState } from './state/registry-state.js'
 import { TopicLog } from './store/topic-log.js'
 import { SchemaIdCheck } from './validation/schema-id-check.js'
 

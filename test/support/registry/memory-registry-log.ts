@@ -1,5 +1,6 @@
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
-import type { Decide, RegistryLog, ReplayedState } from '#src/services/registry/store/log.js'
+import type { ReplayedState } from '#src/serde/registry/stored/replayed-log.js'
+import type { Decide, RegistryLog } from '#src/services/registry/store/log.js'
 
 /** The log of a registry without a broker. */
 export class MemoryRegistryLog<S extends ReplayedState> implements RegistryLog<S> {

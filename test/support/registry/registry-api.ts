@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { ALL_PERMISSIONS } from '#src/security/acl/authorizer.js'
 import { ANONYMOUS } from '#src/security/principal.js'
+import { RegistryState } from '#src/serde/registry/state/registry-state.js'
 import type { SchemaRecord, SchemaValue } from '#src/serde/registry/stored/records.js'
 import type { HttpRequest, HttpResponse } from '#src/services/http/route.js'
 import { Router } from '#src/services/http/router.js'
 import { registryRoutes } from '#src/services/registry/rest/routes.js'
-import { RegistryState } from '#src/services/registry/state/registry-state.js'
 import { MemoryRegistryLog } from './memory-registry-log.js'
 
 export type Json = ReturnType<JSON['parse']>

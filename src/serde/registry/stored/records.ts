@@ -3,6 +3,13 @@
 import type { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { SchemaReference } from '../types.js'
 
+/** The schemas topic's configs. Each write is flushed: if one were lost, its schema id would be assigned twice. */
+export const SCHEMAS_TOPIC_OPTIONS = {
+  'cleanup.policy': 'compact',
+  'unclean.leader.election.enable': 'false',
+  'flush.messages': '1',
+}
+
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
 
 export const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const

@@ -9,9 +9,9 @@
 import type { Pace } from '../../../base/pace.js'
 import type { AclOperation } from '../../../metadata/acl/acl-codes.js'
 import type { Permissions } from '../../../security/acl/authorizer.js'
-import type { RegistryState } from '../state/registry-state.js'
-import type { SchemaVersion } from '../state/subject.js'
-import { splitSubject } from '../state/subject-name.js'
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
+import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
+import { splitSubject } from '../../../serde/registry/state/subject-name.js'
 import { errors, type RegistryError } from './errors.js'
 
 /**

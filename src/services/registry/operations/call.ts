@@ -1,6 +1,6 @@
 import type { Pace } from '../../../base/pace.js'
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
 import type { CompatibilityLevel } from '../../../serde/registry/stored/records.js'
-import type { RegistryState } from '../state/registry-state.js'
 import type { RegistryLog, WritePlan } from '../store/log.js'
 import type { Access } from './access.js'
 import type { EquivalentSchemas } from './equivalent-schemas.js'

@@ -1,6 +1,6 @@
 /** A schema that a client sends, before and after it is parsed. */
 import { FormatError, isSchemaType } from '../../../serde/formats/format.js'
-import type { SchemaContent } from '../state/content.js'
+import type { SchemaContent } from '../../../serde/registry/state/content.js'
 import type { RegistryCall } from './call.js'
 import { errors } from './errors.js'
 import { type CheckedSchema, Checks } from './parsed-schemas.js'

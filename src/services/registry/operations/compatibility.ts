@@ -2,8 +2,8 @@
 
 import { commaSeparated } from '../../../config/values.js'
 import { DIFFERENT_TYPE, FormatError } from '../../../serde/formats/format.js'
+import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subject.js'
 import type { CompatibilityLevel } from '../../../serde/registry/stored/records.js'
-import { LATEST, type SchemaVersion } from '../state/subject.js'
 import type { RegistryCall } from './call.js'
 import { type NewSchema, parseCandidate, QUOTED_LENGTH_MAX, type Submission } from './candidate.js'
 import { type Contract, propertyOf } from './contract.js'

@@ -1,7 +1,7 @@
 /** The metadata and rules of a schema, which Confluent calls a data contract. Clients run the rules. */
 
+import { type SchemaContent, sortedEntries, sortedSet } from '../../../serde/registry/state/content.js'
 import type { ConfigValue, DataRule, Metadata, RuleSet } from '../../../serde/registry/stored/records.js'
-import { type SchemaContent, sortedEntries, sortedSet } from '../state/content.js'
 import { errors } from './errors.js'
 
 /** The metadata property that requests a version number. Schemas that differ only in it get different ids. */

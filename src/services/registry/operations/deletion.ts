@@ -1,8 +1,8 @@
 /** A soft deletion hides a version, but its id can still be read. A hard deletion removes a soft-deleted version. */
 
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
+import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
 import type { RegistryRecord, SchemaValue } from '../../../serde/registry/stored/records.js'
-import type { RegistryState } from '../state/registry-state.js'
-import type { SchemaVersion } from '../state/subject.js'
 import { type RegistryCall, write } from './call.js'
 import { errors } from './errors.js'
 import { requireWritable } from './settings.js'

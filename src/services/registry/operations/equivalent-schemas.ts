@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { FormatError } from '../../../serde/formats/format.js'
-import { MultiMap } from '../state/multi-map.js'
-import type { SchemaVersion, Subject } from '../state/subject.js'
+import { MultiMap } from '../../../serde/registry/state/multi-map.js'
+import type { SchemaVersion, Subject } from '../../../serde/registry/state/subject.js'
 import type { RegistryCall } from './call.js'
 import type { UnparsedSchema } from './parsed-schemas.js'
 

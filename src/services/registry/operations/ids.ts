@@ -1,8 +1,8 @@
 /** Finds a schema by the id or GUID in a record. Soft-deleted versions are included. */
-import { digestOfGuid } from '../state/content.js'
-import type { RegistryState } from '../state/registry-state.js'
-import type { SchemaVersion } from '../state/subject.js'
-import { contextOf, DEFAULT_CONTEXT, splitSubject } from '../state/subject-name.js'
+import { digestOfGuid } from '../../../serde/registry/state/content.js'
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
+import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
+import { contextOf, DEFAULT_CONTEXT, splitSubject } from '../../../serde/registry/state/subject-name.js'
 import type { RegistryCall } from './call.js'
 import { errors } from './errors.js'
 import { acrossContexts } from './lookup.js'

@@ -1,8 +1,8 @@
 /** The list operations. They omit subjects that the caller may not describe. */
 
 import { entryOf } from '../../../base/lists.js'
-import { LATEST, type SchemaVersion } from '../state/subject.js'
-import { contextOf, DEFAULT_CONTEXT, hasPrefix, splitSubject } from '../state/subject-name.js'
+import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subject.js'
+import { contextOf, DEFAULT_CONTEXT, hasPrefix, splitSubject } from '../../../serde/registry/state/subject-name.js'
 import type { RegistryCall } from './call.js'
 import { allRules } from './contract.js'
 import { errors } from './errors.js'

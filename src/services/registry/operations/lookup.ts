@@ -1,8 +1,8 @@
 /** Finds a version of a subject by its number, its schema or its metadata. */
-import { areSameReferences, isSameMetadata, isSameRuleSet } from '../state/content.js'
-import type { RegistryState } from '../state/registry-state.js'
-import { LATEST, type SchemaVersion } from '../state/subject.js'
-import { contextOf, DEFAULT_CONTEXT, qualify } from '../state/subject-name.js'
+import { areSameReferences, isSameMetadata, isSameRuleSet } from '../../../serde/registry/state/content.js'
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
+import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subject.js'
+import { contextOf, DEFAULT_CONTEXT, qualify } from '../../../serde/registry/state/subject-name.js'
 import type { RegistryCall } from './call.js'
 import { isEmpty, type NewSchema, parseCandidate, type Submission } from './candidate.js'
 import { addsToContracts, effectiveContract, propertyOf, VERSION_PROPERTY, withoutVersion } from './contract.js'

@@ -1,5 +1,5 @@
+import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subject.js'
 import type { RegistryMode } from '../../../serde/registry/stored/records.js'
-import { LATEST, type SchemaVersion } from '../state/subject.js'
 import { type RegistryCall, write } from './call.js'
 import { batchOfTombstones, requireUnreferenced } from './deletion.js'
 import { errors } from './errors.js'

@@ -17,7 +17,7 @@ import {
   type SchemaOutcome,
 } from '../../../serde/formats/jobs.js'
 import { TextCache } from '../../../serde/formats/text-cache.js'
-import type { RegistryState } from '../state/registry-state.js'
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
 import { type Referrer, resolveReferences } from './references.js'
 
 /** A job always runs on the worker thread if its schemas and references together are longer than this. */

@@ -1,9 +1,9 @@
 import { FormatError, type ResolvedReference } from '../../../serde/formats/format.js'
+import { referenceKey } from '../../../serde/registry/state/content.js'
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
+import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
+import { contextOf, qualify } from '../../../serde/registry/state/subject-name.js'
 import type { SchemaReference } from '../../../serde/registry/types.js'
-import { referenceKey } from '../state/content.js'
-import type { RegistryState } from '../state/registry-state.js'
-import type { SchemaVersion } from '../state/subject.js'
-import { contextOf, qualify } from '../state/subject-name.js'
 
 /** Limits for the direct and indirect references of one schema. */
 export const REFERENCES_MAX = 1000

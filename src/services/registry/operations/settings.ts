@@ -3,9 +3,9 @@
  * applies if it exists, and otherwise its context's entry. The global entry applies only to the default context.
  */
 
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
+import { contextOf, qualify } from '../../../serde/registry/state/subject-name.js'
 import type { CompatibilityLevel, ConfigValue, RegistryMode } from '../../../serde/registry/stored/records.js'
-import type { RegistryState } from '../state/registry-state.js'
-import { contextOf, qualify } from '../state/subject-name.js'
 import type { RegistryCall } from './call.js'
 import { errors } from './errors.js'
 

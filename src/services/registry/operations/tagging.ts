@@ -1,6 +1,6 @@
 import type { TagChange } from '../../../serde/formats/format.js'
+import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subject.js'
 import type { RuleSet } from '../../../serde/registry/stored/records.js'
-import { LATEST, type SchemaVersion } from '../state/subject.js'
 import { type RegistryCall, write } from './call.js'
 import { ANY_ID, ANY_VERSION } from './candidate.js'
 import { type Contract, checkRuleSet, mergeRuleSets, withoutRules, withVersion } from './contract.js'

@@ -2,6 +2,9 @@
 
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { TagChange } from '../../../serde/formats/format.js'
+import { sortedSet } from '../../../serde/registry/state/content.js'
+import { LATEST } from '../../../serde/registry/state/subject.js'
+import { isTooLong } from '../../../serde/registry/state/subject-name.js'
 import {
   type CompatibilityLevel,
   type ConfigValue,
@@ -24,9 +27,6 @@ import {
 import { errors } from '../operations/errors.js'
 import type { Registration } from '../operations/registration.js'
 import type { Tagging } from '../operations/tagging.js'
-import { sortedSet } from '../state/content.js'
-import { LATEST } from '../state/subject.js'
-import { isTooLong } from '../state/subject-name.js'
 import type { BodyField } from './fields.js'
 
 const CONFIG_READERS: { readonly [Name in keyof ConfigValue]-?: (field: BodyField) => ConfigValue[Name] } = {

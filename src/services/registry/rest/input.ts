@@ -1,12 +1,18 @@
 import type { Method } from '../../../base/http.js'
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
+import { LATEST } from '../../../serde/registry/state/subject.js'
+import {
+  ANY_CONTEXT,
+  DEFAULT_CONTEXT,
+  isTooLong,
+  qualify,
+  splitSubject,
+} from '../../../serde/registry/state/subject-name.js'
 import type { HttpRequest } from '../../http/route.js'
 import type { RegistryCall } from '../operations/call.js'
 import { errors } from '../operations/errors.js'
 import type { DeletedFilter } from '../operations/listing.js'
 import type { Registration } from '../operations/registration.js'
-import type { RegistryState } from '../state/registry-state.js'
-import { LATEST } from '../state/subject.js'
-import { ANY_CONTEXT, DEFAULT_CONTEXT, isTooLong, qualify, splitSubject } from '../state/subject-name.js'
 import { readRegistration } from './bodies.js'
 import { BodyField, parseInt32 } from './fields.js'
 import { checkContentType } from './media-types.js'

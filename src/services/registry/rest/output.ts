@@ -1,10 +1,10 @@
 import { printable } from '../../../runtime/text.js'
+import { guidOfDigest } from '../../../serde/registry/state/content.js'
+import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
 import type { RegistryCall } from '../operations/call.js'
 import { unlessEmpty } from '../operations/contract.js'
 import { errors } from '../operations/errors.js'
 import type { Listing } from '../operations/listing.js'
-import { guidOfDigest } from '../state/content.js'
-import type { SchemaVersion } from '../state/subject.js'
 import type { Input } from './input.js'
 
 /** The default and the maximum of `limit` in lists of schemas. */

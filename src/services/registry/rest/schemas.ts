@@ -1,10 +1,10 @@
 import type { SchemaType } from '../../../serde/formats/format.js'
+import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
+import { contextOf } from '../../../serde/registry/state/subject-name.js'
 import type { RegistryCall } from '../operations/call.js'
 import { errors } from '../operations/errors.js'
 import { idsOfGuid, versionByGuid, versionById } from '../operations/ids.js'
 import { listSchemas, listUses } from '../operations/listing.js'
-import type { SchemaVersion } from '../state/subject.js'
-import { contextOf } from '../state/subject-name.js'
 import type { Endpoints, Input } from './input.js'
 import { describeEntity, entityOf, formatEntity, page, SCHEMAS_PER_PAGE } from './output.js'
 

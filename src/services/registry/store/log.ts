@@ -1,9 +1,6 @@
 /** The interface through which the operations of the registry read and write the schemas topic. */
 import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
-
-export interface ReplayedState {
-  replay(record: RegistryRecord): void
-}
+import type { ReplayedState } from '../../../serde/registry/stored/replayed-log.js'
 
 export interface WritePlan<T> {
   /** The records to append as one batch. The list may be empty. */

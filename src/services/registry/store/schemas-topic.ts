@@ -16,6 +16,7 @@ import {
 import { NodeTransport } from '../../../kafka-client/node-transport.js'
 import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
 import type { Millis } from '../../../runtime/ports.js'
+import { SCHEMAS_TOPIC_OPTIONS } from '../../../serde/registry/stored/records.js'
 import { StoreError } from './log.js'
 
 const FETCH_LIMITS = { isCommitted: false, waitMs: 0, partitionBytes: 1024 * 1024 }
@@ -29,9 +30,6 @@ const APPEND_WAIT_MS: Millis = 250
  * leader, so a leader cannot be replaced unnoticed within this time.
  */
 const METADATA_LEASE_MS: Millis = 1000
-
-/** The schemas topic's configs. Each write is flushed: if one were lost, its schema id would be assigned twice. */
-const TOPIC_OPTIONS = { 'cleanup.policy': 'compact', 'unclean.leader.election.enable': 'false', 'flush.messages': '1' }
 
 export type RegistryBroker = Pick<Broker, 'parts' | 'call' | 'callController' | 'catchUp'>
 
@@ -106,7 +104,7 @@ export class SchemasTopic {
         `it needs ${replicationFactor} brokers (registry.topic.replication.factor), but the cluster has ${brokers}`,
       )
     }
-    const configs = Object.entries(TOPIC_OPTIONS).map(([name, value]) => ({ name, value }))
+    const configs = Object.entries(SCHEMAS_TOPIC_OPTIONS).map(([name, value]) => ({ name, value }))
     const { topics } = await this.#broker.callController(CreateTopics, {
       topics: [{ name: this.name, numPartitions: 1, replicationFactor, assignments: [], configs }],
     })

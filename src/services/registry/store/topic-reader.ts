@@ -1,8 +1,8 @@
 import { inSlices } from '../../../base/slices.js'
 import { sharedRuns } from '../../../base/waits.js'
 import type { Clock, Logger, Millis } from '../../../runtime/ports.js'
-import { type ReplayedState, StoreError } from './log.js'
-import { ReplayedLog } from './replayed-log.js'
+import { ReplayedLog, type ReplayedState } from '../../../serde/registry/stored/replayed-log.js'
+import { StoreError } from './log.js'
 import { isSameLeader, type SchemasLeader, type SchemasTopic } from './schemas-topic.js'
 
 const SLICE_MS: Millis = 5

@@ -15,9 +15,9 @@ import { LATE } from '../../../base/waits.js'
 import { encodeCondition, WAITED_HEADER } from '../../../replication/produce/conditional-append.js'
 import type { Clock, Millis, Random } from '../../../runtime/ports.js'
 import type { EncodedRecord } from '../../../serde/registry/stored/encode.js'
+import { type ReplayedLog, type ReplayedState, WRITE_HEADER } from '../../../serde/registry/stored/replayed-log.js'
 import { Attempts } from './attempts.js'
-import { type Decide, type ReplayedState, StoreError } from './log.js'
-import { type ReplayedLog, WRITE_HEADER } from './replayed-log.js'
+import { type Decide, StoreError } from './log.js'
 import type { ReaderOptions, TopicReader } from './topic-reader.js'
 
 const WAITING_WRITES_MAX = 10_000

@@ -14,10 +14,10 @@ import {
   type SchemaCheckedBatch,
 } from '../../../replication/produce/schema-check.js'
 import { FormatError } from '../../../serde/formats/format.js'
+import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
+import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
+import { qualify } from '../../../serde/registry/state/subject-name.js'
 import type { CheckedSchema } from '../operations/parsed-schemas.js'
-import type { RegistryState } from '../state/registry-state.js'
-import type { SchemaVersion } from '../state/subject.js'
-import { qualify } from '../state/subject-name.js'
 import type { TopicLog } from '../store/topic-log.js'
 
 const PREFIX_BYTES = 5

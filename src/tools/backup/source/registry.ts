@@ -54,7 +54,8 @@ export async function saveRegistry(
   }
 }
 
-async function readRegistry(registry: RegistryAccess): Promise<RegistryRecord[]> {
+/** Reads all schemas and settings through the API, as records of `_schemas`. Rejects with HttpError. */
+export async function readRegistry(registry: RegistryAccess): Promise<RegistryRecord[]> {
   // List twice: the prefix :*: selects all contexts, but not every registry supports it.
   const lists = ['', '&subjectPrefix=%3A*%3A'].map(query => getList<string>(registry, `/subjects?deleted=true${query}`))
   const [plain, all] = await Promise.all([lists[0]!, lists[1]!.catch(nullFor(400, 404, 422))])

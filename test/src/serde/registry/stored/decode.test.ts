@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { RegistryState } from '#src/serde/registry/state/registry-state.js'
 import { decodeRecord } from '#src/serde/registry/stored/decode.js'
 import { encodeKey, encodeRecord } from '#src/serde/registry/stored/encode.js'
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
-import { RegistryState } from '#src/services/registry/state/registry-state.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 import { schemaRecord } from '../../../../support/registry/schemas-topic.js'
 

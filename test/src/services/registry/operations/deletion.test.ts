@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RegistryState } from '#src/services/registry/state/registry-state.js'
+import { RegistryState } from '#src/serde/registry/state/registry-state.js'
 import { StoreError } from '#src/services/registry/store/log.js'
 import { avroRecord, RegistryApi, schemaRecord } from '../../../../support/registry/registry-api.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { RegistryState } from '#src/serde/registry/state/registry-state.js'
 import { resolveReferences } from '#src/services/registry/operations/references.js'
-import { RegistryState } from '#src/services/registry/state/registry-state.js'
 import { schemaRecord } from '../../../../support/registry/registry-api.js'
 
 function resolveRing(length: number): string[] {

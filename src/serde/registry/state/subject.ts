@@ -1,5 +1,5 @@
 import { bisect } from '../../../base/lists.js'
-import type { SchemaValue } from '../../../serde/registry/stored/records.js'
+import type { SchemaValue } from '../stored/records.js'
 
 /** The special version number for a subject's highest non-deleted version. */
 export const LATEST = -1

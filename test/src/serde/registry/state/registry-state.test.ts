@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RegistryState } from '#src/services/registry/state/registry-state.js'
-import { contextOf } from '#src/services/registry/state/subject-name.js'
+import { RegistryState } from '#src/serde/registry/state/registry-state.js'
+import { contextOf } from '#src/serde/registry/state/subject-name.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 import { schemaRecord } from '../../../../support/registry/registry-api.js'
 

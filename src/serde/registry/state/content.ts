@@ -1,9 +1,9 @@
 /** The content that a schema id identifies, and the GUID that Confluent's registry derives from it. */
 
 import { createHash } from 'node:crypto'
-import { formatUuid } from '../../../serde/formats/values.js'
-import type { DataRule, Metadata, RuleSet, SchemaValue } from '../../../serde/registry/stored/records.js'
-import type { SchemaReference } from '../../../serde/registry/types.js'
+import { formatUuid } from '../../formats/values.js'
+import type { DataRule, Metadata, RuleSet, SchemaValue } from '../stored/records.js'
+import type { SchemaReference } from '../types.js'
 
 export type SchemaContent = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
 

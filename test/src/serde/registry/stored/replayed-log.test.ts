@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
+import { RegistryState } from '#src/serde/registry/state/registry-state.js'
 import { encodeRecord } from '#src/serde/registry/stored/encode.js'
-import { RegistryState } from '#src/services/registry/state/registry-state.js'
-import { ReplayedLog } from '#src/services/registry/store/replayed-log.js'
+import { ReplayedLog } from '#src/serde/registry/stored/replayed-log.js'
 import { keepingLogger } from '../../../../support/quiet-logger.js'
 import { remove, schemaRecord } from '../../../../support/registry/schemas-topic.js'
 

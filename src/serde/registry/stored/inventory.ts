@@ -1,7 +1,7 @@
-import type { Unreadable } from '../../../serde/registry/stored/decode.js'
-import { type EncodedRecord, encodeKey, encodeRecord } from '../../../serde/registry/stored/encode.js'
-import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 import { contextOf, qualify } from '../state/subject-name.js'
+import type { Unreadable } from './decode.js'
+import { type EncodedRecord, encodeKey, encodeRecord } from './encode.js'
+import type { RegistryRecord } from './records.js'
 
 /** The estimated memory overhead per record, for its objects and index entries. */
 const RECORD_OVERHEAD_BYTES = 500

@@ -1,6 +1,6 @@
 import { entryOf } from '../../../base/lists.js'
-import type { ConfigValue, RegistryMode, RegistryRecord, SchemaRecord } from '../../../serde/registry/stored/records.js'
-import type { SchemaReference } from '../../../serde/registry/types.js'
+import type { ConfigValue, RegistryMode, RegistryRecord, SchemaRecord } from '../stored/records.js'
+import type { SchemaReference } from '../types.js'
 import { hashContent, isSameContent, type SchemaContent } from './content.js'
 import { MultiMap } from './multi-map.js'
 import { LATEST, type SchemaVersion, Subject } from './subject.js'

@@ -4,15 +4,20 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { Logger } from '../../../runtime/ports.js'
-import { decodeRecord } from '../../../serde/registry/stored/decode.js'
-import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
+import { decodeRecord } from './decode.js'
 import { Inventory } from './inventory.js'
-import type { ReplayedState } from './log.js'
+import type { RegistryRecord } from './records.js'
 
 const WARNINGS_MAX = 20
 
 /** A header on each write's first record. Its random value lets the writer recognize its own batch in the log. */
 export const WRITE_HEADER = 'ottla.write'
+
+export interface ReplayedState {
+  replay(record: RegistryRecord): void
+}
+
+type ReplayLogger = Pick<Logger, 'warn' | 'debug'>
 
 /** The state from replaying all batches below `offset`. It is replaced if the topic is deleted or truncated. */
 export class ReplayedLog<S extends ReplayedState> {
@@ -29,10 +34,12 @@ export class ReplayedLog<S extends ReplayedState> {
    * `write`. The writer can then tell whether its own batch or another node's got the offset.
    */
   watched: { readonly offset: number; write?: string | null } | null = null
-  readonly #logger: Logger
+  /** Is called with each readable record and its headers, before the batch of that record is applied. */
+  onRecord: ((record: RegistryRecord, headers: StoredRecord['headers']) => void) | null = null
+  readonly #logger: ReplayLogger
   #warnings = 0
 
-  constructor(topicId: string | null, state: S, logger: Logger) {
+  constructor(topicId: string | null, state: S, logger: ReplayLogger) {
     this.topicId = topicId
     this.state = state
     this.#logger = logger
@@ -92,7 +99,9 @@ export class ReplayedLog<S extends ReplayedState> {
       this.#warn(offset, record.reason)
       return this.inventory.reserve(record)
     }
-    if (record !== null) this.inventory.add(record, keyText!, value?.length ?? 0)
+    if (record === null) return null
+    this.inventory.add(record, keyText!, value?.length ?? 0)
+    this.onRecord?.(record, headers)
     return record
   }
 
