@@ -1,0 +1,102 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
+import type { Client } from '../../kafka-client/client.js'
+import { fallback } from '../../kafka-client/failure.js'
+import { now } from '../../runtime/node/real-time.js'
+import type { RegistryState } from '../../serde/registry/state/registry-state.js'
+import { SchemasReader } from '../transfer/schemas-reader.js'
+import { openSchemasWriter, type SchemasWriter } from '../transfer/schemas-writer.js'
+import { explainRefusal, limitProblems } from './refusals.js'
+import { RegistryPoller } from './registry-poller.js'
+import { planSchemaChanges } from './schema-changes.js'
+import type { MirrorSource } from './types.js'
+
+/** How soon a refused request is repeated, and how often the target is compared with an unchanged source. */
+const RECHECK_MS = 5000
+const OPT_OUT = 'To do without schemas, add --without schemas.'
+
+/** Keeps the target's registry up to date. It reads the source's `_schemas` if it can, and otherwise the REST API. */
+export class SchemaFollower {
+  readonly #source: Client
+  readonly #target: Client
+  readonly #signal: AbortSignal
+  readonly #reader: SchemasReader
+  readonly #poller: RegistryPoller | null
+  #writer: SchemasWriter | null = null
+  #origin: string | null = null
+  /** The source's last refusal to serve `_schemas`. The reason is null if the user has never been able to see it. */
+  #refusal: { readonly reason: string | null; readonly atMs: number } | null = null
+  /** The state of the source at the last merge. */
+  #merged: { readonly state: RegistryState; readonly revision: number; readonly atMs: number } | null = null
+  /** The revision of the target for which the last plan had nothing to write. */
+  #settledRevision: number | null = null
+  #problems: string[] = []
+
+  constructor(source: MirrorSource, target: Client, signal: AbortSignal) {
+    this.#source = source.client
+    this.#target = target
+    this.#signal = signal
+    this.#reader = new SchemasReader(source.client, SCHEMAS_TOPIC, signal)
+    this.#poller = source.registry && new RegistryPoller(source.registry)
+  }
+
+  /**
+   * Copies what `_schemas` had before the call, or what the last poll of the API has found. Resolves with the current
+   * problems, and rejects only for outages and fencing. Calls must not overlap.
+   */
+  async sync(): Promise<string[]> {
+    await this.#readTopic()
+    if (this.#reader.partition !== null) return this.#merge(this.#reader.log.state)
+    if (this.#poller === null) {
+      const reason = this.#refusal?.reason
+      const advice = 'Allow it, or add --source-registry URL or --without schemas.'
+      return reason ? [`The source's schemas cannot be read: ${reason} ${advice}`] : []
+    }
+    await this.#poller.poll()
+    const { state, failure } = this.#poller
+    const problems = state === null ? [] : await this.#merge(state)
+    return failure === null ? problems : [`The source's schemas cannot be read: ${failure}`, ...problems]
+  }
+
+  async #readTopic(): Promise<void> {
+    if (this.#refusal !== null && now() - this.#refusal.atMs < RECHECK_MS) return
+    try {
+      await this.#reader.read()
+      this.#refusal = null
+    } catch (error) {
+      const reason = explainRefusal(error)
+      const visible = await this.#source
+        .topics([SCHEMAS_TOPIC])
+        .catch(fallback([], ErrorCode.TOPIC_AUTHORIZATION_FAILED))
+      const exists = visible.length > 0 || this.#reader.log.topicId !== null
+      this.#refusal = { reason: exists ? reason : null, atMs: now() }
+    }
+  }
+
+  async #merge(state: RegistryState): Promise<string[]> {
+    const { revision } = this.#reader
+    if (this.#merged?.state !== state || this.#merged.revision !== revision) this.#settledRevision = null
+    else if (now() - this.#merged.atMs < RECHECK_MS) return this.#problems
+    try {
+      await this.#write(state)
+    } catch (error) {
+      this.#problems = [`The target does not take schemas: ${explainRefusal(error)} ${OPT_OUT}`]
+      this.#settledRevision = null
+    }
+    this.#merged = { state, revision, atMs: now() }
+    return this.#problems
+  }
+
+  async #write(state: RegistryState): Promise<void> {
+    this.#origin ??= (await this.#source.metadata([])).clusterId ?? 'unknown'
+    this.#writer ??= await openSchemasWriter(this.#target, this.#signal)
+    const { reader } = this.#writer
+    await this.#writer.write(() => {
+      if (reader.revision === this.#settledRevision) return []
+      const changes = planSchemaChanges(state, reader.log.state, record => reader.findOrigin(record) === this.#origin)
+      this.#problems = limitProblems(changes.problems, 'schemas')
+      if (changes.records.length === 0) this.#settledRevision = reader.revision
+      return changes.records
+    }, this.#origin)
+  }
+}
