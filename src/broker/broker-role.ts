@@ -15,6 +15,7 @@ import type { MetadataImage } from '../metadata/image.js'
 import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
 import { BrokerLifecycle } from '../metadata/registration/broker-lifecycle.js'
+import { COPY_FEATURE } from '../metadata/registration/copy-feature.js'
 import { PauseWatch } from '../metadata/registration/pause-watch.js'
 import { reportingFeature } from '../metadata/registration/recovery-features.js'
 import { registryFeatures } from '../metadata/registration/registry-topics.js'
@@ -447,7 +448,7 @@ export class BrokerRole {
       clusterId,
       incarnationId,
       listeners: identity.brokerListeners,
-      features: [...registeredFeatures(), ...registryFeatures(config), reporting],
+      features: [...registeredFeatures(), ...registryFeatures(config), reporting, COPY_FEATURE],
       rack: node.rack,
       isMigratingZkBroker: false,
       logDirs: directoryIds(data.filter(({ offline }) => offline === null)).sort(),

@@ -1,6 +1,7 @@
 import type { LogConfig, TopicCompressionType } from '#storage/log/log-config.js'
 import type { LogTiering } from '#storage/log/tiering-types.js'
 import type { BrokerConfig } from './broker-config.js'
+import { COPY_WRITER_OPTION, type CopyWriter, parseCopyWriter } from './copy-writer.js'
 import type { ConfigMap } from './layers.js'
 import { longText, type TypedValue } from './option.js'
 import { brokerOptionOf, type TopicValues } from './options.js'
@@ -22,6 +23,8 @@ export interface TopicConfig extends LogConfig {
   readonly errorsDeadletterqueueGroupEnable: boolean
   /** How the schema ids of produced records are validated; null if they are not. */
   readonly schemaValidation: SchemaValidation | null
+  /** The only writer of a copy; null for an ordinary topic. */
+  readonly copyWriter: CopyWriter | null
 }
 
 /** The subject name strategy for validating keys and for validating values; null turns that validation off. */
@@ -151,6 +154,7 @@ function configOf(broker: BrokerConfig, values: TopicValues): TopicConfig {
     remoteLogDeleteOnDisable: values['remote.log.delete.on.disable'],
     tiering: isTiered ? logTieringOf(values) : null,
     errorsDeadletterqueueGroupEnable: values['errors.deadletterqueue.group.enable'],
+    copyWriter: parseCopyWriter(values[COPY_WRITER_OPTION]),
     schemaValidation: schemaValidationOf(
       values['confluent.key.schema.validation'] && values['confluent.key.subject.name.strategy'],
       values['confluent.value.schema.validation'] && values['confluent.value.subject.name.strategy'],

@@ -212,6 +212,11 @@ export const topicOptions = {
   'confluent.key.subject.name.strategy': subjectNameStrategy('key'),
   'confluent.value.schema.validation': schemaValidation('value'),
   'confluent.value.subject.name.strategy': subjectNameStrategy('value'),
+  'ottla.copy.writer': string(
+    null,
+    'Makes a topic read-only while `ottla restore` or `ottla mirror` writes it. These commands set it. Not in Kafka.',
+    { importance: 'LOW', internal: true },
+  ),
   'internal.segment.bytes': int(null, 'Size at which a segment is rolled, without the lower bound; for tests.', {
     importance: 'MEDIUM',
     internal: true,

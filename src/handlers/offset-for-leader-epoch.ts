@@ -29,7 +29,7 @@ interface EpochEnd {
  */
 export const offsetForLeaderEpoch = handler(
   OffsetForLeaderEpoch,
-  ({ replicas }: { readonly replicas: ReplicaManager }, { topics }, _context, permissions) => {
+  ({ replicas }: { readonly replicas: ReplicaManager }, { topics, replicaId }, _context, permissions) => {
     const isBroker = permissions.allowsQuietly('CLUSTER_ACTION', 'CLUSTER')
     const { allowed, denied } = splitAllowed(
       topics,
@@ -37,7 +37,7 @@ export const offsetForLeaderEpoch = handler(
     )
     const results = allowed.map(({ topic, partitions }) => ({
       topic,
-      partitions: partitions.map(asked => findEpochEnd(replicas, topic, asked)),
+      partitions: partitions.map(asked => findEpochEnd(replicas, topic, asked, replicaId)),
     }))
     const refusals = denied.map(({ topic, partitions }) => ({
       topic,
@@ -47,7 +47,12 @@ export const offsetForLeaderEpoch = handler(
   },
 )
 
-function findEpochEnd(replicas: ReplicaManager, topic: string, asked: PartitionRequest): EpochEnd | Promise<EpochEnd> {
+function findEpochEnd(
+  replicas: ReplicaManager,
+  topic: string,
+  asked: PartitionRequest,
+  replicaId: number,
+): EpochEnd | Promise<EpochEnd> {
   const { partition, currentLeaderEpoch, leaderEpoch } = asked
   const failed = (error: unknown): EpochEnd => {
     if (!isExpectedError(error)) throw error
@@ -56,6 +61,7 @@ function findEpochEnd(replicas: ReplicaManager, topic: string, asked: PartitionR
   try {
     const replica = replicas.partitionOf(topic, partition)
     replica.requireLeader(currentLeaderEpoch)
+    if (replicaId < 0) replica.requireReadable()
     const found = lookUpIn(replica, () => {
       replica.requireLeader(currentLeaderEpoch)
       const end = replica.logWithEpoch.endOffsetOf(leaderEpoch)

@@ -5,6 +5,7 @@ import {
   type WriteTxnMarkersResponse,
 } from '#protocol/messages/write-txn-markers.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import { isForeignProducerId } from '#protocol/records/foreign-producers.js'
 import { groupBy } from '../base/lists.js'
 import { inSlices } from '../base/slices.js'
 import type { BrokerConfig } from '../config/broker-config.js'
@@ -13,17 +14,15 @@ import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js
 import type { OffsetWaiter } from '../replication/partition/offset-waiters.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { whileInPlace } from '../replication/partition/partition-lookup.js'
-import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
-import { handler } from '../request/handler.js'
+import { type Handler, handler } from '../request/handler.js'
 import type { Parkable } from '../runtime/parked.js'
-import type { Clock, Millis } from '../runtime/ports.js'
+import type { Millis } from '../runtime/ports.js'
+import { type CopyWritesServices, copyWrites } from './support/copy-writes.js'
 
-export interface WriteTxnMarkersServices {
-  readonly replicas: ReplicaManager
+export interface WriteTxnMarkersServices extends CopyWritesServices {
   readonly groups: Pick<GroupCoordinator, 'writeMarker'>
   readonly config: () => BrokerConfig
-  readonly clock: Clock
 }
 
 type Marker = WriteTxnMarkersRequest['markers'][number]
@@ -42,18 +41,19 @@ const TIMEOUT_SHARE = 0.5
  * WriteTxnMarkers 1-2.
  * Behaviour: appends a marker to each partition and responds when all are committed, or when the time is up. The group
  *            coordinator writes the markers for `__consumer_offsets`. Several markers of one producer have one result.
+ *            A copy takes no markers. Its writer sends records in a private field of this request (WriteCopies).
  * Needs:     CLUSTER_ACTION on the cluster, or ALTER for administrators who abort a transaction.
  * Versions:  2 transaction version (KIP-1228).
  */
-export const writeTxnMarkers = handler(
-  WriteTxnMarkers,
-  (services: WriteTxnMarkersServices, { markers }, _context, permissions) => {
+export const writeTxnMarkers: Handler<WriteTxnMarkersServices> = {
+  ...handler(WriteTxnMarkers, (services: WriteTxnMarkersServices, { markers }, _context, permissions) => {
     if (!permissions.allowsQuietly('ALTER', 'CLUSTER')) permissions.require('CLUSTER_ACTION', 'CLUSTER')
     const appends = new MarkerAppends(services)
     const appending = inSlices(appends.run(markers), { clock: services.clock, sliceMs: SLICE_MS, isOver: () => false })
     return appending instanceof Promise ? appending.then(() => appends.response()) : appends.response()
-  },
-)
+  }),
+  rawVariant: copyWrites,
+}
 
 /** Tracks the write of one transaction marker to one partition. */
 class MarkerAppend implements OffsetWaiter {
@@ -154,6 +154,7 @@ class MarkerAppends implements Parkable {
     }
     try {
       partition.requireLeader(-1)
+      if (partition.config.copyWriter != null) return append.end(answerForCopy(partition, marker))
       const { log } = partition
       const waiting = log.prepare() ?? (log.io.isFull ? log.io.whenRoom() : null)
       if (waiting !== null) {
@@ -199,6 +200,15 @@ class MarkerAppends implements Parkable {
   #response(): WriteTxnMarkersResponse {
     return { markers: [...this.#appends].map(([producerId, appends]) => ({ producerId, topics: topicsOf(appends) })) }
   }
+}
+
+/**
+ * A copy has no records of local transactions, so their markers succeed without an append. Such a transaction was
+ * refused by the copy, or wrote to a deleted topic of the same name. Only the copy writer may end a copied transaction.
+ */
+function answerForCopy(partition: Partition, { producerId }: Marker): ErrorCode {
+  if (partition.isLeadershipInDoubt) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+  return isForeignProducerId(producerId) ? ErrorCode.POLICY_VIOLATION : ErrorCode.NONE
 }
 
 function topicsOf(appends: readonly MarkerAppend[]) {

@@ -2,15 +2,22 @@ import { ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import type { Api, DecodedFields, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import type { Tagged } from '../base/private-tag.js'
 import { Deadline, Retry } from '../base/retry.js'
 import { REMOTE_METADATA_TOPIC } from '../config/tiering/tiering-settings.js'
 import { type Address, addressText } from '../runtime/host-addresses.js'
-import { type ClientSettings, Connections } from './connections.js'
+import { type ClientSettings, Connections, isChange } from './connections.js'
 import { type ApiOutcome, checked, Failure, hasCode, refusal, Status } from './failure.js'
 import { inOrder, leaderless, type Topic } from './partitions.js'
 import { brokerTimeoutOf, type PartitionWithLeader, REQUEST_RETRIES, type Transport } from './transport.js'
 
 export type ClusterMetadata = ResponseOutputOf<typeof Metadata>
+
+interface Routes {
+  brokers: ReadonlyMap<number, Address>
+  /** The broker that last answered `toAny`. It is tried first the next time. */
+  known: Address | null
+}
 
 /** Finds the broker for each request, and retries. Uses only Kafka's public protocol. */
 export class Client implements Transport {
@@ -18,20 +25,27 @@ export class Client implements Transport {
   readonly #settings: ClientSettings
   readonly #connections: Connections
   readonly #onRetry: (reason: string) => void
-  #brokers = new Map<number, Address>()
-  /** The broker that last answered `toAny`. It is tried first the next time. */
-  #known: Address | null = null
+  readonly #routes: Routes
+  readonly #tag: Tagged | null
 
-  constructor(settings: ClientSettings, onRetry: (reason: string) => void) {
+  /** Only `withTag` passes `derived`. */
+  constructor(settings: ClientSettings, onRetry: (reason: string) => void, derived?: { from: Client; tag: Tagged }) {
     this.timeoutMs = settings.timeoutMs
     this.#settings = settings
-    this.#connections = new Connections(settings)
+    this.#connections = derived ? derived.from.#connections : new Connections(settings)
+    this.#routes = derived ? derived.from.#routes : { brokers: new Map(), known: null }
+    this.#tag = derived?.tag ?? null
     this.#onRetry = onRetry
+  }
+
+  /** Returns a client on the same connections that adds a tagged field to each request that changes something. */
+  withTag(tag: Tagged): Client {
+    return new Client(this.#settings, this.#onRetry, { from: this, tag })
   }
 
   /** An address of the cluster, for messages. */
   get address(): string {
-    return addressText(this.#known ?? this.#settings.bootstrap[0]!)
+    return addressText(this.#routes.known ?? this.#settings.bootstrap[0]!)
   }
 
   get brokerTimeoutMs(): number {
@@ -57,7 +71,7 @@ export class Client implements Transport {
   async metadata(names: readonly string[] | null): Promise<ClusterMetadata> {
     const topics = names?.map(name => ({ name })) ?? null
     const metadata = await this.toAny(Metadata, { topics, allowAutoTopicCreation: false })
-    this.#brokers = new Map(metadata.brokers.map(broker => [broker.nodeId, broker]))
+    this.#routes.brokers = new Map(metadata.brokers.map(broker => [broker.nodeId, broker]))
     return metadata
   }
 
@@ -65,12 +79,12 @@ export class Client implements Transport {
   toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     return this.retrying(async () => {
       const { bootstrap, security } = this.#settings
-      const addresses = [this.#known ?? [], bootstrap, [...this.#brokers.values()]].flat()
+      const addresses = [this.#routes.known ?? [], bootstrap, [...this.#routes.brokers.values()]].flat()
       const reasons: string[] = []
       for (const address of new Map(addresses.map(one => [addressText(one), one])).values()) {
         try {
-          const response = await this.#connections.send(address, api, request)
-          this.#known = address
+          const response = await this.toAddress(address, api, request)
+          this.#routes.known = address
           return response
         } catch (error) {
           if (!hasCode(error, ErrorCode.NETWORK_EXCEPTION)) throw error
@@ -78,7 +92,7 @@ export class Client implements Transport {
         }
       }
       const reason = reasons.join('; ')
-      if (this.#known !== null) throw new Failure(reason, Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION)
+      if (this.#routes.known !== null) throw new Failure(reason, Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION)
       const mayNeedConfig = security.tls === null && security.mechanism === null && !reason.startsWith('cannot connect')
       const hint = mayNeedConfig ? '. If the listener uses TLS or SASL, add --command-config FILE' : ''
       throw new Failure(reason + hint, Status.UNREACHABLE)
@@ -87,14 +101,15 @@ export class Client implements Transport {
 
   /** Sends a request once to a broker that the last call of `metadata` has listed. */
   async toBroker<Q extends Fields, R extends Fields>(id: number, api: Api<Q, R>, request: Encodable<Q>) {
-    const address = this.#brokers.get(id)
+    const address = this.#routes.brokers.get(id)
     if (address === undefined) throw refusal({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, `broker ${id}`)
-    return this.#connections.send(address, api, request)
+    return this.toAddress(address, api, request)
   }
 
   /** Sends a request once to an address, such as that of a controller or a fenced broker. */
   toAddress<Q extends Fields, R extends Fields>(address: Address, api: Api<Q, R>, request: Encodable<Q>) {
-    return this.#connections.send(address, api, request)
+    const isTagged = this.#tag !== null && isChange(api.name)
+    return this.#connections.send(address, api, isTagged ? { ...request, ...this.#tag } : request)
   }
 
   async toLeader<Q extends Fields, R extends Fields>(
@@ -116,7 +131,7 @@ export class Client implements Transport {
     const subject = `group '${group}'`
     return this.retrying(async () => {
       const coordinator = checked(await this.toAny(FindCoordinator, { key: group }), subject)
-      const response = await this.#connections.send(coordinator, api, request)
+      const response = await this.toAddress(coordinator, api, request)
       for (const outcome of outcomesOf(response)) checked(outcome, subject)
       return response
     })
@@ -131,10 +146,10 @@ export class Client implements Transport {
   ): Promise<DecodedFields<R>> {
     return this.retrying(async () => {
       const { controllerId } = await this.metadata([])
-      const address = this.#brokers.get(controllerId) ?? this.#known!
+      const address = this.#routes.brokers.get(controllerId) ?? this.#routes.known!
       await this.#connections.open(address, api.name)
       try {
-        const response = await this.#connections.send(address, api, request)
+        const response = await this.toAddress(address, api, request)
         for (const outcome of outcomesOf(response)) checked(outcome, subject)
         return response
       } catch (error) {

@@ -16,6 +16,8 @@ import { checked, Failure, Status } from './failure.js'
 const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
   Produce: [3, 11],
   Fetch: [4, 12],
+  MirrorFetch: [4, 13],
+  MirrorFetchByName: [4, 12],
   ListOffsets: [2, 11],
   Metadata: [4, 12],
   OffsetCommit: [2, 8],
@@ -33,6 +35,19 @@ const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
 const CHANGES =
   /^(Create|Delete|Alter|Incremental|Elect|Update|Unregister|AddRaft|RemoveRaft|Produce|InitProducerId|OffsetCommit)/
 const FORWARDED_READS = ['DescribeQuorum', 'ListPartitionReassignments', 'DescribeShareGroupOffsets']
+
+/** Whether requests of this API change something in the cluster. */
+export function isChange(apiName: string): boolean {
+  return CHANGES.test(apiName)
+}
+
+/** Names the connection for an API. A mirror's fetches wait for records, and writes to copies wait for replication. */
+function chooseConnection(apiName: string): string {
+  if (apiName.startsWith('MirrorFetch')) return 'long polls'
+  if (apiName === 'WriteCopies') return 'copies'
+  if (isChange(apiName)) return 'changes'
+  return FORWARDED_READS.includes(apiName) ? 'forwarded reads' : 'reads'
+}
 
 export interface ClientSettings {
   readonly bootstrap: readonly Address[]
@@ -79,7 +94,7 @@ export class Connections {
   }
 
   async open(address: Address, apiName: string): Promise<Link> {
-    const key = `${addressText(address)} ${CHANGES.test(apiName)} ${FORWARDED_READS.includes(apiName)}`
+    const key = `${addressText(address)} ${chooseConnection(apiName)}`
     for (let known = this.#links.get(key); known !== undefined; known = this.#links.get(key)) {
       const link = await known
       if (!link.peer.isClosed) return link

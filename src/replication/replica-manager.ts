@@ -277,6 +277,11 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     throw new ApiError(absenceCode(topic, index))
   }
 
+  /** The metadata that the replicas follow; null until the first has arrived. */
+  get image(): MetadataImage | null {
+    return this.#image
+  }
+
   /** The leader of a partition, with its address on the listener that the client uses. */
   leaderHint(topic: HostedTopic, index: number, listenerName: string): LeaderHint | null {
     const image = this.#image
@@ -438,10 +443,14 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
    * Rejects with ApiError (also REQUEST_TIMED_OUT) or LogError.
    */
   deleteRecords(partition: Partition, offset: number, timeoutMs: Millis): Promise<number> {
-    const to = partition.deleteRecords(offset)
+    return this.whenDeleted(partition, partition.deleteRecords(offset), this.now() + timeoutMs)
+  }
+
+  /** Resolves with the low watermark when the logs of all live replicas start at `to` or later. */
+  whenDeleted(partition: Partition, to: number, deadline: Millis): Promise<number> {
     const { lowWatermark } = partition
     if (lowWatermark >= to) return Promise.resolve(lowWatermark)
-    return this.#deletions.wait(partition, to, this.now() + timeoutMs)
+    return this.#deletions.wait(partition, to, deadline)
   }
 
   /* ---- Shutdown ---- */

@@ -8,6 +8,7 @@ import {
   DENIALS,
   type Permissions,
 } from '../security/acl/authorizer.js'
+import type { RawHandler, RawRequest } from './raw-handler.js'
 import type { RequestContext } from './request-context.js'
 
 /** An API and the function that handles its requests. `Services`: the parts of the broker that the function uses. */
@@ -16,6 +17,12 @@ export interface Handler<Services> {
   readonly api: Api<any, any>
   // biome-ignore lint/suspicious/noExplicitAny: a table of handlers holds every shape
   readonly handle: (services: Services, request: any, context: RequestContext) => any
+  readonly rawVariant?: RawVariant<Services>
+}
+
+/** Handles those requests of an API that carry records, in place of the handler of its decoded requests. */
+export interface RawVariant<Services> extends Pick<RawHandler<Services>, 'handleRaw'> {
+  readonly matches: (request: RawRequest) => boolean
 }
 
 type Handle<Q extends Fields, R extends Fields, Services> = (

@@ -1,9 +1,11 @@
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
+import type { Tagged } from '../base/private-tag.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { Logger } from '../runtime/ports.js'
 import type { ServedApi } from './api-table.js'
+import { applyCopyFence, COPY_FENCE_TAG } from './copy-fence.js'
 import { errorResponse } from './error-response.js'
-import { authorizerOf } from './handler.js'
+import { authorizerOf, type Handler, permissionsOf } from './handler.js'
 import type { RequestContext } from './request-context.js'
 
 /** Counts the requests whose handler failed. */
@@ -43,8 +45,8 @@ export class RequestRunner {
       const wait = authorizerOf(services)?.beginWait(context.session, context.listenerName) ?? null
       const response =
         wait === null
-          ? handler.handle(services, body, context)
-          : untilLoaded(wait, context).then(() => handler.handle(services, body, context))
+          ? handleFenced(handler, services, body as Tagged, context)
+          : untilLoaded(wait, context).then(() => handleFenced(handler, services, body as Tagged, context))
       return response instanceof Promise ? response.catch(onError) : response
     } catch (error) {
       return onError(error)
@@ -62,6 +64,11 @@ export class RequestRunner {
     this.#logger.error({ err: error, api: api.name, version, client }, `unexpected error in ${api.name}`)
     return errorResponse(api, version, body, ErrorCode.UNKNOWN_SERVER_ERROR, null)
   }
+}
+
+function handleFenced<Services>(handler: Handler<Services>, services: Services, body: Tagged, context: RequestContext) {
+  if (!COPY_FENCE_TAG.isIn(body)) return handler.handle(services, body, context)
+  return handler.handle(applyCopyFence(services, body, permissionsOf(services, handler.api, context)), body, context)
 }
 
 /** Waits until the ACLs are loaded. Rejects if the connection closes or the node stops first. */

@@ -212,6 +212,7 @@ export class Dispatcher<Services> implements FrameHandler {
     const before = responses.totalBytes
     if (entry.api.key !== PRODUCE_KEY) this.#writeGathered()
     if ('handleRaw' in handler) this.#runRaw(entry, handler, request)
+    else if (handler.rawVariant?.matches(request)) this.#runRaw(entry, handler.rawVariant, request)
     else if (namesLeaders(entry) && this.#isMetadataOutdated?.() === true) request.channel.closeAfterResponses()
     else this.#runDecoded(entry, request)
     // Count only an immediate response here. `onResponse` counts deferred responses.
@@ -239,7 +240,7 @@ export class Dispatcher<Services> implements FrameHandler {
     }
   }
 
-  #runRaw(entry: Entry<Services>, handler: RawHandler<Services>, request: CurrentRequest): void {
+  #runRaw(entry: Entry<Services>, handler: Pick<RawHandler<Services>, 'handleRaw'>, request: CurrentRequest): void {
     const { channel } = request
     const { pending } = channel.responses
     try {

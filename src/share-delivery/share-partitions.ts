@@ -74,7 +74,7 @@ export class SharePartitions {
     const partition = topic.hosted[index]
     if (partition === undefined) return absenceCode(topic, index)
     if (partition.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR
-    if (!partition.isServing) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (!partition.isServing || partition.isBeingRestored) return ErrorCode.NOT_LEADER_OR_FOLLOWER
     const known = this.find(groupId, partition)
     if (known !== undefined) return known
     const { account, warnings } = this.#host

@@ -30,6 +30,7 @@ import {
   USER_RECORDS_MAX,
 } from '../command.js'
 import { topicNameProblem } from '../topic-name.js'
+import { checkCopyChanges } from '../topics/copy-guard.js'
 import { checkRegistryOptions } from '../topics/registry-guard.js'
 
 /** The fields that AlterConfigs and IncrementalAlterConfigs share. */
@@ -106,7 +107,8 @@ function alter<Entry extends NamedValue>(
       const { resourceType, resourceName } = resource
       const error =
         counts.get(resourceKey(resource)) === 1
-          ? (checkPermission(permissions, resource, asked) ?? alterOne(context, resource, asked, apply, records))
+          ? (checkPermission(permissions, resource, asked) ??
+            alterOne(context, resource, asked, permissions, apply, records))
           : itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
       return { ...error, resourceType, resourceName }
     })
@@ -135,6 +137,7 @@ function alterOne<Entry extends NamedValue>(
   context: ControllerContext,
   { resourceType, resourceName, configs }: AlteredResource<Entry>,
   asked: AskedNode,
+  permissions: Permissions,
   apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
   records: MetadataRecord[],
 ): ItemError {
@@ -162,13 +165,17 @@ function alterOne<Entry extends NamedValue>(
   if (scope === 'topic' && image.topics.byName(resourceName) === undefined) {
     return itemError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `The topic '${resourceName}' does not exist.`)
   }
+  let { changes } = altered
   try {
-    if (scope === 'topic') checkRegistryOptions(context, resourceName, altered.config)
+    if (scope === 'topic') {
+      checkRegistryOptions(context, resourceName, altered.config)
+      changes = checkCopyChanges(image, resourceName, changes, apply === alterLegacy, permissions)
+    }
   } catch (error) {
     if (error instanceof ApiError) return toItemError(error)
     throw error
   }
-  for (const { name, value } of altered.changes) {
+  for (const { name, value } of changes) {
     records.push(configRecord(resourceType, resourceName, name, value))
   }
   return NO_ERROR

@@ -3,8 +3,10 @@ import type { BrokerRegistrationRequest, BrokerRegistrationResponse } from '#pro
 import { isReservedDirectoryId } from '../../metadata/directory-id.js'
 import { brokerRecord } from '../../metadata/image-to-records.js'
 import { METADATA_VERSION, metadataAllows } from '../../metadata/metadata-version.js'
+import { supportsCopies } from '../../metadata/registration/copy-feature.js'
 import { KILLED_FEATURE, sharePageCache, wasKilled } from '../../metadata/registration/recovery-features.js'
 import type { Command, ControllerContext } from '../command.js'
+import { expectNoCopies } from '../topics/copy-guard.js'
 import { brokerStopped, unregisterRecords } from './broker-changes.js'
 
 /**
@@ -98,6 +100,7 @@ function check(context: ControllerContext, request: BrokerRegistrationRequest, i
   }
   checkDirectories(context, request)
   checkFeatures(context, request)
+  if (!supportsCopies(request)) expectNoCopies(image, request.brokerId)
 }
 
 function checkDirectories({ image }: ControllerContext, { brokerId, logDirs }: BrokerRegistrationRequest): void {

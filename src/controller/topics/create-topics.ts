@@ -22,6 +22,7 @@ import {
 } from '../command.js'
 import { clearElrRecords } from '../configs/alter-configs.js'
 import { topicNameProblem } from '../topic-name.js'
+import { checkNewCopy } from './copy-guard.js'
 import { checkRegistryOptions, checkRegistryPartitions } from './registry-guard.js'
 import { activeReplicas, checkManualAssignment, newPartition } from './replica-assignment.js'
 import { ReplicaPlacer } from './replica-placement.js'
@@ -60,7 +61,7 @@ export function createTopics(
     const topics = valid.map(topic => {
       try {
         checkName(context, topic.name, cases)
-        const created = createTopic(context, topic, quota)
+        const created = createTopic(context, topic, permissions, quota)
         cases?.add(topic.name)
         records.push(...created.records)
         const mayDescribe = permissions.allowsQuietly('DESCRIBE_CONFIGS', 'TOPIC', topic.name)
@@ -128,7 +129,12 @@ function splitRequest(
   return { valid, refused }
 }
 
-function createTopic(context: ControllerContext, topic: RequestTopic, quota: MutationQuota): NewTopic {
+function createTopic(
+  context: ControllerContext,
+  topic: RequestTopic,
+  permissions: Permissions,
+  quota: MutationQuota,
+): NewTopic {
   const { image, config, random } = context
   const { name } = topic
   const altered = configsOfNewTopic(config, topic.configs)
@@ -136,6 +142,7 @@ function createTopic(context: ControllerContext, topic: RequestTopic, quota: Mut
   const partitions = topic.assignments.length > 0 ? assigned(context, topic) : placed(context, topic)
   checkRegistryPartitions(image, name, partitions.length)
   checkRegistryOptions(context, name, altered.config)
+  checkNewCopy(image, name, altered.config, permissions)
   quota.take(partitions.length, context.now)
   const topicId = random.uuid()
   const { metadataVersion } = image.features

@@ -9,6 +9,7 @@ import type { MetadataDelta, MetadataSubscriber } from '../delta.js'
 import type { MetadataImage } from '../image.js'
 import { METADATA_VERSION, metadataAllows } from '../metadata-version.js'
 import { registeredFeatures } from '../supported-features.js'
+import { COPY_FEATURE } from './copy-feature.js'
 
 export interface ControllerRegistrarParts {
   readonly controllerId: number
@@ -105,7 +106,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
         incarnationId,
         zkMigrationReady: false,
         listeners: listeners(),
-        features: registeredFeatures(),
+        features: [...registeredFeatures(), COPY_FEATURE],
       }
       const { errorCode, errorMessage } = await register(request)
       if (errorCode === ErrorCode.NONE) return true

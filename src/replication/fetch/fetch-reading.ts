@@ -15,7 +15,8 @@ export function readBound(partition: Partition, { replicaId, isReadCommitted }: 
 /** Checks that this replica may serve the fetch, given its role, its epoch and the sender. Throws ApiError. */
 export function requireReader(asked: FetchPartition, partition: Partition, parameters: FetchParameters): void {
   partition.requireEpoch(asked.currentLeaderEpoch, parameters.onlyLeader)
-  requireReplica(asked, partition, parameters)
+  if (parameters.replicaId < 0) partition.requireReadable()
+  else requireReplica(asked, partition, parameters)
 }
 
 /**
@@ -27,7 +28,6 @@ function requireReplica(
   partition: Partition,
   { replicaId, replicaEpoch }: FetchParameters,
 ): void {
-  if (replicaId < 0) return
   const { leader } = partition
   if (leader?.follower(replicaId) === undefined) {
     throw apiError(asked.currentLeaderEpoch === -1 ? 'NOT_LEADER_OR_FOLLOWER' : 'UNKNOWN_LEADER_EPOCH')

@@ -179,9 +179,16 @@ export class LeaderAppender {
     return info
   }
 
-  #onAppended(info: AppendInfo): void {
+  /** Appends batches of a copy, which already have their offsets and this leader's epoch. Throws LogError. */
+  appendCopied(batches: Buffer, recordCount: number, nowMs: number): void {
+    const { leaderEpoch, logWithEpoch: log, durability } = this.#partition
+    this.#onAppended(log.append(batches, 0, batches.length, { leaderEpoch, nowMs, origin: 'replication' }), recordCount)
+    durability.store()
+  }
+
+  #onAppended(info: AppendInfo, recordCount = info.lastOffset - info.baseOffset + 1): void {
     const { topic, durability } = this.#partition
-    topic.traffic.recordsIn += info.lastOffset - info.baseOffset + 1
+    topic.traffic.recordsIn += recordCount
     topic.traffic.bytesIn += info.byteCount
     durability.onAppended(info)
   }

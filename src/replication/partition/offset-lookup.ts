@@ -40,6 +40,7 @@ const NOTHING: FoundOffset = { timestamp: -1, offset: -1, leaderEpoch: -1 }
 export async function findOffset(partition: Partition, query: OffsetQuery): Promise<FoundOffset> {
   partition.requireEpoch(query.currentLeaderEpoch, query.onlyLeader)
   const { timestamp, reader } = query
+  if (reader !== 'replica') partition.requireReadable()
   const answer = (): FoundOffset | Search => answerAtOnce(partition, query)
   // Answer a query for the latest offset from memory, so that a stalled directory does not delay it.
   const answered = timestamp === LATEST && reader !== 'committed' ? answer() : lookUpIn(partition, answer)

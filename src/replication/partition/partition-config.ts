@@ -1,6 +1,7 @@
 import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import type { AppendPolicy } from '#protocol/records/validate.js'
 import type { LogConfig } from '#storage/log/log-config.js'
+import type { CopyWriter } from '../../config/copy-writer.js'
 import type { SchemaValidation } from '../../config/topic-config.js'
 import type { ThrottledReplicas } from '../replication-quota.js'
 
@@ -10,6 +11,7 @@ export interface PartitionConfig extends LogConfig {
   readonly uncleanLeaderElectionEnable?: boolean
   readonly remoteLogDeleteOnDisable?: boolean
   readonly schemaValidation?: SchemaValidation | null
+  readonly copyWriter?: CopyWriter | null
   /** The leader and follower `*.replication.throttled.replicas` options; null or omitted if they are empty. */
   readonly leaderThrottledReplicas?: ThrottledReplicas | null
   readonly followerThrottledReplicas?: ThrottledReplicas | null

@@ -157,6 +157,17 @@ export class Partition {
     return this.leader !== null && !this.durability.blocksServing
   }
 
+  /** Whether another replica may lead although the metadata does not show it. */
+  get isLeadershipInDoubt(): boolean {
+    this.#host.checkForPause()
+    return this.leader?.isAlone !== true && this.#host.mayBeDeposed(this)
+  }
+
+  /** Whether consumers must wait, because they would take a part of the records for all of them. */
+  get isBeingRestored(): boolean {
+    return this.config.copyWriter?.kind === 'restore'
+  }
+
   updateConfig(config: PartitionConfig): void {
     this.config = config
     this.appender.policy = buildAppendPolicy(config)
@@ -284,6 +295,11 @@ export class Partition {
       throw apiError(epoch < this.leaderEpoch ? 'FENCED_LEADER_EPOCH' : 'UNKNOWN_LEADER_EPOCH')
     }
     if (this.leader === null ? onlyLeader : this.durability.blocksServing) throw apiError('NOT_LEADER_OR_FOLLOWER')
+  }
+
+  /** Throws a retriable ApiError while the partition is being restored. */
+  requireReadable(): void {
+    if (this.isBeingRestored) throw apiError('REPLICA_NOT_AVAILABLE', `Partition ${this.name} is being restored`)
   }
 
   /* ---- The log of a follower ---- */
@@ -506,11 +522,16 @@ export class Partition {
     if (to < 0 || to > this.highWatermark) {
       throw apiError('OFFSET_OUT_OF_RANGE', `The offset ${to} for partition ${this.name} is not valid`)
     }
-    this.log.advanceStart(to)
+    this.advanceStart(to)
+    return to
+  }
+
+  /** Raises the leader's log start offset to `offset`, which is at most the high watermark. Throws LogError. */
+  advanceStart(offset: number): void {
+    this.log.advanceStart(offset)
     // Raise the future replica's start offset too. DeleteRecords waits for it, and the move may take hours.
     this.#alignCopy()
     this.wakeLater()
-    return to
   }
 
   /** The lowest log start offset among all live replicas, including this broker's future replica. */

@@ -9,6 +9,7 @@ import {
   validateHeader,
 } from '#protocol/records/validate.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'
+import { explainReadOnly } from '../../config/copy-writer.js'
 import type { PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
 import type { RawRequest, Response } from '../../request/raw-handler.js'
@@ -20,7 +21,7 @@ import type { LeaderState } from '../partition/leader.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { ProduceChecks } from '../permission-checks.js'
-import { errorCodeOf, isExpectedError } from '../replication-error.js'
+import { apiError, errorCodeOf, isExpectedError } from '../replication-error.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
 import type { Acknowledgements } from './acknowledgements.js'
 import { DelayedProduce, lostLeadershipCode } from './delayed-produce.js'
@@ -403,12 +404,19 @@ export class ProduceHandler {
     const code = isRejected ? verdict.code : this.#checkPartition(raw, i, topic, allowInternal)
     if (code === ErrorCode.NONE) {
       const partition = topic!.hosted[this.#request.partitionIndex[i]!]!
-      this.#appendTo(raw, i, partition, nowMs, verdict?.guard ?? null)
+      if (partition.config.copyWriter == null) this.#appendTo(raw, i, partition, nowMs, verdict?.guard ?? null)
+      else this.#refuseCopy(i, partition)
       return
     }
     const message = verdict?.message ?? null
     this.#fail(i, code, -1, message === null ? null : { recordErrors: [], message })
     if (code === ErrorCode.NOT_LEADER_OR_FOLLOWER) this.#addLeaderHint(raw, i, topic!)
+  }
+
+  #refuseCopy(i: number, partition: Partition): void {
+    const message = explainReadOnly(partition.topic.name, partition.config.copyWriter!)
+    this.#failAppend(i, partition, apiError('POLICY_VIOLATION'))
+    this.#results.details[i] = { recordErrors: [], message }
   }
 
   #topicOf(raw: RawRequest, i: number): HostedTopic | undefined {

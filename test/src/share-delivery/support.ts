@@ -97,7 +97,10 @@ export async function shareSetting(t: TestContext, options: SettingOptions = {})
     ...options.storage,
     handlers: [
       { ...shareFetch, handleRaw: (_, raw) => shareFetch.handleRaw(services, raw) },
-      { ...shareAcknowledge, handle: (_, request, context) => shareAcknowledge.handle(services, request, context) },
+      {
+        api: shareAcknowledge.api,
+        handle: (_, request, context) => shareAcknowledge.handle(services, request, context),
+      },
     ],
   })
   const setLevel = (featureLevel: number) =>

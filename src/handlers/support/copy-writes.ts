@@ -1,0 +1,119 @@
+import { requestCodec } from '#protocol/codec.js'
+import { ApiError, ErrorCode, errorName, ProtocolError } from '#protocol/errors.js'
+import { encodeResponse } from '#protocol/frame.js'
+import { Reader } from '#protocol/reader.js'
+import { parseCopyWriter } from '../../config/copy-writer.js'
+import { type ItemError, itemError, NO_ERROR } from '../../controller/command.js'
+import { copySupportProblem } from '../../metadata/registration/copy-feature.js'
+import { CopyAppend } from '../../replication/copies/copy-append.js'
+import { CopyWaits } from '../../replication/copies/copy-waits.js'
+import {
+  type CopiesRequest,
+  type CopiesResponse,
+  isWriteCopies,
+  type PartitionWrite,
+  WRITES_MAX,
+  WriteCopies,
+  type WriteResult,
+} from '../../replication/copies/write-copies.js'
+import type { Partition } from '../../replication/partition/partition.js'
+import { KeptRequest } from '../../replication/produce/kept-request.js'
+import type { ReplicaManager } from '../../replication/replica-manager.js'
+import { apiError, errorCodeOf } from '../../replication/replication-error.js'
+import { permissionsOf, type RawVariant } from '../../request/handler.js'
+import type { RawRequest } from '../../request/raw-handler.js'
+import type { Clock, Millis } from '../../runtime/ports.js'
+import type { Permissions } from '../../security/acl/authorizer.js'
+
+export interface CopyWritesServices {
+  readonly replicas: ReplicaManager
+  readonly clock: Clock
+}
+
+const VERSION = 1
+const TIMEOUT_MS_MAX: Millis = 60_000
+
+/**
+ * Handles WriteCopies. As with Produce, the records stay in the receive buffer, and that memory is returned before the
+ * wait for replication: the followers' fetches may need it.
+ */
+export const copyWrites: RawVariant<CopyWritesServices> = {
+  matches: ({ buffer, start, end }) => isWriteCopies(buffer, start, end),
+  handleRaw(services, raw) {
+    const { correlationId, channel } = raw
+    const kept = new KeptRequest(raw)
+    const request = decode(kept)
+    const response = channel.responses.defer('serial', kept.copiedBytes)
+    void appendAll(services, kept, request)
+      .finally(() => {
+        kept.release()
+        response.allowNext?.()
+      })
+      .then(results => Promise.all(results))
+      .then(
+        (results): CopiesResponse => ({ ...NO_ERROR, results }),
+        (error): CopiesResponse => ({ ...describeError(error), results: [] }),
+      )
+      .then(copies => response.send(encodeResponse(WriteCopies, VERSION, correlationId, { markers: [], copies })))
+  },
+}
+
+function decode(kept: KeptRequest): CopiesRequest {
+  try {
+    const reader = new Reader(kept.buffer, kept.start, kept.end, 2 * WRITES_MAX)
+    const { copies } = requestCodec(WriteCopies, VERSION).read(reader)
+    if (copies === null) throw new ProtocolError('the field with the copies is null')
+    return copies
+  } catch (error) {
+    kept.release()
+    throw error
+  }
+}
+
+/** Resolves when the request's bytes are no longer needed. Each of the results then still waits for replication. */
+async function appendAll(
+  services: CopyWritesServices,
+  raw: RawRequest,
+  request: CopiesRequest,
+): Promise<Promise<WriteResult>[]> {
+  const { replicas, clock } = services
+  const permissions = permissionsOf(services, WriteCopies, raw.context())
+  if (!permissions.allows('ALTER', 'CLUSTER')) {
+    throw apiError('CLUSTER_AUTHORIZATION_FAILED', 'Restoring and mirroring need ALTER on the cluster.')
+  }
+  if (request.writes.length === 0) {
+    const problem = replicas.image && copySupportProblem(replicas.image.cluster)
+    if (problem !== null) throw apiError('UNSUPPORTED_VERSION', problem)
+    return []
+  }
+  const writer = parseCopyWriter(request.writer)
+  if (writer === null) throw apiError('INVALID_REQUEST', 'The copy writer is malformed.')
+  const waits = new CopyWaits(clock, replicas.parking, raw.channel, Math.min(request.timeoutMs, TIMEOUT_MS_MAX))
+  const appends = request.writes.map(async write => {
+    const append = new CopyAppend(replicas, findPartition(replicas, write, permissions), writer, waits)
+    await append.append(write)
+    return append
+  })
+  const results = request.writes.map(({ startOffset }, index) =>
+    appends[index]!.then(append => append.commit(startOffset)).catch(failedWrite),
+  )
+  await Promise.allSettled(appends)
+  return results
+}
+
+function findPartition(replicas: ReplicaManager, write: PartitionWrite, permissions: Permissions): Partition {
+  const topic = replicas.topics.byId(write.topicId)
+  if (topic === undefined) throw new ApiError(ErrorCode.UNKNOWN_TOPIC_ID)
+  if (!permissions.allows('WRITE', 'TOPIC', topic.name)) throw new ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+  return replicas.partitionOf(topic.name, write.partition)
+}
+
+function failedWrite(error: Error): WriteResult {
+  return { ...describeError(error), leaderEpoch: -1, startOffset: -1, endOffset: -1, open: [] }
+}
+
+function describeError(error: Error): ItemError {
+  const code = errorCodeOf(error)
+  // Cut the message, because it may quote a writer's name that is as long as a string of the protocol can be.
+  return itemError(code, error.message === errorName(code) ? null : error.message.slice(0, 1000))
+}
