@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,38 +5,13 @@ import { eventually } from '../../support/wait.js'
 import { checkSequences, kcatLoad, type Load } from '../cluster/load.js'
 import { freeBlock } from '../cluster/ports.js'
 import { kafkaClasspath, startJava } from '../java.js'
-import { kcat, MixedCluster } from '../mixed/mixed-cluster.js'
+import { MixedCluster } from '../mixed/mixed-cluster.js'
 import { installPrograms } from '../mixed/programs.js'
 import type { Program } from '../program.js'
 import { check, type SuiteContext } from '../suite.js'
 import { createTopics, withoutNode } from '../three-nodes.js'
 import { createTopic } from '../wire.js'
-import { commitOffsets, committedOffsets } from './offsets.js'
-
-const PARTITIONS = 3
-/** MirrorMaker works when it has copied this many more records in each direction. */
-const GOES_ON_RECORDS = 200
-const GO_ON_MS = 180_000
-/** The time between two reads of a whole topic, ms. */
-const READ_INTERVAL_MS = 1000
-/** The part of the records that the group `behind` has read. Later than the restart of MirrorMaker, see `groupChecks`. */
-const READ_PART = 0.8
-
-/** A topic that MirrorMaker copies from one cluster to the other. */
-interface Flow {
-  readonly name: string
-  readonly source: string
-  readonly target: string
-  readonly topic: string
-  /** The name of the copy begins with the alias of the source. */
-  readonly copy: string
-}
-
-interface ReadRecord {
-  readonly partition: number
-  readonly offset: number
-  readonly value: string
-}
+import { type Flow, GO_ON_MS, goOn, groupChecks, PARTITIONS, sequenceOf } from './flows.js'
 
 /** Copies a topic from a Kafka broker to the three nodes, and another one back, with the offsets of their groups. */
 export async function mirrorChecks(context: SuiteContext, cluster: MixedCluster): Promise<void> {
@@ -159,81 +133,4 @@ function replicationFactors(): string {
     'kafka->ottla.offset-syncs.topic.replication.factor=1',
     'ottla->kafka.offset-syncs.topic.replication.factor=3',
   ].join('\n')
-}
-
-/** Returns the records of a topic with their offsets. Throws if the topic does not exist. */
-async function read(bootstrap: string, topic: string): Promise<ReadRecord[]> {
-  const settings = ['-X', 'isolation.level=read_committed', '-f', '%p %o %s\n']
-  const text = await kcat(['-b', bootstrap, '-C', '-t', topic, '-e', '-q', ...settings])
-  return text
-    .split('\n')
-    .filter(line => line !== '')
-    .map(line => {
-      const [partition, offset, ...value] = line.split(' ')
-      return { partition: Number(partition), offset: Number(offset), value: value.join(' ') }
-    })
-}
-
-async function sequenceOf({ target, copy }: Flow): Promise<string[]> {
-  return (await read(target, copy)).map(({ partition, value }) => `${partition} ${value}`)
-}
-
-/** Waits until both topics have more copied records. */
-async function goOn(flows: readonly Flow[]): Promise<void> {
-  const count = async ({ target, copy }: Flow) => (await read(target, copy).catch(() => [])).length
-  const before = await Promise.all(flows.map(count))
-  for (const [index, flow] of flows.entries()) {
-    await eventually(
-      async () => {
-        const more = (await count(flow)) - before[index]!
-        assert.ok(more >= GOES_ON_RECORDS, `${flow.name}: ${more} more records`)
-      },
-      GO_ON_MS,
-      READ_INTERVAL_MS,
-    )
-  }
-}
-
-/**
- * Commits offsets of two groups in the source and compares them with those in the target. MirrorMaker translates only
- * offsets that are later than its own start, and is precise only near the end of a partition.
- */
-async function groupChecks(context: SuiteContext, { name, source, target, topic, copy }: Flow): Promise<void> {
-  const original = await read(source, topic)
-  const copied = await read(target, copy)
-  const partitions = Array.from({ length: PARTITIONS }, (_, partition) => partition)
-  const positions = (part: number) =>
-    partitions.map(partition => {
-      const records = original.filter(record => record.partition === partition)
-      return records.length === 0 ? 0 : records[Math.ceil(records.length * part) - 1]!.offset + 1
-    })
-  /** The values from these offsets on. */
-  const after = (records: readonly ReadRecord[], offsets: readonly number[]) =>
-    records.filter(({ partition, offset }) => offset >= offsets[partition]!).map(({ value }) => value)
-
-  const translated = async (group: string, offsets: readonly number[]) => {
-    await commitOffsets(source, group, topic, offsets)
-    return eventually(async () => {
-      const found = await committedOffsets(target, group, copy, PARTITIONS)
-      // A partition without records has no offset.
-      for (const partition of partitions)
-        assert.ok(offsets[partition] === 0 || found[partition]! > 0, `${group}: ${found}`)
-      return found
-    }, GO_ON_MS)
-  }
-  await check(context, `${name}: a group that has read everything reads nothing again`, async () => {
-    assert.deepEqual(after(copied, await translated(`up-to-date-${topic}`, positions(1))), [])
-  })
-  await check(context, `${name}: a group that is behind misses nothing`, async () => {
-    const offsets = positions(READ_PART)
-    const unread = after(original, offsets)
-    const again = after(copied, await translated(`behind-${topic}`, offsets))
-    const read = new Set(again)
-    assert.deepEqual(
-      unread.filter(value => !read.has(value)),
-      [],
-    )
-    assert.ok(again.length < copied.length, `the group starts from the beginning`)
-    process.stdout.write(`     ${unread.length} unread records, ${again.length - unread.length} are read again\n`)
-  })
 }
