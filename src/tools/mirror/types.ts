@@ -13,6 +13,8 @@ export interface MirrorSettings {
   readonly copiesAcls: boolean
   /** The replication factor of new topics. Null chooses it from the source and the size of the target. */
   readonly replicationFactor: number | null
+  /** The most bytes that may wait in the target for a checkpoint. The default is 20 GiB. */
+  readonly stagedBytesMax?: number | undefined
 }
 
 export interface MirrorSource {

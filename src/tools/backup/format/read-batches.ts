@@ -123,6 +123,11 @@ export async function* ahead<T, R>(
 
 function withLateCommitsAborted(bytes: Buffer, chunk: SavedChunk, { lateCommits }: SavedPartition): Buffer {
   const offsets = new Set(lateCommits.filter(offset => offset >= chunk.baseOffset && offset < chunk.endOffset))
+  return withCommitsAborted(bytes, offsets)
+}
+
+/** Replaces the COMMIT markers at `offsets` by ABORT markers. */
+export function withCommitsAborted(bytes: Buffer, offsets: ReadonlySet<number>): Buffer {
   if (offsets.size === 0) return bytes
   const batches = [...batch.batchPositions(bytes)].map(at => {
     const baseOffset = batch.baseOffset(bytes, at)

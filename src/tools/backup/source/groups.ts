@@ -7,6 +7,7 @@ import { batches, groupBy } from '../../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
 import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
 import { buildOffsetFetch, groupOffsets, outcomesOf } from '../../../kafka-client/admin/group-offsets.js'
+import { mirrorOfGroup } from '../../../kafka-client/admin/mirror-marks.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import { leaderless } from '../../../kafka-client/partitions.js'
@@ -32,20 +33,23 @@ export async function readGroups(partitions: Partitions, report: BackupReport): 
 async function askCoordinators(client: Client, report: BackupReport): Promise<FoundGroups> {
   const groups = new Map<string, SavedGroup>()
   try {
-    await client.retrying(async () => {
-      const before = await findCoordinators(client)
-      await allFinished(before.brokers.map(broker => readFrom(client, broker, groups, report)))
-      // Retry if a coordinator has moved meanwhile, because its groups may be missing from all lists.
-      const { leaders } = await findCoordinators(client)
-      if (leaders.includes(-1)) throw leaderless({ topic: OFFSETS_TOPIC, partition: leaders.indexOf(-1) })
-      if (String(leaders) !== String(before.leaders)) throw refusal({ errorCode: ErrorCode.NOT_COORDINATOR }, 'groups')
-    })
+    await client.retrying(() => askCoordinatorsOnce(client, groups, report))
     return { groups: [...groups.values()], isComplete: true }
   } catch (error) {
     if (!(error instanceof Failure) || error.code === ErrorCode.NONE) throw error
     report.problem(`Some groups cannot be read, and have the offsets of the previous backup: ${error.message}`)
     return { groups: [...groups.values()], isComplete: false }
   }
+}
+
+/** Adds the groups of all coordinators to `groups`. Rejects with a temporary error if some may be missing. */
+export async function askCoordinatorsOnce(client: Client, groups: Map<string, SavedGroup>, report: BackupReport) {
+  const before = await findCoordinators(client)
+  await allFinished(before.brokers.map(broker => readFrom(client, broker, groups, report)))
+  // Retry if a coordinator has moved meanwhile, because its groups may be missing from all lists.
+  const { leaders } = await findCoordinators(client)
+  if (leaders.includes(-1)) throw leaderless({ topic: OFFSETS_TOPIC, partition: leaders.indexOf(-1) })
+  if (String(leaders) !== String(before.leaders)) throw refusal({ errorCode: ErrorCode.NOT_COORDINATOR }, 'groups')
 }
 
 async function findCoordinators(client: Client) {
@@ -57,7 +61,7 @@ async function findCoordinators(client: Client) {
 async function readFrom(client: Client, broker: number, groups: Map<string, SavedGroup>, report: BackupReport) {
   const response = await client.toBroker(broker, ListGroups, { statesFilter: [], typesFilter: [] })
   const listed = checked(response, `the groups of broker ${broker}`)
-    .groups.filter(({ groupId }) => backupNameOf(groupId) === null)
+    .groups.filter(({ groupId }) => backupNameOf(groupId) === null && mirrorOfGroup(groupId) === null)
     .map(({ groupId, groupType }) => ({ id: groupId, type: groupType.toLowerCase() || 'classic' }))
   const keep = async (group: (typeof listed)[number], read: () => SavedOffset[] | Promise<SavedOffset[]>) => {
     try {

@@ -1,0 +1,86 @@
+import { setMaxListeners } from 'node:events'
+import { Failure, isOutage } from '../../kafka-client/failure.js'
+import { now, pause, wallTime } from '../../runtime/node/real-time.js'
+import { runMirror } from './mirror.js'
+import { describeStatus, getWriter } from './status.js'
+import type { MirrorOrigin } from './target/state.js'
+import type { StateReader } from './target/state-log.js'
+import type { MirrorSource, PromotionJob } from './types.js'
+
+const POLL_MS = 100
+/** A mirror that stores no heartbeat for this long is replaced. */
+const SILENCE_MS = 5000
+
+/**
+ * Waits until the target has everything, and the source gets nothing new. Resolves with false if the source is gone.
+ * If the mirror does not run, or cannot reach the source, this process does its work meanwhile.
+ */
+export async function catchUp(job: PromotionJob, reader: StateReader, waitMs: number): Promise<boolean> {
+  const { origin, checkpoint, heartbeat } = (await reader.catchUp()).values
+  if (origin === undefined) return false
+  // The next checkpoint may have begun before this command.
+  const wanted = (checkpoint?.number ?? 0) + 2
+  let deadline = now() + waitMs
+  let heard = { number: heartbeat?.number, at: now() }
+  const stop = new AbortController()
+  setMaxListeners(0, stop.signal)
+  let own: { readonly ended: Promise<void>; readonly afterHeartbeat: number | undefined } | null = null
+  try {
+    for (; ; await pause(POLL_MS, job.signal)) {
+      job.signal.throwIfAborted()
+      stop.signal.throwIfAborted()
+      const { values } = await reader.catchUp()
+      if (values.checkpoint?.isQuiet && values.checkpoint.number >= wanted) return true
+      if (values.heartbeat?.number !== heard.number) heard = { number: values.heartbeat?.number, at: now() }
+      const isSilent = !values.heartbeat?.isRunning || now() - heard.at > SILENCE_MS
+      const isCutOff =
+        heard.number !== (own?.afterHeartbeat ?? heartbeat?.number) && !values.heartbeat?.isSourceReachable
+      if (isCutOff || (isSilent && own === null)) {
+        const source = await reachSource(job, origin, isCutOff)
+        if (source === null) return false
+        if (own === null) {
+          job.say('note', 'The source answers, but the mirror does not follow it. This command copies the rest.')
+          const mirror = { ...job, source, settings: origin.settings, bytesPerSecond: Infinity, signal: stop.signal }
+          own = { ended: runMirror(mirror).catch(error => stop.abort(error)), afterHeartbeat: heard.number }
+          deadline = now() + waitMs
+        }
+      }
+      if (now() > deadline) throw await explainTimeout(job, reader, own !== null)
+    }
+  } finally {
+    stop.abort()
+    await own?.ended
+  }
+}
+
+/** Connects to the source. Resolves with null if it is gone. Rejects if it may only be that the login is missing. */
+async function reachSource(job: PromotionJob, origin: MirrorOrigin, isCutOff: boolean): Promise<MirrorSource | null> {
+  const source = await job.openSource(origin.settings.source)
+  try {
+    const { clusterId } = await source.client.metadata([])
+    if (clusterId === origin.clusterId) return source
+    job.say('note', `Another cluster (${clusterId}) answers at ${source.client.address}.`)
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error
+    const [reason, loginHint] = error.message.split('. If the listener')
+    if (!isCutOff && (!isOutage(error) || loginHint !== undefined)) {
+      throw new Failure(
+        `the mirror does not run, and the source may still be there: ${reason}. Start the mirror, or give its login ` +
+          'with --source-config FILE. To promote only what has arrived, add --no-wait',
+      )
+    }
+    job.say('note', `The source does not answer: ${reason}.`)
+  }
+  return null
+}
+
+async function explainTimeout({ name, target }: PromotionJob, { state }: StateReader, hasTakenOver: boolean) {
+  const { lagRecords, problems } = describeStatus(name, state, await getWriter(target, name), wallTime())
+  const sentences = [
+    `nothing was promoted, because the lag did not stay at 0 (now ${lagRecords} records).`,
+    ...problems.slice(0, 3),
+    'Stop the producers of the source, or raise --wait. To promote only what has arrived, add --no-wait.',
+    ...(hasTakenOver ? ['No mirror runs now.'] : []),
+  ]
+  return new Failure(sentences.join(' '))
+}

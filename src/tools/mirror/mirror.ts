@@ -1,0 +1,205 @@
+import { setMaxListeners } from 'node:events'
+import { ErrorCode } from '#protocol/errors.js'
+import { sharedRuns } from '../../base/waits.js'
+import type { CopyWriter } from '../../config/copy-writer.js'
+import { mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
+import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
+import { claimCopies, createCopy, newCopyWriter, requireCopySupport } from '../../kafka-client/copies/copy-topics.js'
+import { Failure, hasCode, isOutage, Status, usage } from '../../kafka-client/failure.js'
+import { pause, wallTime } from '../../runtime/node/real-time.js'
+import { isSelected } from '../backup/source/selection.js'
+import { describeTarget } from '../transfer/topic-options.js'
+import { Checkpointer } from './checkpoints.js'
+import { Pumps } from './pumps.js'
+import { commitMark, reportStatus } from './reporter.js'
+import { SchemaFollower } from './schema-follower.js'
+import { MirrorSession } from './session.js'
+import { SettingsFollower } from './settings-follower.js'
+import { findWriter } from './status.js'
+import { GroupWriter } from './target/group-writer.js'
+import { MirrorTarget } from './target/mirror-target.js'
+import { release } from './target/staging.js'
+import { StateReader } from './target/state-log.js'
+import { TargetWatch } from './target/target-watch.js'
+import { TombstoneChecks } from './tombstone-check.js'
+import { TopicFollower } from './topic-follower.js'
+import type { MirrorJob } from './types.js'
+
+const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$/
+const SESSION_PAUSE_MS = 500
+/** How long a mirror that is told to stop tries to store its last status. */
+const FAREWELL_MS = 2000
+/** The mirror deletes the records of its state topic itself. */
+const STATE_TOPIC_OPTIONS = new Map([
+  ['cleanup.policy', 'delete'],
+  ['retention.ms', '-1'],
+  ['retention.bytes', '-1'],
+  ['segment.bytes', String(64 * 1024 * 1024)],
+  ['unclean.leader.election.enable', 'false'],
+])
+
+/** Mirrors until the job's signal aborts. Rejects if another writer takes over, or if the job cannot work. */
+export async function runMirror(job: MirrorJob): Promise<void> {
+  if (!NAME.test(job.name)) throw usage("the name of a mirror has up to 100 letters, digits, '.', '_' and '-'")
+  await requireCopySupport(job.target)
+  await new Mirror(job, await identifySource(job)).run()
+}
+
+/** Resolves with the id of the source. It checks that before the claim, so that a mistake stops no running mirror. */
+async function identifySource({ name, source, target }: MirrorJob): Promise<string | null> {
+  const writer = await findWriter(target, name)
+  expectNotPromoted(name, writer)
+  const { clusterId } = await source.client.metadata([])
+  if (clusterId === (await target.metadata([])).clusterId && (await sharesBroker(source.client, target))) {
+    throw usage('the source and the target are the same cluster')
+  }
+  const origin = writer && (await new StateReader(target, name).catchUp()).values.origin
+  if (!origin || origin.clusterId === clusterId) return clusterId
+  throw new Failure(
+    `mirror '${name}' follows cluster ${origin.clusterId} (${origin.settings.source}), but this source is cluster ` +
+      `${clusterId}. Give a second mirror its own --name`,
+  )
+}
+
+/** Images and test brokers have fixed cluster ids, so an equal id alone does not show that two clusters are one. */
+async function sharesBroker(...clients: MirrorJob['target'][]): Promise<boolean> {
+  const [first, second] = await Promise.all(clients.map(async client => (await client.metadata([])).brokers))
+  return first!.some(({ host, port }) => second!.some(other => other.host === host && other.port === port))
+}
+
+function expectNotPromoted(name: string, writer: CopyWriter | null | undefined): void {
+  if (writer === null) {
+    throw fenced(
+      `mirror '${name}' was promoted, and writes no more. A new mirror needs another --name, or the deletion of topic ${mirrorTopicOf(name)}`,
+    )
+  }
+  if (writer?.kind === 'promotion') {
+    throw fenced(
+      `mirror '${name}' is being promoted, and writes no more. If \`ottla mirror promote\` was interrupted, run it again`,
+    )
+  }
+}
+
+function fenced(message: string): Failure {
+  return new Failure(message, Status.FAILED, ErrorCode.PRODUCER_FENCED)
+}
+
+class Mirror {
+  readonly #job: MirrorJob
+  readonly #clusterId: string | null
+  readonly #toldProblems = new Set<string>()
+  /** The last claim that has succeeded. All claims of this process have the same nonce. */
+  #writer: CopyWriter | null = null
+  readonly #nonce: string
+
+  constructor(job: MirrorJob, clusterId: string | null) {
+    this.#job = job
+    this.#clusterId = clusterId
+    this.#nonce = newCopyWriter('mirror', job.name, null).nonce
+  }
+
+  async run(): Promise<void> {
+    const { signal, say } = this.#job
+    while (!signal.aborted) {
+      let isClaimed = false
+      try {
+        const writer = await this.#claim()
+        isClaimed = true
+        await this.#runSession(writer)
+      } catch (error) {
+        if (signal.aborted) return
+        // The next claim tells who has fenced this mirror.
+        const isExplainedLater = isClaimed && hasCode(error, ErrorCode.PRODUCER_FENCED, ErrorCode.UNKNOWN_TOPIC_ID)
+        const hasLostRecords = hasCode(error, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.OFFSET_OUT_OF_RANGE)
+        if (!isExplainedLater && !hasLostRecords && !isOutage(error)) throw error
+        const problem = `The mirror cannot write to the target, and tries again: ${(error as Error).message}`
+        if (!isExplainedLater && !this.#toldProblems.has(problem)) {
+          say('problem', problem)
+          this.#toldProblems.add(problem)
+        }
+        await pause(SESSION_PAUSE_MS, signal)
+      }
+    }
+  }
+
+  /** Each session has a new epoch, so that a late write of the previous one cannot follow what the new one reads. */
+  async #claim(): Promise<CopyWriter> {
+    const { name, target } = this.#job
+    const topic = mirrorTopicOf(name)
+    const own = this.#writer
+    const found = await findWriter(target, name)
+    expectNotPromoted(name, found)
+    if (own !== null && !found) throw fenced(`topic ${topic}, which had the state of mirror '${name}', was deleted`)
+    const previous = own !== null && own.epoch > found!.epoch ? own : (found ?? null)
+    if (own !== null && previous!.nonce !== own.nonce) throw fenced(`another process has taken over mirror '${name}'`)
+    const writer = { ...newCopyWriter('mirror', name, previous), nonce: this.#nonce }
+    if (previous !== null) await claimCopies(target, [topic], writer)
+    else {
+      const { brokerCount } = await describeTarget(target)
+      const replicationFactor = Math.max(Math.min(3, brokerCount), this.#job.settings.replicationFactor ?? 1)
+      await createCopy(target, { name: topic, partitions: 2, replicationFactor, options: STATE_TOPIC_OPTIONS }, writer)
+    }
+    this.#writer = writer
+    return writer
+  }
+
+  async #runSession(writer: CopyWriter): Promise<void> {
+    const job = this.#job
+    const [ending, writing] = [new AbortController(), new AbortController()]
+    setMaxListeners(0, ending.signal, writing.signal)
+    const stop = () => {
+      ending.abort(job.signal.reason)
+      void pause(FAREWELL_MS, writing.signal).then(() => writing.abort(job.signal.reason))
+    }
+    job.signal.throwIfAborted()
+    job.signal.addEventListener('abort', stop)
+    let session: MirrorSession | null = null
+    try {
+      session = new MirrorSession(job, await MirrorTarget.open(job.target, writer, writing.signal), ending)
+      await this.#startTasks(session)
+      await session.until(() => false)
+    } finally {
+      if (job.signal.aborted && session?.target.state.values.heartbeat && !writing.signal.aborted) {
+        const farewell = reportStatus(session, this.#toldProblems, false).catch(() => {})
+        await Promise.race([farewell, pause(FAREWELL_MS, writing.signal)])
+      }
+      job.signal.removeEventListener('abort', stop)
+      ending.abort()
+      writing.abort()
+    }
+  }
+
+  async #startTasks(session: MirrorSession): Promise<void> {
+    const { job, target } = session
+    const { startedMs = wallTime(), clusterId = this.#clusterId } = target.state.values.origin ?? {}
+    await target.update(() => ({ origin: { clusterId, settings: job.settings, startedMs } }))
+    await release(target, 'wait')
+    const topics = new TopicFollower(session)
+    await topics.resume()
+    const report = () => session.vital(reportStatus(session, this.#toldProblems, true))
+    await report()
+    const pumps = new Pumps(session)
+    const settings = new SettingsFollower(session, topics)
+    const copiesSchemas = job.settings.copiesSchemas && isSelected(job.settings.selection, SCHEMAS_TOPIC)
+    const schemas = copiesSchemas ? new SchemaFollower(job.source, target.client, session.signal) : null
+    const syncSchemas = sharedRuns(async () => session.problems.set('schemas', (await schemas?.sync()) ?? []))
+    const checkpointer = new Checkpointer(session, topics, settings, syncSchemas)
+    const tombstones = new TombstoneChecks(session)
+    const groups = new GroupWriter(target)
+    const watch = new TargetWatch(target)
+    session.repeat('Topics and leaders are not followed', 100, () => topics.syncIfDue())
+    session.repeat('The offsets of groups are not committed', 500, async () => {
+      session.problems.set('offsets', (await groups.write()).problems)
+    })
+    session.repeat('Old records are not deleted', 1000, () => target.followStartOffsets().then(() => target.trim()))
+    session.repeat('The target is not watched', 1000, () => session.vital(watch.check()))
+    session.repeat('The status is not stored', 500, report)
+    session.repeat('Metrics and the doctor do not know this mirror', 1000, () => commitMark(session))
+    await session.until(() => topics.hasSynced)
+    session.repeat('Records are not copied', 100, async () => pumps.tend())
+    session.repeat('Transactions and groups wait for a checkpoint', 0, () => checkpointer.step())
+    session.repeat('Options and ACLs are not followed', 500, () => settings.syncIfDue())
+    session.repeat('Schemas are not followed', 1000, syncSchemas)
+    session.repeat('Compacted topics are not checked for missed tombstones', 500, () => tombstones.step())
+  }
+}

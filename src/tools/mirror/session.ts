@@ -1,0 +1,112 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { Failure, hasCode, isOutage } from '../../kafka-client/failure.js'
+import { now, pause } from '../../runtime/node/real-time.js'
+import type { SourceLog } from './source/source-log.js'
+import type { MirrorTarget } from './target/mirror-target.js'
+import type { MirrorJob } from './types.js'
+
+/** An error that lasts for less than this is not a problem: elections take that long. */
+export const PATIENCE_MS = 10_000
+const STAGED_BYTES_MAX = 20 * 1024 ** 3
+
+/**
+ * What the tasks of a mirror share while it is the writer of one epoch. An error of the source only delays a task. If a
+ * write to the target fails, nobody knows what the target has. Then the session ends, and the next one reads it again.
+ */
+export class MirrorSession {
+  readonly job: MirrorJob
+  readonly target: MirrorTarget
+  readonly signal: AbortSignal
+  /** The partitions of each mirrored topic. */
+  readonly topics = new Map<string, SourceLog[]>()
+  /** The current problems, by the task that has found them. */
+  readonly problems = new Map<string, readonly string[]>()
+  /** The monotonic time at which the source last answered. */
+  sourceSeenAt = now()
+  readonly #ending: AbortController
+  readonly #waiters = new Set<() => void>()
+
+  constructor(job: MirrorJob, target: MirrorTarget, ending: AbortController) {
+    this.job = job
+    this.target = target
+    this.signal = ending.signal
+    this.#ending = ending
+    this.signal.addEventListener('abort', () => this.wake())
+  }
+
+  get logs(): SourceLog[] {
+    return [...this.topics.values()].flat()
+  }
+
+  /** The size of the staged batches, as a share of their limit. */
+  get stagingFill(): number {
+    return this.target.stagedBytes / (this.job.settings.stagedBytesMax ?? STAGED_BYTES_MAX)
+  }
+
+  end(reason: unknown): void {
+    this.#ending.abort(reason)
+  }
+
+  /** Ends the session if `work` fails, and rejects too. */
+  async vital<T>(work: Promise<T>): Promise<T> {
+    try {
+      return await work
+    } catch (error) {
+      this.end(error)
+      throw error
+    }
+  }
+
+  /** Runs a task in the background. Its failure ends the session. */
+  spawn(work: Promise<unknown>): Promise<void> {
+    return work.then(
+      () => {},
+      error => this.end(error),
+    )
+  }
+
+  /** Repeats `step` until the session ends. If it keeps failing, that is a problem that begins with `consequence`. */
+  repeat(consequence: string, pauseMs: number, step: () => Promise<unknown>): void {
+    const loop = async () => {
+      for (let failingSince: number | null = null; !this.signal.aborted; ) {
+        const startedAt = now()
+        try {
+          await step()
+          failingSince = null
+          this.problems.delete(consequence)
+        } catch (error) {
+          if (!(error instanceof Failure) || hasCode(error, ErrorCode.PRODUCER_FENCED)) throw error
+          failingSince ??= startedAt
+          const isProblem = !isOutage(error) || now() - failingSince > PATIENCE_MS
+          if (isProblem) this.problems.set(consequence, [`${consequence}: ${error.message}`])
+          await this.pause(Math.min(1000, 50 + (now() - failingSince) / 10))
+        }
+        await this.pause(pauseMs)
+      }
+    }
+    void this.spawn(loop())
+  }
+
+  async pause(ms: number): Promise<void> {
+    if (ms > 0 && !this.signal.aborted) await pause(ms, this.signal)
+  }
+
+  /** Makes the callers of `until` check their conditions again. */
+  wake(): void {
+    for (const check of this.#waiters) check()
+  }
+
+  /** Resolves when `isDone` returns true after a `wake`. Rejects when the session ends. */
+  async until(isDone: () => boolean): Promise<void> {
+    await new Promise<void>(resolve => {
+      const check = () => {
+        if (!this.signal.aborted && !isDone()) return
+        this.#waiters.delete(check)
+        resolve()
+      }
+      this.#waiters.add(check)
+      check()
+    })
+    this.signal.throwIfAborted()
+  }
+}

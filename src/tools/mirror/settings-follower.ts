@@ -1,0 +1,52 @@
+import { sharedRuns } from '../../base/waits.js'
+import { now } from '../../runtime/node/real-time.js'
+import { syncAcls } from './acl-follower.js'
+import type { MirrorSession } from './session.js'
+import { syncGroupOptions } from './target/options.js'
+import type { TopicFollower } from './topic-follower.js'
+
+const INTERVAL_MS_MIN = 2000
+const INTERVAL_MS_MAX = 30_000
+const QUIET_INTERVAL_MS_MAX = 4000
+
+/** Copies options and ACLs. A source does not announce their changes, so each sync reads them all. */
+export class SettingsFollower {
+  readonly #session: MirrorSession
+  readonly #topics: TopicFollower
+  readonly #sync = sharedRuns(() => this.#copy())
+  #startedAt = -Infinity
+  #quietStartedAt = -Infinity
+  #durationMs = 0
+
+  constructor(session: MirrorSession, topics: TopicFollower) {
+    this.#session = session
+    this.#topics = topics
+  }
+
+  /** Spends about 5 % of the time on syncs. */
+  async syncIfDue(): Promise<void> {
+    const intervalMs = Math.min(INTERVAL_MS_MAX, Math.max(INTERVAL_MS_MIN, 20 * this.#durationMs))
+    if (now() - this.#startedAt >= intervalMs) await this.#sync()
+  }
+
+  /** Spends up to 25 % of the time, because a promotion may be waiting. Resolves with whether it has synced. */
+  async syncWhileQuiet(): Promise<boolean> {
+    if (now() - this.#quietStartedAt < Math.min(QUIET_INTERVAL_MS_MAX, 4 * this.#durationMs)) return false
+    this.#quietStartedAt = now()
+    await this.#sync()
+    return true
+  }
+
+  async #copy(): Promise<void> {
+    const { job, target, problems } = this.#session
+    this.#startedAt = now()
+    await this.#topics.syncOptions()
+    if (job.settings.copiesGroups) problems.set('group options', await syncGroupOptions(job.source.client, target))
+    if (job.settings.copiesAcls) {
+      const remember = (acls: string[]) => this.#session.vital(target.update(() => ({ acls })))
+      const own = target.state.values.acls ?? []
+      problems.set('ACLs', await syncAcls(job.source.client, target.client, job.settings.selection, own, remember))
+    }
+    this.#durationMs = now() - this.#startedAt
+  }
+}

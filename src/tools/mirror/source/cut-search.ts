@@ -1,0 +1,111 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { sum } from '../../../base/lists.js'
+import { Failure, Status } from '../../../kafka-client/failure.js'
+import { LATEST } from '../../../kafka-client/leader-requests.js'
+import { now } from '../../../runtime/node/real-time.js'
+import { type Cut, findCut, type IdleCoordinatorSample } from '../../backup/cut.js'
+import { Coordinators } from '../../backup/source/coordinators.js'
+import type { MirrorSession } from '../session.js'
+import type { GroupReading } from './group-reading.js'
+import { listAll } from './requests.js'
+import type { SourceLog } from './source-log.js'
+
+/** A search accepts a cut without proof only after this time and this many samples. */
+const SEARCH_MS_MIN = 2000
+const SAMPLES_MIN = 24
+const SAMPLES_PER_STEP_MAX = 16
+/** The most transactional batches to remember while one partition is still far behind. */
+const BATCHES_MAX = 100_000
+
+/** An error after which the mirror simply tries another checkpoint. */
+export function spoiled(reason: string): Failure {
+  return new Failure(reason, Status.FAILED, ErrorCode.OFFSET_NOT_AVAILABLE)
+}
+
+/** Samples the source's high watermarks until they prove a cut (see backup/cut.ts), and the target has all of it. */
+export class CutSearch {
+  /** The sampled high watermarks of each log. */
+  readonly samples: readonly number[][]
+  readonly #session: MirrorSession
+  readonly #logs: readonly SourceLog[]
+  readonly #groups: GroupReading
+  readonly #disturbances: readonly number[]
+  readonly #idleSamples: IdleCoordinatorSample[] = []
+  #slots = 0
+
+  /** Opens the windows of the logs. From now on until `close`, all of their COMMIT markers are staged. */
+  constructor(session: MirrorSession, logs: readonly SourceLog[], groups: GroupReading) {
+    this.samples = logs.map(() => [])
+    this.#session = session
+    this.#logs = logs
+    this.#groups = groups
+    this.#disturbances = logs.map(log => log.disturbances)
+    for (const log of logs) log.transactions.windowOffset = log.endOffset
+  }
+
+  close(): void {
+    for (const log of this.#logs) log.transactions.closeWindow()
+  }
+
+  async run(): Promise<Cut> {
+    let doubtful = this.#logs.flatMap(log => [...log.transactions.open.keys()])
+    let doubtingSince: number | null = null
+    await this.#sample()
+    for (let count = 1; ; count = Math.min(2 * count + 1, SAMPLES_PER_STEP_MAX)) {
+      const coordinators = new Coordinators(this.#session.job.source.client, doubtful)
+      for (let step = 0; step < count; step++) {
+        if (step % 4 === 0) await coordinators.askBefore(this.#slots)
+        await this.#sample()
+      }
+      this.#idleSamples.push(...coordinators.idleSamples)
+      const cut = await this.#findCut()
+      doubtful = [...cut.guessed, ...cut.assumed]
+      if (doubtful.length === 0 && cut.isCausal) return cut
+      doubtingSince ??= now()
+      if (now() - doubtingSince >= SEARCH_MS_MIN && this.#slots >= SAMPLES_MIN) {
+        const stuck = cut.assumed.find(id => coordinators.mayBeCommitting(id))
+        if (stuck !== undefined) throw spoiled(`the coordinator of producer ${stuck} does not finish its transaction`)
+        return cut
+      }
+      await this.#session.pause((now() - doubtingSince) / 4)
+    }
+  }
+
+  /** Throws if the samples may no longer describe the batches that were copied. */
+  expectUndisturbed(): void {
+    const reason = this.#findDisturbance()
+    if (reason !== null) throw spoiled(reason)
+  }
+
+  #findDisturbance(): string | null {
+    const log = this.#logs.find((one, at) => one.disturbances !== this.#disturbances[at])
+    if (log !== undefined)
+      return log.trouble?.message ?? `${log.name} has a new leader, or records were removed from it`
+    const isFull = sum(this.#logs.map(({ transactions }) => transactions.size)) > BATCHES_MAX
+    return isFull ? 'the mirror is too far behind' : null
+  }
+
+  async #sample(): Promise<void> {
+    const offsetLogs = this.#groups.logs
+    const fetched = this.#logs.map(log => log.endOffset)
+    const ends = await listAll(this.#session.job.source.client, [...this.#logs, ...offsetLogs], LATEST)
+    for (const [at, log] of this.#logs.entries()) {
+      if (ends[at]! < Math.max(fetched[at]!, this.samples[at]!.at(-1) ?? 0)) log.distrust()
+      if (this.#slots === 0) log.transactions.windowOffset = ends[at]!
+      this.samples[at]!.push(ends[at]!)
+      log.neededOffset = ends[at]!
+    }
+    for (const [at, log] of offsetLogs.entries()) log.setSample(this.#slots, ends[this.#logs.length + at]!)
+    this.#slots++
+    this.expectUndisturbed()
+  }
+
+  async #findCut(): Promise<Cut> {
+    await this.#groups.catchUp()
+    const isStored = (log: SourceLog, at: number) => !log.needsCheck && log.storedOffset >= this.samples[at]!.at(-1)!
+    await this.#session.until(() => this.#logs.every(isStored) || this.#findDisturbance() !== null)
+    this.expectUndisturbed()
+    const parts = this.#logs.flatMap((log, at) => log.transactions.parts(log.name, this.samples[at]!))
+    return findCut([...parts, ...this.#groups.logs.flatMap(log => log.parts)], this.#idleSamples, this.#slots - 1)
+  }
+}

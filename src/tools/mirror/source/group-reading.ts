@@ -1,0 +1,87 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { loadCompression } from '#protocol/records/compression/compression.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import { allFinished } from '../../../base/concurrency.js'
+import { sum } from '../../../base/lists.js'
+import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
+import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
+import { checked, refusal } from '../../../kafka-client/failure.js'
+import { fetchFromLeader, LATEST } from '../../../kafka-client/leader-requests.js'
+import { byLeader } from '../../../kafka-client/partitions.js'
+import type { TxnPart } from '../../backup/cut.js'
+import type { SavedGroup } from '../../backup/format/manifest.js'
+import { LogCopy } from '../../backup/log-copy.js'
+import { askCoordinatorsOnce } from '../../backup/source/groups.js'
+import { OffsetCommits } from '../../backup/source/offset-commits.js'
+import { BackupReport } from '../../backup/source/report.js'
+import { listAll, positionAt } from './requests.js'
+
+/** The most records of `__consumer_offsets` to read for a checkpoint. A hanging transaction makes its tail long. */
+const COMMITS_MAX = 100_000
+const LIMITS = { isCommitted: false, waitMs: 0, partitionBytes: 1024 * 1024 }
+
+/** Reads the offsets of groups for one checkpoint, in the way that backup/source/offset-commits.ts describes. */
+export class GroupReading {
+  /** The partitions of `__consumer_offsets`, which the checkpoint must sample. Empty if they cannot be read. */
+  logs: readonly LogCopy[] = []
+  readonly report = new BackupReport()
+  readonly #client: Client
+  readonly #commits = new OffsetCommits()
+  readonly #groups = new Map<string, SavedGroup>()
+
+  constructor(client: Client) {
+    this.#client = client
+  }
+
+  get isExact(): boolean {
+    return this.logs.length > 0 || this.#groups.size === 0
+  }
+
+  /** Asks the coordinators. It must end before the first sample. */
+  async begin(offsetsTopic: ClusterMetadata['topics'][number] | undefined): Promise<void> {
+    this.logs = (offsetsTopic?.partitions ?? []).map(({ partitionIndex: partition, leaderId, leaderEpoch }) => {
+      const log = new LogCopy({ topic: OFFSETS_TOPIC, partition }, null)
+      return Object.assign(log, { leader: leaderId < 0 ? null : leaderId, leaderEpoch })
+    })
+    for (const [at, stable] of (await listAll(this.#client, this.logs, LATEST, true)).entries()) {
+      this.logs[at]!.startAt(stable)
+      this.#commits.listenTo(this.logs[at]!)
+    }
+    await askCoordinatorsOnce(this.#client, this.#groups, this.report)
+  }
+
+  /** Reads the commits up to the last sample. */
+  async catchUp(): Promise<void> {
+    if (sum(this.logs.map(log => log.target - log.offset)) > COMMITS_MAX) this.logs = []
+    for (let behind = this.#behind; behind.length > 0; behind = this.#behind) {
+      await allFinished(byLeader(behind).map(led => this.#fetch(led)))
+    }
+    if (this.#commits.isReadable) return
+    this.logs = []
+    // The batches may need zstd, which takes too much memory to load without a reason.
+    await loadCompression('zstd').catch(() => {})
+  }
+
+  groups(late: ReadonlySet<TxnPart>): SavedGroup[] {
+    const groups = [...this.#groups.values()]
+    return this.logs.length === 0 ? groups : this.#commits.appliedTo(groups, late)
+  }
+
+  get #behind(): LogCopy[] {
+    return this.logs.filter(log => !log.isDone)
+  }
+
+  async #fetch(led: readonly LogCopy[]): Promise<void> {
+    const positions = led.map(log => positionAt({ ...log, topicId: ZERO_UUID }, log.offset))
+    for (const [at, result] of (await fetchFromLeader(this.#client, positions, LIMITS)).entries()) {
+      const log = led[at]!
+      if (result.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
+        this.logs = []
+        return
+      }
+      const taken = log.take(checked(result, log.name).records, 0, 0)
+      const isSpoiled = typeof taken === 'string' || log.holes.areNew || (at === 0 && taken === null)
+      if (isSpoiled) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
+    }
+  }
+}

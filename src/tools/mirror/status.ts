@@ -1,0 +1,79 @@
+import { sum } from '../../base/lists.js'
+import type { CopyWriter } from '../../config/copy-writer.js'
+import { MIRROR_SILENCE_MS, mirrorOfTopic, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
+import type { Client } from '../../kafka-client/client.js'
+import { readCopyWriters } from '../../kafka-client/copies/copy-topics.js'
+import { missing } from '../../kafka-client/failure.js'
+import { inOrder } from '../../kafka-client/partitions.js'
+import { wallTime } from '../../runtime/node/real-time.js'
+import type { MirrorState } from './target/state.js'
+import { StateReader } from './target/state-log.js'
+import type { MirrorStatus } from './types.js'
+
+/** The names of the mirrors that write to a cluster, or were promoted there. */
+export async function listMirrors(target: Client): Promise<string[]> {
+  const { topics } = await target.metadata(null)
+  return topics.flatMap(({ name }) => mirrorOfTopic(name ?? '') ?? []).sort()
+}
+
+/** The writer of a mirror's state topic: null after a promotion, and undefined if there is no such mirror. */
+export async function findWriter(target: Client, name: string): Promise<CopyWriter | null | undefined> {
+  const topic = mirrorTopicOf(name)
+  if ((await target.topics([topic])).length === 0) return undefined
+  return (await readCopyWriters(target, [topic])).get(topic) ?? null
+}
+
+export async function getWriter(target: Client, name: string): Promise<CopyWriter | null> {
+  const writer = await findWriter(target, name)
+  if (writer === undefined) throw missing('mirror', name, await listMirrors(target))
+  return writer
+}
+
+export async function readMirrorStatus(target: Client, name: string): Promise<MirrorStatus> {
+  const writer = await getWriter(target, name)
+  return describeStatus(name, await new StateReader(target, name).catchUp(), writer, wallTime())
+}
+
+export function describeStatus(
+  name: string,
+  stored: MirrorState,
+  writer: CopyWriter | null,
+  nowMs: number,
+): MirrorStatus {
+  const { origin, heartbeat, checkpoint, problems = [] } = stored.values
+  const reportedMs = heartbeat?.timeMs ?? origin?.startedMs ?? 0
+  const state = classify(stored, writer, nowMs)
+  // The clock of the reader may differ from that of the mirror, so it counts only if the mirror is silent.
+  const asOfMs = state === 'not running' ? nowMs : reportedMs
+  const partitions = inOrder(state === 'promoted' ? [] : stored.progress.values()).map(({ currentMs, ...row }) => ({
+    ...row,
+    lagRecords: Math.max(0, row.sourceEndOffset - row.endOffset),
+    lagMs: Math.max(0, asOfMs - (currentMs ?? reportedMs)),
+  }))
+  const running = partitions.filter(({ stopped }) => stopped === null)
+  return {
+    name,
+    source: origin?.settings.source ?? '',
+    state,
+    reportedMs,
+    checkpointMs: checkpoint?.timeMs ?? null,
+    lagRecords: sum(running.map(({ lagRecords }) => lagRecords)),
+    lagMs: running.reduce((most, { lagMs }) => Math.max(most, lagMs), 0),
+    partitions,
+    problems: state === 'promoted' ? [] : problems,
+  }
+}
+
+function classify(
+  { values, topics, progress }: MirrorState,
+  writer: CopyWriter | null,
+  nowMs: number,
+): MirrorStatus['state'] {
+  const { heartbeat, checkpoint } = values
+  if (writer === null) return 'promoted'
+  if (writer.kind === 'promotion') return 'promoting'
+  if (!heartbeat?.isRunning || nowMs - heartbeat.timeMs > MIRROR_SILENCE_MS) return 'not running'
+  if (!heartbeat.isSourceReachable) return 'source unreachable'
+  const isCopying = [...progress.values()].some(row => row.stopped === null && topics.get(row.topic)?.isUnfinished)
+  return checkpoint === undefined || isCopying ? 'first copy' : 'following'
+}

@@ -1,0 +1,165 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { CopyWriter } from '../../../config/copy-writer.js'
+import { mirrorTopicOf } from '../../../kafka-client/admin/mirror-marks.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { CopyAppender, type CopyEnd } from '../../../kafka-client/copies/copy-appender.js'
+import { claimCopies, fencedClient, readCopyWriters } from '../../../kafka-client/copies/copy-topics.js'
+import { refusal } from '../../../kafka-client/failure.js'
+import { nameOf, type Topic, type TopicPartition } from '../../../kafka-client/partitions.js'
+import type { Chunk } from './staging.js'
+import type { MirrorState, StateChange } from './state.js'
+import { type CopyId, Journal, STAGING_PARTITION, STATE_PARTITION, StateReader, StateWriter } from './state-log.js'
+
+/** A mirrored partition in the target. Its offsets are those that the leader has last confirmed. */
+export interface Copy extends CopyId {
+  readonly name: string
+  startOffset: number
+  endOffset: number
+  /** The transactions that were open when this writer took the partition over. */
+  readonly open: CopyEnd['open']
+}
+
+/** The target cluster, as the one writer of a mirror sees it. Each of its changes fails once it has a successor. */
+export class MirrorTarget {
+  readonly client: Client
+  readonly writer: CopyWriter
+  readonly signal: AbortSignal
+  readonly state: MirrorState
+  readonly staging: Journal
+  readonly copies = new Map<string, Copy>()
+  /** The size of the staged batches that are not released yet. */
+  stagedBytes = 0
+  readonly #appender: CopyAppender
+  readonly #changes: Journal
+  readonly #stateWriter: StateWriter
+
+  /**
+   * Takes over the state and the copies from the previous writer. `writer` must have claimed the state topic. A leader
+   * tells its log end only to the writer that it knows, so no write of the predecessor can follow that answer.
+   */
+  static async open(plain: Client, writer: CopyWriter, signal: AbortSignal): Promise<MirrorTarget> {
+    const topic = mirrorTopicOf(writer.name)
+    const client = fencedClient(plain, topic, writer)
+    const appender = new CopyAppender(plain, writer, signal)
+    const { topics } = await describeAfterClaim(client, writer, [], signal)
+    const topicId = topics.get(topic)!.id
+    const ids = [STATE_PARTITION, STAGING_PARTITION].map(partition => ({ topic, topicId, partition }))
+    const ends = await appender.append(ids.map(id => ({ ...id, afterOffset: 0 })))
+    const [changes, staging] = ids.map((id, at) => new Journal(appender, id, ends[at]!))
+    const state = await new StateReader(client, writer.name).read(changes!.neededOffset, changes!.endOffset, signal)
+    const target = new MirrorTarget({ client, writer, signal, state, staging: staging! }, appender, changes!)
+    await target.#claimCopies()
+    return target
+  }
+
+  private constructor(
+    parts: Pick<MirrorTarget, 'client' | 'writer' | 'signal' | 'state' | 'staging'>,
+    appender: CopyAppender,
+    changes: Journal,
+  ) {
+    this.client = parts.client
+    this.writer = parts.writer
+    this.signal = parts.signal
+    this.state = parts.state
+    this.staging = parts.staging
+    this.#appender = appender
+    this.#changes = changes
+    this.#stateWriter = new StateWriter(parts.state, changes)
+  }
+
+  update(compute: () => StateChange): Promise<void> {
+    return this.#stateWriter.update(compute)
+  }
+
+  /** Reads the ends of the partitions, and adds them to `copies`. */
+  async adopt(ids: readonly CopyId[]): Promise<Copy[]> {
+    const ends = await this.#appender.append(ids.map(id => ({ ...id, afterOffset: 0 })))
+    const copies = ids.map((id, at) => ({ ...id, ...ends[at]!, name: nameOf(id) }))
+    for (const copy of copies) this.copies.set(copy.name, copy)
+    return copies
+  }
+
+  async append(chunks: readonly Chunk[]): Promise<void> {
+    const writes = chunks.map(({ copy, afterOffset, records }) => ({ ...emptyWrite(copy), afterOffset, records }))
+    await this.#appender.append(writes)
+    for (const { copy, endOffset } of chunks) copy.endOffset = Math.max(copy.endOffset, endOffset)
+  }
+
+  /** Asks the leaders for their ends. Rejects with OUT_OF_ORDER_SEQUENCE_NUMBER if one has lost records. */
+  confirm(copies: readonly Copy[]): Promise<CopyEnd[]> {
+    return this.#appender.append(copies.map(emptyWrite))
+  }
+
+  async abortOpenTransactions(): Promise<void> {
+    await this.#appender.append([...this.copies.values()].map(copy => ({ ...emptyWrite(copy), abortsOpen: true })))
+  }
+
+  /** Raises the start offsets to those of the last checkpoint. Later ones may be ahead of the offsets of its groups. */
+  async followStartOffsets(): Promise<void> {
+    const wanted = (copy: Copy) => Math.min(this.state.cuts.get(copy.name)?.startOffset ?? 0, copy.endOffset)
+    const behind = [...this.copies.values()].filter(copy => wanted(copy) > copy.startOffset)
+    const ends = await this.#appender.append(behind.map(copy => ({ ...emptyWrite(copy), startOffset: wanted(copy) })))
+    for (const [at, copy] of behind.entries()) copy.startOffset = ends[at]!.startOffset
+  }
+
+  /** Deletes the released batches and the replaced changes from the state topic. */
+  async trim(): Promise<void> {
+    await this.#changes.trim()
+    await this.staging.trim()
+  }
+
+  async #claimCopies(): Promise<void> {
+    const { state, writer } = this
+    const names = [...state.topics.keys()]
+    const { topics, writers } = await describeAfterClaim(this.client, writer, names, this.signal)
+    const own = names.flatMap(name => {
+      const [found, known] = [topics.get(name), writers.get(name)]
+      if (found === undefined || known?.name !== writer.name || known.kind === 'restore') return []
+      return (state.topics.get(name)!.id ?? found.id) === found.id ? [found] : []
+    })
+    const kept = new Set(own.map(({ name }) => name))
+    await claimCopies(this.client, [...kept], writer)
+    await this.update(() => ({ topics: own.map(({ name, id }) => [name, { ...state.topics.get(name)!, id }]) }))
+    // The other topics were deleted in the target, unless a promotion has released them.
+    if (writer.kind === 'mirror') await this.update(() => forget(state, new Set(names.filter(one => !kept.has(one)))))
+    await this.adopt(own.flatMap(({ name, id, partitions }) => copyIds(name, id, 0, partitions.length)))
+  }
+}
+
+export function copyIds(topic: string, topicId: string, from: number, to: number): CopyId[] {
+  return Array.from({ length: to - from }, (_, at) => ({ topic, topicId, partition: from + at }))
+}
+
+function emptyWrite({ topic, topicId, partition, endOffset }: Copy) {
+  return { topic, topicId, partition, afterOffset: endOffset }
+}
+
+/** Describes topics at a broker that knows of the claim, and therefore of all that earlier writers have created. */
+function describeAfterClaim(client: Client, writer: CopyWriter, names: readonly string[], signal: AbortSignal) {
+  const stateTopic = mirrorTopicOf(writer.name)
+  const all = [stateTopic, ...names]
+  return client.retry(signal).run(async () => {
+    const writers = await readCopyWriters(client, all)
+    const { address } = client
+    const topics = new Map<string, Topic>((await client.topics(all)).map(one => [one.name, one]))
+    const isCurrent = (writers.get(stateTopic)?.epoch ?? -1) >= writer.epoch && topics.has(stateTopic)
+    if (isCurrent && address === client.address) return { topics, writers }
+    throw refusal({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, `topic '${stateTopic}'`)
+  })
+}
+
+/** Removes all rows of the topics. Those that the last checkpoint had, or left out, become absent from it. */
+function forget(state: MirrorState, names: ReadonlySet<string>): StateChange {
+  const removals = (table: ReadonlyMap<string, TopicPartition>) =>
+    [...table].filter(([, row]) => names.has(row.topic)).map(([key]) => [key, null] as const)
+  const { checkpoint } = state.values
+  const absent = [...names].filter(name => state.topics.get(name)!.id !== null)
+  return {
+    ...(checkpoint && { checkpoint: { ...checkpoint, absentTopics: [...checkpoint.absentTopics, ...absent] } }),
+    topics: [...names].map(name => [name, null]),
+    cuts: removals(state.cuts),
+    histories: removals(state.histories),
+    progress: removals(state.progress),
+    offsets: removals(state.offsets),
+  }
+}

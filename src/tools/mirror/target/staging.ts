@@ -1,0 +1,115 @@
+/*
+ * Batches wait in the state topic until a checkpoint includes their transactions.
+ *
+ * A COMMIT marker in a copy cannot be taken back: consumers see the transaction, and compaction drops older values. So
+ * a marker goes there only when the target has all of its transaction. But the rest of that transaction may lie behind
+ * the marker of a later one:
+ *
+ *   partition A   a1 C1 |                 The checkpoint has transaction 1, but not 2.
+ *   partition B   b1 b2 | C2 C1           All after | is staged. A promotion appends it, and turns C2 into ABORT.
+ *
+ * A staged record has a `ChunkKey` as JSON in its key, and batches as the source has sent them in its value.
+ */
+import * as batch from '#protocol/records/batch.js'
+import { readControlMarker } from '#protocol/records/control.js'
+import { entryOf, sum } from '../../../base/lists.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
+import { withCommitsAborted } from '../../backup/format/read-batches.js'
+import { describeBatch } from '../../backup/same-history.js'
+import type { Copy, MirrorTarget } from './mirror-target.js'
+import { readLog } from './read-log.js'
+import type { CutRow } from './state.js'
+import type { CopyId } from './state-log.js'
+
+interface ChunkKey extends CopyId {
+  /** The end of the previous chunk of the partition. */
+  readonly afterOffset: number
+  readonly endOffset: number
+}
+
+/** Consecutive batches of one partition. */
+export interface Chunk extends Pick<ChunkKey, 'afterOffset' | 'endOffset'> {
+  readonly copy: Copy
+  readonly records: Uint8Array
+}
+
+export function isCommitMarker(bytes: Uint8Array, at: number): boolean {
+  return batch.magic(bytes, at) === batch.CURRENT_MAGIC && readControlMarker(bytes, at)?.type === 'COMMIT'
+}
+
+export async function stage(target: MirrorTarget, chunks: readonly Chunk[]): Promise<void> {
+  const entries = chunks.map(({ copy: { topic, topicId, partition }, afterOffset, endOffset, records }) => {
+    const key: ChunkKey = { topic, topicId, partition, afterOffset, endOffset }
+    return { key: Buffer.from(JSON.stringify(key)), value: records }
+  })
+  if (entries.length > 0) await target.staging.append(entries)
+  target.stagedBytes += sum(chunks.map(({ records }) => records.length))
+}
+
+/** Yields the staged chunks that their copies lack, in order. `stagedAt` is the offset in the state topic. */
+export async function* readStaged({ client, staging, copies, signal }: MirrorTarget, to = staging.endOffset) {
+  for await (const records of readLog(client, staging.id, staging.neededOffset, to, signal)) {
+    yield records.flatMap(({ key, value, offset: stagedAt }) => {
+      const { afterOffset, endOffset, ...id }: ChunkKey = JSON.parse(Buffer.from(key!).toString())
+      const copy = copies.get(nameOf(id))
+      if (copy?.topicId !== id.topicId || endOffset <= copy.endOffset) return []
+      return [{ copy, afterOffset, endOffset, records: value!, stagedAt }]
+    })
+  }
+}
+
+/**
+ * Appends staged batches to their copies. At a COMMIT marker that the last checkpoint does not include, a partition
+ * either waits for the next checkpoint, or gets an ABORT marker instead. Resolves with the number of such aborts.
+ */
+export async function release(target: MirrorTarget, atLateCommit: 'wait' | 'abort'): Promise<number> {
+  const waiting = new Set<Copy>()
+  let neededOffset = target.staging.endOffset
+  let releasedBytes = target.stagedBytes
+  let aborts = 0
+  for await (const chunks of readStaged(target, neededOffset)) {
+    const ready = new Map<Copy, Chunk[]>()
+    for (const chunk of chunks) {
+      const { copy } = chunk
+      if (waiting.has(copy)) releasedBytes -= chunk.records.length
+      const afterOffset = ready.get(copy)?.at(-1)?.endOffset ?? copy.endOffset
+      // A chunk does not follow its copy if the target has lost records. The mirror then fetches all of them again.
+      if (waiting.has(copy) || chunk.afterOffset > afterOffset) continue
+      const { late, ...next } = divide(chunk, afterOffset, target.state.cuts.get(copy.name), atLateCommit)
+      if (next.endOffset > afterOffset) entryOf(ready, copy, () => []).push(next)
+      if (atLateCommit === 'abort') aborts += late.size
+      else if (late.size > 0) {
+        waiting.add(copy)
+        releasedBytes -= chunk.records.length
+        neededOffset = Math.min(neededOffset, chunk.stagedAt)
+      }
+    }
+    await target.append([...ready.values()].map(join))
+  }
+  target.staging.neededOffset = neededOffset
+  target.stagedBytes -= releasedBytes
+  return aborts
+}
+
+/** Returns the batches of a chunk that may follow `afterOffset` now, and the late COMMIT markers that it has met. */
+function divide({ copy, records }: Chunk, afterOffset: number, cut: CutRow | undefined, atLate: 'wait' | 'abort') {
+  const late = new Set<number>()
+  let [start, end, endOffset] = [0, 0, afterOffset]
+  for (const at of batch.batchPositions(records)) {
+    const offset = batch.baseOffset(records, at)
+    const isNew = offset >= afterOffset
+    const isInCut = cut !== undefined && offset < cut.endOffset
+    if (isNew && isCommitMarker(records, at) && (!isInCut || cut.lateCommits.includes(offset))) late.add(offset)
+    if (late.size > 0 && atLate === 'wait') break
+    end = at + batch.sizeInBytes(records, at)
+    if (isNew) endOffset = describeBatch(records, at).endOffset
+    else start = end
+  }
+  const bytes = Buffer.from(records.buffer, records.byteOffset + start, end - start)
+  return { copy, afterOffset, endOffset, records: atLate === 'wait' ? bytes : withCommitsAborted(bytes, late), late }
+}
+
+function join(chunks: readonly Chunk[]): Chunk {
+  if (chunks.length === 1) return chunks[0]!
+  return { ...chunks[0]!, endOffset: chunks.at(-1)!.endOffset, records: Buffer.concat(chunks.map(one => one.records)) }
+}

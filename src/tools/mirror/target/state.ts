@@ -1,0 +1,181 @@
+/**
+ * The format of a mirror's state, version 1. Partition 0 of the state topic has one JSON record for each change. A
+ * record sets or removes rows of several tables at once, so a checkpoint is stored whole or not at all.
+ */
+import { Failure } from '../../../kafka-client/failure.js'
+import type { TopicPartition } from '../../../kafka-client/partitions.js'
+import type { TopicSelection } from '../../backup/source/selection.js'
+import type { MirrorSettings, Promotion } from '../types.js'
+
+const VERSION = 1
+
+export interface MirrorOrigin {
+  readonly clusterId: string | null
+  readonly settings: MirrorSettings
+  readonly startedMs: number
+}
+
+/** A moment of the source for which the target has all records, whole transactions, and the offsets of groups. */
+export interface Checkpoint {
+  readonly number: number
+  readonly timeMs: number
+  /** Whether the source has got no record since the previous checkpoint, and its options were read again. */
+  readonly isQuiet: boolean
+  readonly hasExactOffsets: boolean
+  readonly unprovenProducers: readonly number[]
+  readonly selection: TopicSelection
+  /** The selected topics that have no copy in the target. */
+  readonly absentTopics: readonly string[]
+}
+
+export interface Heartbeat {
+  readonly number: number
+  readonly timeMs: number
+  readonly isSourceReachable: boolean
+  /** False in the last heartbeat of a mirror that was told to stop. */
+  readonly isRunning: boolean
+}
+
+export interface TopicRow {
+  /** The id of the topic in the source, or null if the source has no topic ids. */
+  readonly sourceId: string | null
+  /** The id of the copy. It is null from just before the copy is created until its id is known. */
+  readonly id: string | null
+  /** Whether the topic is older than the mirror, and no checkpoint has covered it yet. */
+  readonly isUnfinished: boolean
+  /** Since when checkpoints have left out a partition of the topic. Null if the last one has covered all. */
+  readonly leftOutSinceMs: number | null
+  /** The options that the mirror has last given to the copy. Only changes at the source are applied. */
+  readonly options: Readonly<Record<string, string>>
+}
+
+/** The part of the last checkpoint that concerns one partition. */
+export interface CutRow extends TopicPartition {
+  readonly startOffset: number
+  readonly endOffset: number
+  /** The offsets of the COMMIT markers before `endOffset` whose transactions the checkpoint does not include. */
+  readonly lateCommits: readonly number[]
+}
+
+export type EpochStart = readonly [leaderEpoch: number, offset: number]
+
+export interface HistoryRow extends TopicPartition {
+  /** Where the source's latest leader epochs begin. The copy cannot tell, because it has the target's epochs. */
+  readonly epochs: readonly EpochStart[]
+  /** The broker of the source that has sent the first batch. */
+  readonly firstLeader: number | null
+  /** Why the partition is no longer copied. */
+  readonly stopped: string | null
+  /** Whether the source may have removed tombstones before they were copied. */
+  readonly mayLackTombstones: boolean
+}
+
+export interface ProgressRow extends TopicPartition {
+  readonly endOffset: number
+  readonly sourceEndOffset: number
+  /** When the source last had nothing that the copy lacks. Null stands for the time of the heartbeat. */
+  readonly currentMs: number | null
+  readonly stopped: string | null
+}
+
+export interface OffsetRow extends TopicPartition {
+  readonly group: string
+  readonly type: string
+  readonly offset: number
+  readonly metadata: string
+  /** The highest offset that this row has had. A higher one in the target is the work of a consumer there. */
+  readonly highest: number
+  /** Since when the source no longer has this offset. */
+  readonly goneSinceMs: number | null
+}
+
+export interface Singles {
+  readonly origin: MirrorOrigin
+  readonly checkpoint: Checkpoint
+  readonly heartbeat: Heartbeat
+  readonly problems: readonly string[]
+  /** The keys of the ACLs that the mirror has created. */
+  readonly acls: readonly string[]
+  /** It is stored when all staged batches are appended. Once it `isSettled`, the topics only need to be released. */
+  readonly promotion: { readonly result: Promotion; readonly isSettled: boolean }
+}
+
+/** `topics` is keyed by topic name, `groupOptions` by group, `offsets` by `offsetKey`, and the others by `nameOf`. */
+interface Rows {
+  readonly topics: TopicRow
+  readonly cuts: CutRow
+  readonly histories: HistoryRow
+  readonly progress: ProgressRow
+  readonly offsets: OffsetRow
+  readonly groupOptions: Readonly<Record<string, string>>
+}
+
+const TABLES = ['topics', 'cuts', 'histories', 'progress', 'offsets', 'groupOptions'] as const
+
+/** New values, and pairs of a key and its new row. A null row removes the key. */
+export type StateChange = Partial<Singles> & {
+  readonly [Table in keyof Rows]?: readonly (readonly [string, Rows[Table] | null])[]
+}
+
+export function offsetKey({ group, topic, partition }: Pick<OffsetRow, 'group' | 'topic' | 'partition'>): string {
+  return `${topic} ${partition} ${group}`
+}
+
+export class MirrorState {
+  values: Partial<Singles> = {}
+  readonly topics = new Map<string, TopicRow>()
+  readonly cuts = new Map<string, CutRow>()
+  readonly histories = new Map<string, HistoryRow>()
+  readonly progress = new Map<string, ProgressRow>()
+  readonly offsets = new Map<string, OffsetRow>()
+  readonly groupOptions = new Map<string, Rows['groupOptions']>()
+
+  /** Encodes the part of `change` that differs from the state. Returns null if nothing does. */
+  encodeChange(change: StateChange): Buffer | null {
+    const differs = (a: unknown, b: unknown) => a !== b && JSON.stringify(a ?? null) !== JSON.stringify(b ?? null)
+    const news = Object.entries(change).flatMap(([name, value]): [string, unknown][] => {
+      const table = TABLES.find(one => one === name)
+      if (table === undefined) return differs(value, this.values[name as keyof Singles]) ? [[name, value]] : []
+      const rows = (change[table] ?? []).filter(([key, row]) => differs(row, this[table].get(key)))
+      return rows.length === 0 ? [] : [[name, rows]]
+    })
+    return news.length === 0 ? null : encode(Object.fromEntries(news), false)
+  }
+
+  /** Encodes the whole state as one record, which replaces all earlier ones. */
+  encodeSnapshot(): Buffer {
+    return encode({ ...this.values, ...Object.fromEntries(TABLES.map(table => [table, [...this[table]]])) }, true)
+  }
+
+  replay(record: Uint8Array): void {
+    const { isSnapshot, change } = decode(record)
+    for (const table of TABLES) {
+      const rows: Map<string, unknown> = this[table]
+      if (isSnapshot) rows.clear()
+      for (const [key, row] of change[table] ?? []) {
+        if (row === null) rows.delete(key)
+        else rows.set(key, row)
+      }
+    }
+    const values = Object.entries(change).filter(([name]) => !TABLES.some(table => table === name))
+    this.values = { ...(isSnapshot ? {} : this.values), ...Object.fromEntries(values) }
+  }
+}
+
+function encode(change: StateChange, isSnapshot: boolean): Buffer {
+  return Buffer.from(JSON.stringify({ version: VERSION, isSnapshot, change }))
+}
+
+function decode(record: Uint8Array): { readonly isSnapshot: boolean; readonly change: StateChange } {
+  let found: { version?: unknown; isSnapshot: boolean; change: StateChange } | null = null
+  try {
+    found = JSON.parse(Buffer.from(record).toString())
+  } catch {
+    // The check below reports it.
+  }
+  if (found?.version === VERSION && found.change instanceof Object) return found
+  if (typeof found?.version !== 'number' || found.version <= VERSION) {
+    throw new Failure("the mirror's state topic has a record that no mirror has written")
+  }
+  throw new Failure(`the mirror's state has version ${found.version}, and needs a newer Ottla`)
+}

@@ -1,0 +1,243 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import { mapConcurrently } from '../../base/concurrency.js'
+import { entryOf, groupBy } from '../../base/lists.js'
+import { sharedRuns } from '../../base/waits.js'
+import { createPartitions, SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
+import type { ClusterMetadata } from '../../kafka-client/client.js'
+import { createCopy } from '../../kafka-client/copies/copy-topics.js'
+import { Failure, fallback, hasCode, isOutage, refusal, Status } from '../../kafka-client/failure.js'
+import { now, wallTime } from '../../runtime/node/real-time.js'
+import { TopicWitnesses } from '../backup/source/absent-topics.js'
+import { mayBeCompacted, readOptions, type SavedOptions, tombstoneMsOf } from '../backup/source/options.js'
+import { isSelected, matches } from '../backup/source/selection.js'
+import { describeTarget, planTopic, type TargetCluster } from '../transfer/topic-options.js'
+import type { MirrorSession } from './session.js'
+import { SourceLog } from './source/source-log.js'
+import { type Copy, copyIds } from './target/mirror-target.js'
+import { changeOptions } from './target/options.js'
+import { readStaged } from './target/staging.js'
+
+type TopicMetadata = ClusterMetadata['topics'][number]
+
+/** How long a topic that could not be created waits for the next attempt. */
+const REFUSAL_MS = 2000
+
+/** Keeps the copies in step with the topics, partitions, leaders and topic options of the source. */
+export class TopicFollower {
+  /** The topics of the source at the last `sync`. */
+  listed = new Map<string, TopicMetadata>()
+  /** The selected topics that have no copy, or lack partitions, with the reason and when it was found. */
+  readonly refused = new Map<string, { readonly reason: string; readonly at: number }>()
+  /** Reads the metadata of the source, and creates the topics and partitions that the target lacks. */
+  readonly sync = sharedRuns(() => this.#sync())
+  hasSynced = false
+  readonly #session: MirrorSession
+  readonly #options = new Map<string, SavedOptions>()
+  #listedAt = -Infinity
+  #cluster: TargetCluster | null = null
+
+  constructor(session: MirrorSession) {
+    this.#session = session
+  }
+
+  /** Continues the copies of earlier runs after their staged batches. */
+  async resume(): Promise<void> {
+    const { target, topics } = this.#session
+    this.#addLogs([...target.copies.values()])
+    for await (const chunks of readStaged(target)) {
+      for (const chunk of chunks) topics.get(chunk.copy.topic)![chunk.copy.partition]!.replay(chunk)
+    }
+    for (const log of this.#session.logs) {
+      log.sourceEndOffset = Math.max(log.endOffset, target.state.progress.get(log.name)?.sourceEndOffset ?? 0)
+    }
+  }
+
+  /** Syncs every second, and more often while a partition may have another leader. */
+  async syncIfDue(): Promise<void> {
+    const isLost = (log: SourceLog) => log.stopped === null && (log.leader === null || log.trouble !== null)
+    if (now() - this.#listedAt >= (this.#session.logs.some(isLost) ? 250 : 1000)) await this.sync()
+  }
+
+  /** Applies the options that have changed at the source. */
+  async syncOptions(): Promise<void> {
+    const session = this.#session
+    const { state, client } = session.target
+    const isLive = (name: string) => session.topics.get(name)![0]!.absence === null
+    const { found, refusals } = await this.#readOptions([...session.topics.keys()].filter(isLive))
+    const problems = [...refusals.values()]
+    for (const name of found.keys()) {
+      if (!isLive(name)) continue
+      const options = Object.fromEntries((await this.#plan(name)).options)
+      if (JSON.stringify(options) === JSON.stringify(state.topics.get(name)!.options)) continue
+      // Options are read by name. Those of a re-created topic must not shorten the retention of the old one's copy.
+      await this.sync()
+      if (!isLive(name)) continue
+      const problem = await changeOptions(client, 'topic', name, state.topics.get(name)!.options, options)
+      if (problem !== null) problems.push(problem)
+      else
+        await session.vital(
+          session.target.update(() => ({ topics: [[name, { ...state.topics.get(name)!, options }]] })),
+        )
+    }
+    session.problems.set('topic options', problems)
+  }
+
+  async #sync(): Promise<void> {
+    const session = this.#session
+    const { selection } = session.job.settings
+    await this.#list()
+    const wanted = [...this.listed].filter(([name, topic]) => !topic.isInternal && this.#isSelected(name))
+    const names = wanted.map(([name]) => name)
+    const isKnown = (name: string) => this.#options.has(name) || !session.topics.has(name)
+    const unread = names.filter(name => !isKnown(name))
+    await this.#readOptions(unread)
+    // Unknown options count as those of a compacted topic.
+    for (const name of unread) if (!isKnown(name)) this.#options.set(name, { options: {}, inherited: {} })
+    this.#setLeaders()
+    const lacking = names.filter(name => this.#lacksPartitions(name))
+    for (const name of this.refused.keys()) if (!lacking.includes(name)) this.refused.delete(name)
+    const due = lacking.filter(name => now() - (this.refused.get(name)?.at ?? -Infinity) > REFUSAL_MS)
+    if (due.length > 0) await this.#create(due)
+    this.hasSynced = true
+    session.wake()
+    const unmatched = selection.topics.filter(
+      one => ![...names, ...session.topics.keys()].some(name => matches(one, name)),
+    )
+    session.problems.set('topics', [
+      ...[...this.refused].map(([name, { reason }]) => `Topic '${name}' is not mirrored: ${reason}`),
+      ...unmatched.map(pattern => `The source shows no topic that matches '${pattern}'.`),
+    ])
+  }
+
+  /** Lists the topics on several brokers, and believes the one that knows most about each. */
+  async #list(): Promise<void> {
+    const { job, target } = this.#session
+    const { clusterId, topics } = await job.source.client.metadata(null)
+    if (clusterId !== target.state.values.origin!.clusterId) {
+      for (const log of this.#session.logs) log.setLeader(null, -1)
+      throw new Failure(`another cluster (${clusterId}) answers at ${job.source.client.address}`, Status.UNREACHABLE)
+    }
+    this.#session.sourceSeenAt = this.#listedAt = now()
+    const all = [...topics, ...(await new TopicWitnesses(job.source.client).listTopics())]
+    const age = ({ partitions }: TopicMetadata) => partitions.reduce((total, one) => total + one.leaderEpoch + 2, 0)
+    const newest = (views: TopicMetadata[]) => views.reduce((best, one) => (age(one) > age(best) ? one : best))
+    this.listed = new Map([...groupBy(all, ({ name }) => name ?? '')].map(([name, views]) => [name, newest(views)]))
+  }
+
+  #isSelected(name: string): boolean {
+    return name !== SCHEMAS_TOPIC && isSelected(this.#session.job.settings.selection, name)
+  }
+
+  #lacksPartitions(name: string): boolean {
+    const logs = this.#session.topics.get(name) ?? []
+    return (logs[0]?.absence ?? null) === null && logs.length < this.listed.get(name)!.partitions.length
+  }
+
+  #setLeaders(): void {
+    for (const [name, logs] of this.#session.topics) {
+      const found = this.listed.get(name)
+      const options = this.#options.get(name)
+      const partitions = new Map(found?.partitions.map(one => [one.partitionIndex, one]))
+      for (const log of logs) {
+        const { leaderId = -1, leaderEpoch = -1 } = partitions.get(log.partition) ?? {}
+        log.absence = this.#findAbsence(log, found)
+        log.setLeader(leaderId < 0 || log.absence !== null ? null : leaderId, log.absence === null ? leaderEpoch : -1)
+        // A topic that was compacted once may have gaps for ever.
+        if (options !== undefined && mayBeCompacted(options)) log.tombstoneMs = tombstoneMsOf(options)
+      }
+    }
+    this.#session.wake()
+  }
+
+  #findAbsence({ topic, topicId, partition }: SourceLog, found: TopicMetadata | undefined): string | null {
+    if (!this.#isSelected(topic)) return 'the topic is no longer selected'
+    if (found === undefined) return 'the topic was deleted at the source, or this user may not see it'
+    if (found.partitions.length === 0) return null
+    if (topicId !== ZERO_UUID && found.topicId !== topicId)
+      return 'the topic was deleted and created again at the source'
+    return partition < found.partitions.length ? null : 'the source has no such partition'
+  }
+
+  async #readOptions(names: readonly string[]) {
+    const read = await readOptions(this.#session.job.source.client, 'topic', names)
+    for (const [name, options] of read.found) this.#options.set(name, options)
+    return read
+  }
+
+  async #plan(name: string) {
+    const { job, target } = this.#session
+    const partitions = this.listed.get(name)?.partitions ?? []
+    const replicationFactor = partitions.reduce((least, one) => Math.min(least, one.replicaNodes.length), Infinity)
+    const choices = { replicationFactor: job.settings.replicationFactor, keepsOldRecords: false }
+    this.#cluster ??= await describeTarget(target.client)
+    return planTopic(this.#cluster, { name, replicationFactor, ...this.#options.get(name)! }, choices)
+  }
+
+  async #create(names: readonly string[]): Promise<void> {
+    const session = this.#session
+    const fresh = names.filter(name => !session.topics.has(name))
+    const { found, refusals } = await this.#readOptions(fresh)
+    const taken = new Set((await session.target.client.topics(fresh)).map(({ name }) => name))
+    this.#cluster = await describeTarget(session.target.client)
+    await mapConcurrently(names, async name => {
+      try {
+        if (session.topics.has(name)) await this.#grow(name)
+        else if (refusals.has(name)) throw new Failure(refusals.get(name)!)
+        else if (taken.has(name)) throw new Failure('the target has a topic of that name. Delete it, or use --exclude.')
+        else if (found.has(name)) await this.#createTopic(name)
+        this.refused.delete(name)
+      } catch (error) {
+        // After an outage the topic may or may not exist. The next session finds out.
+        if (!(error instanceof Failure) || isOutage(error) || hasCode(error, ErrorCode.PRODUCER_FENCED))
+          session.end(error)
+        session.signal.throwIfAborted()
+        this.refused.set(name, { reason: (error as Failure).message, at: now() })
+      }
+    })
+    this.#setLeaders()
+    const unknown = fresh.find(name => !session.topics.has(name) && !this.refused.has(name))
+    if (unknown !== undefined) throw refusal({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }, `topic '${unknown}'`)
+  }
+
+  async #createTopic(name: string): Promise<void> {
+    const session = this.#session
+    const { job, target } = session
+    const { topicId, partitions } = this.listed.get(name)!
+    const { replicationFactor, options, notes } = await this.#plan(name)
+    const { checkpoint } = target.state.values
+    const isNew = checkpoint && isSelected(checkpoint.selection, name) && !checkpoint.absentTopics.includes(name)
+    const row = {
+      sourceId: topicId === ZERO_UUID ? null : topicId,
+      id: null,
+      isUnfinished: !isNew,
+      leftOutSinceMs: isNew ? null : wallTime(),
+      options: Object.fromEntries(options),
+    }
+    // Store the row first, so that a successor knows every topic that it must claim.
+    await session.vital(target.update(() => ({ topics: [[name, row]] })))
+    const wanted = { name, partitions: partitions.length, replicationFactor, options }
+    const id = await createCopy(target.client, wanted, target.writer)
+    await session.vital(target.update(() => ({ topics: [[name, { ...row, id }]] })))
+    this.#addLogs(await session.vital(target.adopt(copyIds(name, id, 0, partitions.length))))
+    for (const note of notes) job.say('note', note)
+  }
+
+  async #grow(name: string): Promise<void> {
+    const { target, topics } = this.#session
+    const logs = topics.get(name)!
+    const count = this.listed.get(name)!.partitions.length
+    await createPartitions(target.client, name, count).catch(fallback(null, ErrorCode.INVALID_PARTITIONS))
+    this.#addLogs(await this.#session.vital(target.adopt(copyIds(name, logs[0]!.copy.topicId, logs.length, count))))
+  }
+
+  #addLogs(copies: readonly Copy[]): void {
+    const { state } = this.#session.target
+    for (const copy of copies) {
+      const { sourceId, leftOutSinceMs, isUnfinished } = state.topics.get(copy.topic)!
+      const sinceMs = leftOutSinceMs ?? state.values.checkpoint!.timeMs
+      const log = new SourceLog(copy, sourceId ?? ZERO_UUID, state.histories.get(copy.name), sinceMs, !isUnfinished)
+      entryOf(this.#session.topics, copy.topic, () => []).push(log)
+    }
+  }
+}

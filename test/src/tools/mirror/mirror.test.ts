@@ -1,0 +1,217 @@
+import assert from 'node:assert/strict'
+import { readdirSync, statSync, truncateSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, test } from 'node:test'
+import { DeleteRecords } from '#protocol/messages/delete-records.js'
+import type { EmbeddedBroker } from '#src/index.js'
+import { configResource } from '#src/kafka-client/admin/configs.js'
+import type { Client } from '#src/kafka-client/client.js'
+import { listRanges } from '#src/kafka-client/offsets.js'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
+import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { until } from '../../../support/wait.js'
+import { commandsFor } from '../../cli/admin/run.js'
+import { readRecords, startPair } from './mirroring.js'
+
+const TABLE = {
+  partitions: 1,
+  config: {
+    'cleanup.policy': 'compact',
+    'segment.ms': '1000',
+    'min.cleanable.dirty.ratio': '0',
+    'delete.retention.ms': '0',
+  },
+}
+
+function deleteBefore(client: Client, name: string, offset: number) {
+  return client.toAny(DeleteRecords, {
+    topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }],
+    timeoutMs: 60_000,
+  })
+}
+
+/** Compacts the topic `t` until its tombstones and needless markers are gone. */
+async function compact(kafka: EmbeddedBroker): Promise<void> {
+  for (let round = 0; round < 5; round++) {
+    await kafka.clock.advance('1m')
+    await kafka.produce('t', { key: 'z', value: 'z' })
+  }
+}
+
+describe('a mirror', { concurrency: 4 }, () => {
+  test('follows records, new topics and partitions, options and start offsets', async context => {
+    const { source, target, connect, start } = await startPair(context, {
+      records: { a: ['0', '1', '2'], empty: ['0'] },
+    })
+    const [from, to] = [await connect(source.bootstrapServers), await connect(target.bootstrapServers)]
+    await deleteBefore(from, 'a', 1)
+    await deleteBefore(from, 'empty', 1)
+    const mirror = await start()
+    await mirror.settled()
+    await configResource(to, 'topic', 'a').change([{ name: 'flush.ms', value: '7' }], false)
+    await source.createTopics({ a: { partitions: 2, config: { 'retention.ms': '99999999' } } })
+    await source.produce('a', { value: 'new', partition: 1 })
+    await source.produce('b', 'b')
+    await deleteBefore(from, 'a', 2)
+    assert.deepEqual((await mirror.settled()).problems, [])
+    const ranges = async () =>
+      (
+        await listRanges(
+          to,
+          ['a', 'empty'].map(topic => ({ topic, partition: 0 })),
+        )
+      ).map(one => `${one.start}-${one.end}`)
+    await until(ranges, found => String(found) === '2-3,1-1', { pause: 50 })
+    for (const topic of ['a', 'b'])
+      assert.deepEqual(await target.records(topic, { metadata: true }), await source.records(topic, { metadata: true }))
+    const own = async () => (await configResource(to, 'topic', 'a').read()).map(({ name, value }) => `${name}=${value}`)
+    assert.ok((await until(own, all => all.includes('retention.ms=99999999'), { pause: 50 })).includes('flush.ms=7'))
+    await assert.rejects(target.produce('a', 'x'), /mirror/)
+  })
+
+  test('follows a group backwards, but keeps the progress of a consumer in the target', async context => {
+    const { source, target, connect, start, promote } = await startPair(context, { records: { t: [...'abcde'] } })
+    const [from, to] = [await connect(source.bootstrapServers), await connect(target.bootstrapServers)]
+    const group = { id: 'g', type: 'classic' }
+    const commit = (client: Client, offset: number) =>
+      writeTargetOffsets(client, group, [{ topic: 't', partition: 0, offset, leaderEpoch: -1, metadata: '' }])
+    const mirrored = async () => (await readTargetOffsets(to, group))[0]?.offset
+    await start()
+    for (const offset of [3, 1]) {
+      await commit(from, offset)
+      await until(mirrored, found => found === offset, { pause: 50 })
+    }
+    await commit(to, 5)
+    await commit(from, 2)
+    await promote()
+    assert.equal(await mirrored(), 5)
+  })
+
+  test('keeps the copy of a re-created topic, and copies the new one once the user has deleted it', async context => {
+    const { source, target, start } = await startPair(context, { records: { t: ['old'] } })
+    const mirror = await start()
+    await mirror.settled()
+    await commandsFor(source).ok('topics delete t --yes')
+    for (const value of ['new', 'newer']) await source.produce('t', value)
+    await mirror.reaches(({ problems }) => /'t' is stopped: .* created again/.test(String(problems)))
+    assert.deepEqual(await readRecords(target, 't'), ['0:old'])
+    await commandsFor(target).ok('topics delete t --yes')
+    await mirror.reaches(({ problems, partitions }) => problems.length === 0 && partitions[0]?.endOffset === 2)
+    assert.deepEqual(await readRecords(target, 't'), ['0:new', '1:newer'])
+  })
+
+  test('leaves a topic of the target alone', async context => {
+    const { target, start, promote } = await startPair(
+      context,
+      { records: { t: ['a', 'b'] } },
+      { records: { t: ['own'] } },
+    )
+    assert.match(String((await (await start()).settled()).problems), /'t' is not mirrored: the target has a topic/)
+    assert.match(String((await promote()).missing), /'t' was not mirrored/)
+    assert.deepEqual(await readRecords(target, 't'), ['0:own'])
+  })
+
+  for (const side of ['source', 'target'] as const) {
+    test(`notices after a pause that the ${side} has lost its last record`, async context => {
+      const { path: dataDirectory, remove } = makeTemporaryDirectory()
+      const stored = { [side]: { dataDirectory } }
+      const pair = await startPair(context, { records: { t: ['a'] }, ...stored.source }, stored.target)
+      context.after(remove)
+      const first = await pair.start()
+      await first.settled()
+      const files = readdirSync(dataDirectory, { recursive: true, encoding: 'utf8' })
+      const segment = join(dataDirectory, files.find(path => /(^|[\\/])t-0.0+\.log$/.test(path))!)
+      const { size } = statSync(segment)
+      await pair.source.produce('t', 'b')
+      await first.settled()
+      await first.stop()
+      await pair[side].stop()
+      truncateSync(segment, size)
+      await pair[side].start()
+      for (const value of 'cd') await pair.source.produce('t', value)
+      const { problems } = await (await pair.start()).settled()
+      assert.match(String(problems), side === 'source' ? /'t' is stopped: the source has diverged/ : /^$/)
+      assert.deepEqual(await readRecords(pair.target, 't'), [
+        '0:a',
+        '1:b',
+        ...(side === 'source' ? [] : ['2:c', '3:d']),
+      ])
+    })
+  }
+
+  test('ends a transaction whose marker the source has deleted', async context => {
+    const { source, target, connect, start } = await startPair(context, { topics: ['t'] })
+    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
+    await producer.init()
+    await producer.send('t', 0, ['aborted'])
+    const first = await start()
+    await first.settled()
+    await first.stop()
+    await producer.end(false)
+    await producer.init()
+    await source.produce('t', 'later')
+    await deleteBefore(await connect(source.bootstrapServers), 't', 2)
+    await (await start()).settled()
+    assert.deepEqual(await readRecords(target, 't'), ['2:later'])
+  })
+
+  for (const value of ['2', null]) {
+    test(`reports ${value === null ? 'a tombstone' : 'no value'} that compaction has removed during a pause`, async context => {
+      const { source, start, promote } = await startPair(context, { topics: { t: TABLE }, clock: 'virtual' })
+      await source.produce('t', { key: 'k', value: '1' })
+      const first = await start()
+      await first.settled()
+      await first.stop()
+      await source.produce('t', { key: 'k', value })
+      await compact(source)
+      assert.match(String((await promote()).missing), value === null ? /t-0 may lack tombstones/ : /^$/)
+    })
+  }
+
+  test('stops instead of committing aborted records whose marker compaction has removed', async context => {
+    const { source, target, start } = await startPair(context, { topics: ['t'], clock: 'virtual' })
+    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
+    await producer.init()
+    await producer.send('t', 0, ['aborted'])
+    const first = await start()
+    await first.settled()
+    await first.stop()
+    await producer.end(false)
+    await producer.send('t', 0, ['committed'])
+    await producer.end(true)
+    await source.createTopics({ t: TABLE })
+    await compact(source)
+    assert.match(String((await (await start()).settled()).problems), /removed the end of the transaction at offset 0/)
+    assert.deepEqual(await readRecords(target, 't'), [])
+  })
+
+  test('waits at its staging limit, and goes on when a checkpoint is possible', async context => {
+    const { source, target, blocked, start } = await startPair(context, { topics: ['a', 'b'] })
+    const mirror = await start({ stagedBytesMax: 2000 })
+    await mirror.settled()
+    blocked.add('b')
+    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
+    await producer.init()
+    for (const value of ['small', 'x'.repeat(1000)]) {
+      await producer.send('a', 0, [value])
+      await producer.end(true)
+    }
+    await mirror.reaches(({ problems }) => /--staging-limit/.test(String(problems)))
+    await source.produce('a', 'last')
+    blocked.clear()
+    await mirror.settled()
+    assert.deepEqual(await readRecords(target, 'a'), await readRecords(source, 'a'))
+  })
+
+  test('gives way to a second process', async context => {
+    const { source, target, start } = await startPair(context, { records: { t: ['a'] } })
+    const first = await start()
+    await first.settled()
+    const second = await start()
+    assert.match(String(await first.ended), /another process has taken over/)
+    await source.produce('t', 'b')
+    await second.settled()
+    assert.deepEqual(await readRecords(target, 't'), ['0:a', '1:b'])
+  })
+})
