@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import * as batch from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
+import { isForeignProducerId } from '#protocol/records/foreign-producers.js'
 import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
@@ -314,7 +315,7 @@ export class LogCopy implements TopicPartition {
     const offset = batch.baseOffset(bytes, at)
     const producerId = batch.producerId(bytes, at)
     if (offset > this.#offset || isThinned(bytes, at)) this.holes.addHole()
-    this.producerIdMax = Math.max(this.producerIdMax, producerId)
+    if (!isForeignProducerId(producerId)) this.producerIdMax = Math.max(this.producerIdMax, producerId)
     if (batch.isControl(bytes, at)) return this.#end(bytes, at)
     if (!batch.isTransactional(bytes, at)) return this.onBatch?.(bytes, at, null)
     const epoch = batch.producerEpoch(bytes, at)

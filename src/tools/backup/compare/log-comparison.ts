@@ -3,7 +3,7 @@ import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { SavedPartition } from '../format/manifest.js'
 import { type Context, type DifferenceKind, OffsetTally, offsetsText } from './findings.js'
 import { FETCH_BYTES_MAX, type LiveLog } from './live-log.js'
-import { isSameBytes, isSameEntry, type LogEntry, readEntries } from './log-entries.js'
+import { isSameBytes, isSameEntry, type LogEntry, readEntries, readProducer } from './log-entries.js'
 import { type KeyBudget, type RecordSide, TableDifference } from './table-difference.js'
 
 /** The tolerance when comparing timestamps, for clock skew and replication delay. */
@@ -14,6 +14,8 @@ export interface LogParts {
   readonly live: LiveLog
   readonly saved: SavedPartition | undefined
   readonly isCompacted: boolean
+  /** Whether a mirror writes the topic. Its records may then be much older than their arrival. */
+  readonly isMirrored: boolean
   /** The minimum time for which the topic keeps a tombstone (delete.retention.ms). */
   readonly tombstoneMs: number
   readonly budget: KeyBudget
@@ -99,7 +101,7 @@ export class LogComparison {
 
   #skipEqual(saved: Buffer, limit: number): void {
     const count = batch.recordsCount(saved, 0)
-    if (count > 0 && batch.isTransactional(saved, 0)) this.#openProducers.add(batch.producerId(saved, 0))
+    if (count > 0 && batch.isTransactional(saved, 0)) this.#openProducers.add(readProducer(saved))
     this.#context.findings.records += count
     this.#live.offset = limit
   }
@@ -141,7 +143,8 @@ export class LogComparison {
     return isLate ? { ...live, marker: 'ABORT' } : live
   }
 
-  #isOld({ record: { timestamp } }: LogEntry, marginMs = CLOCK_MARGIN_MS): boolean {
+  #isOld({ record: { timestamp }, isCopied }: LogEntry, marginMs = CLOCK_MARGIN_MS): boolean {
+    if (isCopied || this.#parts.isMirrored) return false
     return timestamp >= 0 && timestamp < this.#context.manifest.timeMs - marginMs
   }
 

@@ -1,6 +1,10 @@
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readControlMarker } from '#protocol/records/control.js'
+import { foreignProducerIdAt, isForeignProducerId } from '#protocol/records/foreign-producers.js'
 import { describeBatch, readRecords, type StoredRecord } from '#protocol/records/reader.js'
+
+/** Copying changes only the bits of a producer id from here on. */
+const KEPT_IDS = 2 ** 44
 
 /** A record or a transaction marker. Compaction may rewrite its batch, but changes none of these fields. */
 export interface LogEntry {
@@ -11,18 +15,26 @@ export interface LogEntry {
   readonly marker: string | null
   /** Whether a broker has set the timestamp. Timestamps of producers cannot be trusted. */
   readonly hasBrokerTime: boolean
+  /** Whether the producer id shows that a restore or a mirror has brought the entry here, later than its timestamp. */
+  readonly isCopied: boolean
+}
+
+/** Identifies the producer of a batch in a way that is the same in a topic and in its copies. */
+export function readProducer(batch: Uint8Array): number {
+  return foreignProducerIdAt(batch, 0) % KEPT_IDS
 }
 
 /** Decodes a batch's entries with offsets from `start` (inclusive) to `end` (exclusive). */
 export async function readEntries(batch: Uint8Array, start: number, end: number): Promise<LogEntry[]> {
   const header = describeBatch(batch, 0)
   await loadCompression(header.compressionType)
-  const producerId = header.isTransactional ? header.producerId : null
+  const producerId = header.isTransactional ? readProducer(batch) : null
   const marker = header.isControl ? (readControlMarker(batch, 0)?.type ?? 'UNKNOWN') : null
   const hasBrokerTime = header.isControl || header.timestampType === 'LogAppendTime'
+  const isCopied = isForeignProducerId(header.producerId)
   return [...readRecords(batch, 0)]
     .filter(({ offset }) => offset >= start && offset < end)
-    .map(record => ({ record, producerId, marker, hasBrokerTime }))
+    .map(record => ({ record, producerId, marker, hasBrokerTime, isCopied }))
 }
 
 export function isSameEntry(one: LogEntry, other: LogEntry): boolean {

@@ -1,7 +1,9 @@
 /** Reads and compares the options of topics and groups. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { batches, unique } from '../../../base/lists.js'
+import { COPY_WRITER_OPTION } from '../../../config/copy-writer.js'
 import { refusal } from '../../../kafka-client/failure.js'
 import type { Context } from './findings.js'
 
@@ -49,6 +51,6 @@ export async function readLiveOptions(
 /** Lists the options that differ. Compares effective values, since a restore may pin a default on the topic. */
 export function optionDifferences(saved: Values, { own, all }: LiveOptions): string[] {
   return unique([...Object.keys(saved), ...Object.keys(own)])
-    .filter(name => saved[name] !== all[name])
+    .filter(name => saved[name] !== all[name] && name !== COPY_WRITER_OPTION)
     .map(name => `${name} is ${saved[name] ?? 'not set'} in the backup, and ${all[name] ?? 'not set'} in the cluster`)
 }

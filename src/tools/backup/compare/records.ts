@@ -42,10 +42,12 @@ export async function compareRecords(
   for await (const _ of ahead(logs.keys(), finish)) context.onProgress()
   // Check the topic ids again, because fetches go by name and may have read a re-created topic.
   const remaining = await currentTopics(context, pairs)
-  for (const { live } of pairs) {
+  for (const { live, isRecreated } of pairs) {
     if (!remaining.has(live.name)) findings.add('changed', `Topic '${live.name}' was deleted during the comparison.`)
     for (const name of remaining.has(live.name) ? live.partitions.map(nameOf) : []) {
-      for (const [verdict, sentence] of logs.get(name)?.verdicts ?? []) findings.add(verdict, sentence)
+      for (const [verdict, sentence] of logs.get(name)?.verdicts ?? []) {
+        findings.add(isRecreated && verdict === 'wrong' ? 'changed' : verdict, sentence)
+      }
       if (!logs.has(name)) findings.unreadable(name, new Failure('no leader tells its offsets'))
       if (failures.has(name)) findings.unreadable(name, failures.get(name))
     }
@@ -66,7 +68,8 @@ async function openLogs(context: Context, pairs: readonly TopicPair[], keysMax: 
   })
   const budget = { left: keysMax }
   const logs = new Map<string, LogComparison>()
-  for (const { saved: savedTopic, live: topic, options } of pairs) {
+  for (const { saved: savedTopic, live: topic, options, isRecreated, isMirrored } of pairs) {
+    const ofTopic = isRecreated ? { ...context, isSource: false } : context
     const thenAndNow = (name: string) =>
       [savedTopic?.options[name] ?? savedTopic?.inherited[name] ?? [], options?.all[name] ?? []].flat()
     const [policies, tombstoneTimes] = [thenAndNow('cleanup.policy'), thenAndNow('delete.retention.ms').map(Number)]
@@ -77,7 +80,7 @@ async function openLogs(context: Context, pairs: readonly TopicPair[], keysMax: 
       if (start === undefined || end === undefined) continue
       const live = new LiveLog(context, topic, { ...partition, start, end }, isCompacted && policies.length > 0)
       const saved = savedTopic?.partitions[partition.partition]
-      logs.set(live.name, new LogComparison(context, { live, saved, isCompacted, tombstoneMs, budget }))
+      logs.set(live.name, new LogComparison(ofTopic, { live, saved, isCompacted, isMirrored, tombstoneMs, budget }))
     }
   }
   return logs

@@ -2,8 +2,9 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import { COPY_WRITER_OPTION, parseCopyWriter } from '../../../config/copy-writer.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
-import { refusal } from '../../../kafka-client/failure.js'
+import { Failure, refusal } from '../../../kafka-client/failure.js'
 import { findTopics, type Topic } from '../../../kafka-client/partitions.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { nullIfDamaged } from '../format/document.js'
@@ -16,9 +17,12 @@ const EARLIER_BACKUPS_MAX = 20
 
 export interface TopicPair {
   readonly live: Topic
-  /** The topic in the backup. Undefined if the backup lacks it, or if it was re-created since. */
+  /** The topic in the backup. Undefined if the backup lacks it. */
   readonly saved: SavedTopic | undefined
   readonly options: LiveOptions | undefined
+  /** Whether the source has the topic under a new id. It may be restored or unrelated, so no difference is wrong. */
+  readonly isRecreated: boolean
+  readonly isMirrored: boolean
 }
 
 /** Compares the topics and their settings. Resolves with the pairs whose records are to be compared. */
@@ -46,19 +50,27 @@ export async function compareTopics(context: Context, store: ObjectStore): Promi
     topics.map(({ name }) => name),
     name => unpaired.has(name),
   )
-  const pairs = topics.map(live => {
-    const named = unpaired.get(live.name)
-    const saved = isSource && (named?.id ?? live.id) !== live.id ? undefined : named
-    if (saved !== undefined) unpaired.delete(live.name)
-    return { live, saved, options: options.get(live.name) }
+  const pairs = topics.flatMap(live => {
+    const saved = unpaired.get(live.name)
+    unpaired.delete(live.name)
+    const writer = parseCopyWriter(options.get(live.name)?.own[COPY_WRITER_OPTION])
+    if (writer?.kind === 'restore') {
+      findings.unreadable(`Topic '${live.name}'`, new Failure('its restore has not finished'), saved !== undefined)
+      return []
+    }
+    const isRecreated = isSource && (saved?.id ?? live.id) !== live.id
+    return { live, saved, options: options.get(live.name), isRecreated, isMirrored: writer !== null }
   })
   await reportOnlySaved(context, [...unpaired.keys()])
-  const earlier = isSource && pairs.some(({ saved }) => !saved) ? await earlierTopics(context, store) : null
+  const isNew = ({ saved, isRecreated }: TopicPair) => saved === undefined || isRecreated
+  const earlier = isSource && pairs.some(isNew) ? await earlierTopics(context, store) : null
   for (const pair of pairs) {
     const { name, id } = pair.live
     if (pair.saved !== undefined) compareSettings(context, pair.saved, pair)
-    else if (earlier?.has(id))
+    if (!isNew(pair)) continue
+    if (earlier?.has(id))
       findings.add('wrong', `The backup lacks topic '${name}', which the earlier backup ${earlier.get(id)} has.`)
+    else if (pair.isRecreated) findings.add('changed', `Topic '${name}' was deleted, and restored or created again.`)
     else findings.add('changed', `Topic '${name}' is only in the cluster.`)
   }
   return pairs
@@ -73,12 +85,12 @@ async function reportOnlySaved({ client, findings, isSource }: Context, names: r
   }
 }
 
-function compareSettings({ findings }: Context, saved: SavedTopic, { live, options }: TopicPair): void {
+function compareSettings({ findings }: Context, saved: SavedTopic, { live, options, isRecreated }: TopicPair): void {
   const subject = `Topic '${saved.name}'`
   const counts = (what: string, then: number, now: number) =>
     `${subject}: the number of ${what} is ${then} in the backup, and ${now} in the cluster.`
   const [then, now] = [saved.partitions.length, live.partitions.length]
-  if (then !== now) findings.add(then > now ? 'wrong' : 'changed', counts('partitions', then, now))
+  if (then !== now) findings.add(then > now && !isRecreated ? 'wrong' : 'changed', counts('partitions', then, now))
   if (live.partitions.every(({ replicas }) => replicas.length !== saved.replicationFactor)) {
     findings.add('changed', counts('replicas', saved.replicationFactor, live.partitions[0]?.replicas.length ?? 0))
   }

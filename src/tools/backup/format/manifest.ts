@@ -29,7 +29,7 @@ export interface BackupManifest {
   readonly refusedTopics?: readonly string[]
   /** The sequence number of the latest `--full` backup among this one and its ancestors, or 0 if none. */
   readonly fullSequence?: number
-  /** The largest producer id in the saved batches, or -1. A restored cluster must hand out only larger ones. */
+  /** The largest saved producer id that is not foreign, or -1. A restored cluster must hand out only larger ones. */
   readonly producerIdMax: number
   readonly topics: readonly SavedTopic[]
   /** The groups that have offsets or options. */

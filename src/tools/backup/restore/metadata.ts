@@ -4,7 +4,9 @@
  * clean shutdown by presenting its previous broker epoch. A broker with an empty directory cannot, so it never leads a
  * partition whose records it lacks.
  */
+
 import { ErrorCode } from '#protocol/errors.js'
+import { isForeignProducerId } from '#protocol/records/foreign-producers.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
@@ -33,8 +35,9 @@ const PRODUCER_ID_GAP = 100_000_000
 
 /** An id that no producer of the old or the new cluster has. */
 export function unusedProducerId({ producerIdMax }: BackupManifest): number {
-  // Ignore the huge random ids of some hosted services, which this cluster's ids will never reach.
-  const highest = producerIdMax < Number.MAX_SAFE_INTEGER / 2 ? producerIdMax : 0
+  // Ignore the huge random ids of some hosted services, which this cluster's ids will never reach. Also
+  // ignore the foreign ids of copies, which backups of earlier versions have counted.
+  const highest = producerIdMax < Number.MAX_SAFE_INTEGER / 2 && !isForeignProducerId(producerIdMax) ? producerIdMax : 0
   return highest + PRODUCER_ID_GAP
 }
 

@@ -1,5 +1,7 @@
 /** Adapts the saved options of topics and groups to the new cluster, and says what it changes. */
+
 import type { BrokerConfig } from '../../../config/broker-config.js'
+import { COPY_WRITER_OPTION } from '../../../config/copy-writer.js'
 import { findOption } from '../../../config/options.js'
 import {
   validateClientMetricsConfigs,
@@ -41,6 +43,8 @@ export function adaptTopicOptions(topic: NamedOptions, choices: TopicChoices, ch
   const inherited = keptDefaults(topic, broker, note)
   // The topic's own options come first, because `accepted` keeps the earlier of two conflicting options.
   const wanted = new Map([...Object.entries(topic.options), ...inherited])
+  // A backup that an earlier version has made of a copy has its writer.
+  wanted.delete(COPY_WRITER_OPTION)
   for (const name of THROTTLES) {
     if (wanted.delete(name)) note(`${name} is left out, because it names replicas of the old cluster`)
   }

@@ -2,6 +2,7 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { batches } from '../../../base/lists.js'
+import { COPY_WRITER_OPTION, type CopyWriter, parseCopyWriter } from '../../../config/copy-writer.js'
 import { findOption } from '../../../config/options.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, isTemporary, refusal } from '../../../kafka-client/failure.js'
@@ -18,11 +19,15 @@ const GONE: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode
 
 export type SavedOptions = Pick<SavedTopic, 'options' | 'inherited'>
 
-/** Reads the options of the named resources. `refusals` has an error message for each that cannot be read. */
+/**
+ * Reads the options of the named resources. `refusals` has an error message for each that cannot be read. The writers
+ * of copies are state of this one cluster, so they are in `writers` and not among the options.
+ */
 export async function readOptions(client: Client, kind: keyof typeof KINDS, names: readonly string[]) {
   const { resourceType, ownSource } = KINDS[kind]
   const found = new Map<string, SavedOptions>()
   const refusals = new Map<string, string>()
+  const writers = new Map<string, CopyWriter>()
   for (const some of batches(names, RESOURCES_PER_REQUEST)) {
     const resources = some.map(resourceName => ({ resourceType, resourceName, configurationKeys: null }))
     const results = await client.retrying(async () => {
@@ -38,17 +43,19 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
         refusals.set(resourceName, `The options of ${kind} '${resourceName}' cannot be read: ${errorName(errorCode)}.`)
         continue
       }
+      const writer = parseCopyWriter(configs.find(({ name }) => name === COPY_WRITER_OPTION)?.value)
+      if (writer !== null) writers.set(resourceName, writer)
       const valuesOf = (isWanted: (config: (typeof configs)[number]) => boolean) =>
         Object.fromEntries(
           configs.filter(one => one.value !== null && isWanted(one)).map(one => [one.name, one.value!]),
         )
       found.set(resourceName, {
-        options: valuesOf(({ configSource }) => configSource === ownSource),
+        options: valuesOf(({ configSource, name }) => configSource === ownSource && name !== COPY_WRITER_OPTION),
         inherited: valuesOf(({ configSource, name }) => configSource !== ownSource && hasBrokerDefault(name)),
       })
     }
   }
-  return { found, refusals }
+  return { found, refusals, writers }
 }
 
 function hasBrokerDefault(name: string): boolean {

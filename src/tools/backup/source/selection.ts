@@ -1,4 +1,5 @@
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
+import { mirrorOfTopic } from '../../../kafka-client/admin/mirror-marks.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 
 /** Topics that are never saved, because they hold the state of one cluster and would damage another. */
@@ -19,7 +20,7 @@ export interface TopicSelection {
 
 /** Whether a topic is selected. `_schemas` always is, unless it is excluded by its exact name. */
 export function isSelected({ topics, exclude }: TopicSelection, name: string): boolean {
-  if (STATE_TOPICS.includes(name)) return false
+  if (STATE_TOPICS.includes(name) || mirrorOfTopic(name) !== null) return false
   if (name === SCHEMAS_TOPIC) return !exclude.includes(name)
   const isMatch = (pattern: string) => matches(pattern, name)
   return (topics.length === 0 || topics.some(isMatch)) && !exclude.some(isMatch)
