@@ -10,7 +10,7 @@ import type { FormatOptions } from './node/format.js'
 import type { StartOptions } from './node/start.js'
 import { complainOfUsage, say, USAGE_STATUS } from './output.js'
 import type { RecoverOptions } from './recovery/recover-quorum.js'
-import type { RestoreFlags } from './restore/restore.js'
+import type { RestoreFlags } from './restore/restore-flags.js'
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']
 const LOG_FORMATS = ['json', 'text']
@@ -346,19 +346,31 @@ function addRestore(program: Command): void {
   const ofNode = (syntax: string, about: string) => new Option(syntax, about).conflicts('nodes')
   program
     .command('restore')
-    .description('build the data directories of a new node or cluster from a backup (docs/operate/restore.md)')
+    .description('restore a backup into a running cluster, or as new nodes (docs/operate/restore.md)')
     .argument('<source>', 'the folder or URL to which `ottla backup` has written')
-    .option('--data <directory>', 'an empty directory, for `ottla start --data` or `ottla cluster --data`')
-    .option('--nodes <number>', 'for `ottla cluster --nodes`: the number of nodes')
-    .option('--override <key=value>', 'an option with which the nodes will start (repeatable)', override, {})
     .option('--backup <id>', 'one of `ottla backup list`; default: the newest')
     .option('--at <time>', 'go back to a time such as 2025-01-31T12:00Z, or 2h (ago)')
     .option('--topics <names>', 'only these, separated by commas; * stands for any text (repeatable)', all)
     .option('--exclude <names>', 'not these (repeatable)', all)
     .option('--replication-factor <number>', 'of all topics; default: as before, but at most the number of brokers')
-    .option('--keep-old-records', 'turn retention off, so that it does not delete old records after the start')
-    .option('--add-scram <credential>', 'SCRAM-SHA-512=[name=alice,password=secret] (repeatable)', all)
+    .option('--keep-old-records', 'turn retention off, so that it does not delete the old records')
     .option('--dry-run', 'show what would be restored, but write nothing')
+    .optionsGroup('For topics of a running cluster, which one of the first three flags must name:')
+    .option('-b, --bootstrap-server <host:port>', 'brokers, separated by commas')
+    .option('--profile <profile>', 'a cluster of `ottla profiles`')
+    .option('--command-config <file>', "TLS and SASL settings, as for Kafka's tools")
+    .option('--as <name>', 'restore one topic under this name')
+    .option('--without <parts>', 'leave out groups or schemas (repeatable)', all)
+    .option('--wait-for-delete', 'if a topic exists, wait until you delete it, and take its name before clients do')
+    .option('--throttle <rate>', 'bytes per second to the cluster, such as 50MiB (default: none)')
+    .option('--timeout <duration>', 'how long to wait for a response (default: 30s)')
+    .option('--json', 'print JSON instead of text')
+    .option('-y, --yes', 'do not ask')
+    .optionsGroup('For the directories of new nodes:')
+    .option('--data <directory>', 'an empty directory, for `ottla start --data` or `ottla cluster --data`')
+    .option('--nodes <number>', 'for `ottla cluster --nodes`: the number of nodes')
+    .option('--override <key=value>', 'an option with which the nodes will start (repeatable)', override, {})
+    .option('--add-scram <credential>', 'SCRAM-SHA-512=[name=alice,password=secret] (repeatable)', all)
     .optionsGroup('For a cluster on several machines, where each restores its own nodes:')
     .addOption(ofNode('--config <file>', "the node's server.properties"))
     .addOption(ofNode('--container', 'the node has its options in KAFKA_* variables').conflicts(['config', 'data']))
@@ -371,6 +383,6 @@ function addRestore(program: Command): void {
     .addOption(ofNode('--no-initial-controllers', 'as for `ottla format`: this node joins a dynamic quorum'))
     .action(async (source: string, flags: RestoreFlags) => {
       const { restore } = await import('./restore/restore.js')
-      process.exitCode = await restore(source, flags, process)
+      process.exitCode = await restore(source, flags, process, process.env)
     })
 }

@@ -75,7 +75,8 @@ function configOfNode(flags: RestoreTargetFlags): BrokerConfig {
     const read = loadImageConfig(process.env, [])
     return checked(read.ok ? read.config.loaded : read)
   }
-  if (flags.config === undefined && flags.data === undefined) throw usage('add --data, --config or --container')
+  if (flags.config === undefined && flags.data === undefined)
+    throw usage('add --data, --config or --container for new nodes, or -b or --profile for a running cluster')
   return checked(loadConfig(flags.config, { override: flags.override, ...(flags.data && { data: flags.data }) }))
 }
 

@@ -1,39 +1,39 @@
 /** `ottla restore`. docs/operate/restore.md describes it. */
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { groupBy, sum } from '../../base/lists.js'
-import { Failure, Status, usage } from '../../kafka-client/failure.js'
+import type { Environment } from '../../config/sources.js'
+import { Failure, Status } from '../../kafka-client/failure.js'
 import { isDamage } from '../../tools/backup/format/document.js'
-import { type ExpiringTopic, Restore } from '../../tools/backup/restore/restore.js'
+import type { ExpiringTopic } from '../../tools/backup/restore/expiry.js'
+import { Restore } from '../../tools/backup/restore/restore.js'
 import { textOfTime } from '../../tools/backup/restore/source.js'
 import { withDestination } from '../admin/backup/destination.js'
 import { reportFailure } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
-import { integer, listed, nonEmpty, position, refusal } from '../flag-values.js'
-import { type RestoreTarget, type RestoreTargetFlags, resolveRestoreTarget } from './restore-target.js'
+import { isIntoCluster, parseChoices, type RestoreFlags } from './restore-flags.js'
+import { type RestoreTarget, resolveRestoreTarget } from './restore-target.js'
 
 /** The limit on open files. It is low because a user's shell often has a lower `ulimit -n` than a service. */
 const OPEN_FILES_MAX = 512
 const DAMAGE_REMEDY =
   'Restore an earlier backup with --backup, or add --exclude with the topics that `ottla backup verify` names'
 
-export interface RestoreFlags extends RestoreTargetFlags {
-  readonly backup?: string
-  readonly at?: string
-  readonly topics?: readonly string[]
-  readonly exclude?: readonly string[]
-  readonly replicationFactor?: string
-  readonly keepOldRecords?: boolean
-  readonly addScram?: readonly string[]
-  readonly dryRun?: boolean
-}
-
 /** Runs `ottla restore`. Resolves with the exit status. */
-export async function restore(source: string, flags: RestoreFlags, stdio: Stdio): Promise<number> {
+export async function restore(
+  source: string,
+  flags: RestoreFlags,
+  stdio: Stdio,
+  env: Environment = {},
+): Promise<number> {
   const terminal = new Terminal(stdio)
   let isDone = false
   try {
-    const choices = choicesOf(flags)
+    if (isIntoCluster(flags)) {
+      const { restoreIntoCluster } = await import('./into-cluster.js')
+      return await restoreIntoCluster(source, flags, stdio, env)
+    }
+    const choices = { ...parseChoices(flags), addScram: flags.addScram }
     const target = await resolveRestoreTarget(flags)
     await withDestination(source, async (store, signal) => {
       const restore = await Restore.prepare({
@@ -50,40 +50,14 @@ export async function restore(source: string, flags: RestoreFlags, stdio: Stdio)
   } catch (error) {
     // A Ctrl-C that came too late to stop the restore is not a failure.
     if (isDone) return Status.OK
-    return reportFailure(terminal, isDamage(error) ? new Failure(`${error.message}. ${DAMAGE_REMEDY}`) : error)
+    return reportFailure(
+      terminal,
+      isDamage(error) ? new Failure(`${error.message}. ${DAMAGE_REMEDY}`) : error,
+      flags.json,
+    )
   } finally {
     terminal.endProgress()
   }
-}
-
-function choicesOf({ backup, at, topics, exclude, replicationFactor, keepOldRecords = false, addScram }: RestoreFlags) {
-  const parsed = <T>(flag: string, text: string | undefined, parse: (text: string) => T): T | undefined => {
-    try {
-      return text === undefined ? undefined : parse(text)
-    } catch (error) {
-      throw usage(`${flag} '${text}' is invalid. ${(error as Error).message}`)
-    }
-  }
-  return {
-    backup: parsed('--backup', backup, nonEmpty),
-    atMs: parsed('--at', at, instant),
-    topics: parsed('--topics', topics?.join(','), listed(nonEmpty)),
-    exclude: parsed('--exclude', exclude?.join(','), listed(nonEmpty)),
-    replicationFactor: parsed('--replication-factor', replicationFactor, integer(1)),
-    keepsOldRecords: keepOldRecords,
-    addScram,
-  }
-}
-
-function instant(text: string): number {
-  const error = refusal(text, 'Allowed is a time such as 2025-01-31T12:00Z, or 2h (ago).')
-  try {
-    const at = position(text)
-    if ('timeMs' in at) return Math.floor(at.timeMs)
-  } catch {
-    throw error
-  }
-  throw error
 }
 
 async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreFlags, terminal: Terminal) {

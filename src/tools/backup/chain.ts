@@ -55,16 +55,25 @@ export async function* readChain(
 ): AsyncGenerator<ChainEntry> {
   for await (const names of listSequences(store, signal)) {
     if (sequenceOf(names[0]!.id) <= above) return
-    const entries: ChainEntry[] = []
-    for (const name of names.filter(isWanted)) {
-      const manifest = await readManifest(store, name, signal).catch(error => {
-        if (isDamage(error)) return error
-        throw error
-      })
-      entries.push({ name, manifest })
-    }
-    yield* sortedBy(entries, ({ manifest }) => (manifest instanceof StoreFailure ? 0 : -(manifest.fullSequence ?? 0)))
+    yield* await readEntries(store, names.filter(isWanted), signal)
   }
+}
+
+/** Reads manifests that share a sequence number. The newest generation comes first. */
+export async function readEntries(
+  store: ObjectStore,
+  names: readonly BackupName[],
+  signal: AbortSignal | undefined,
+): Promise<ChainEntry[]> {
+  const entries: ChainEntry[] = []
+  for (const name of names) {
+    const manifest = await readManifest(store, name, signal).catch(error => {
+      if (isDamage(error)) return error
+      throw error
+    })
+    entries.push({ name, manifest })
+  }
+  return sortedBy(entries, ({ manifest }) => (manifest instanceof StoreFailure ? 0 : -(manifest.fullSequence ?? 0)))
 }
 
 /** Searches the backups of a destination. Searches reject if the newest backup is of another cluster. */

@@ -15,7 +15,6 @@ import type { SavedTopic } from '../backup/format/manifest.js'
 import { Changes } from '../backup/restore/plan-types.js'
 import { adaptTopicOptions } from '../backup/restore/topic-options.js'
 
-const COPY_WRITER_OPTION = 'ottla.copy.writer'
 const TIERED = 'remote.storage.enable'
 
 export interface TargetCluster {
@@ -71,7 +70,7 @@ export function planTopic(
 }
 
 /** Like `planTopic`, but collects the notes in `changes`, where many topics can share one line. */
-function adaptTopic(
+export function adaptTopic(
   { brokerCount, hasTiering, defaults: broker }: TargetCluster,
   topic: TransferredTopic,
   choices: TransferChoices,
@@ -86,7 +85,7 @@ function adaptTopic(
   if (choices.replicationFactor === null && replicationFactor !== topic.replicationFactor) {
     note(`the replication factor is ${replicationFactor} instead of ${topic.replicationFactor}`)
   }
-  const { [COPY_WRITER_OPTION]: _, ...own }: Record<string, string> = topic.options
+  const own = { ...topic.options }
   if (own[TIERED] === 'true' && !hasTiering) {
     delete own[TIERED]
     note(`${TIERED}=true is left out, because the cluster has no tiered storage. All records stay on its disks`)

@@ -8,6 +8,7 @@ import { Results, runChecks } from '../mixed/results.js'
 import { startS3Server } from '../object-store/servers.js'
 import { startStoreProxy } from '../object-store/store-proxy.js'
 import type { SuiteContext } from '../suite.js'
+import { deletedTopic } from './deleted-topic.js'
 import { Drill, planNodes } from './drill.js'
 import { interruptedBackups } from './interrupted.js'
 import { lostCluster } from './lost-cluster.js'
@@ -20,6 +21,7 @@ Backs up real nodes into MinIO, restores them and compares. The parts:
 
   interrupted    a first backup is interrupted, and continues from what it has uploaded
   state          defaults of brokers, options of groups and share groups survive two rounds; verify --against
+  deleted-topic  a topic is deleted under transactional load, and restored into the three running nodes
   lost-cluster   (long) three nodes under transactional load lose all their disks; damaged objects are named
   streams        (long) a Kafka Streams application is backed up through a slow store, restored and continued
 
@@ -35,6 +37,8 @@ ${clusterUsage}`
 interface Part {
   readonly nodes: number
   readonly isLong: boolean
+  /** Whether the nodes run Ottla even with --kafka. */
+  readonly needsOttla?: boolean
   /** Gets nodes that are formatted, but not started. */
   run(drill: Drill, flags: ReturnType<typeof parseFlags>): Promise<void>
 }
@@ -46,6 +50,7 @@ const PARTS: Readonly<Record<string, Part>> = {
     run: (drill, { mib, long }) => interruptedBackups(drill, Number(mib ?? (long ? 2048 : 192)), long),
   },
   state: { nodes: 1, isLong: false, run: savedState },
+  'deleted-topic': { nodes: 3, isLong: false, needsOttla: true, run: (drill, { long }) => deletedTopic(drill, long) },
   'lost-cluster': {
     nodes: 3,
     isLong: true,
@@ -77,8 +82,8 @@ export async function backupMain(args: readonly string[]): Promise<number> {
   const server = await startS3Server('minio')
   try {
     for (const name of names) {
-      const { nodes, run } = PARTS[name]!
-      const plan = planNodes(flags.kafka ? 'kafka' : 'ottla', nodes)
+      const { nodes, run, needsOttla } = PARTS[name]!
+      const plan = planNodes(flags.kafka && !needsOttla ? 'kafka' : 'ottla', nodes)
       const cluster = await MixedCluster.make(plan, programs, placeOf(flags, name))
       const proxy = await startStoreProxy(server.port)
       const checks = (context: SuiteContext) => run(new Drill(cluster, programs.ottla, server, proxy, context), flags)

@@ -45,9 +45,9 @@ export class PartitionClient {
     })
   }
 
-  /** All batches of a partition that starts at offset 0. */
-  async *batches(topic: string, partition: number): AsyncGenerator<Buffer> {
-    for (let next = 0, before = -1; next > before; ) {
+  /** All batches of a partition from an offset on. */
+  async *batches(topic: string, partition: number, from = 0): AsyncGenerator<Buffer> {
+    for (let next = from, before = -1; next > before; ) {
       before = next
       const bytes = await this.fetch(topic, partition, next)
       for (const at of batchPositions(bytes)) {

@@ -26,7 +26,7 @@ export function withMoveFlags(command: Command): Command {
     .option('--save-plan <file>', "write the plan as Kafka's JSON for `cluster reassign`", once(nonEmpty))
 }
 
-function throttle(text: string): number | 'none' {
+export function throttle(text: string): number | 'none' {
   if (text === 'none') return text
   const converted = withoutUnit('.throttled.rate', text)
   if (!converted.ok)

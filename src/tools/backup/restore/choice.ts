@@ -94,13 +94,13 @@ async function lookBack(
     }
     const omissions = findOmissions(chosen.manifest, older)
     if (omissions.length > 0)
-      elsewhere ??= `this backup lacks what ${describe(manifest)} has: ${omissionsText(omissions)}`
+      elsewhere ??= `this backup lacks what ${describeBackup(manifest)} has: ${omissionsText(omissions)}`
   }
   const notes = [...selectionNotes(chosen.manifest), ...(elsewhere === null ? [] : [elsewhere])]
   if (chosen === newest) return { ...chosen, notes }
-  const partial = `${describe(newest.manifest)} is newer, but was made with ${selectionText(selectionOf(newest.manifest))}`
+  const partial = `${describeBackup(newest.manifest)} is newer, but was made with ${selectionText(selectionOf(newest.manifest))}`
   if (newest.name.timeMs - chosen.name.timeMs > OLDER_MS_MAX && !allowsAnyAge) {
-    throw new Failure(`${describe(chosen.manifest)} has more topics; ${partial}. Choose one with --backup`)
+    throw new Failure(`${describeBackup(chosen.manifest)} has more topics; ${partial}. Choose one with --backup`)
   }
   return { ...chosen, notes: [...notes, `${partial}. For that one, add --backup ${newest.name.id}`] }
 }
@@ -114,7 +114,7 @@ function searchDepth({ selection, problems }: BackupManifest, wanted: TopicSelec
 }
 
 /** Whether `older` covers all the wanted topics in `newer`, plus a topic that `newer` did not select. */
-function isWider(older: BackupManifest, newer: BackupManifest, wanted: TopicSelection): boolean {
+export function isWider(older: BackupManifest, newer: BackupManifest, wanted: TopicSelection): boolean {
   const isNamed = (by: BackupManifest, name: string) =>
     isSelected({ topics: selectionOf(by).topics, exclude: [] }, name)
   return (
@@ -128,6 +128,6 @@ function selectionNotes(manifest: BackupManifest): string[] {
   return flags === '' ? [] : [`this backup was made with ${flags}, so it has only a part of the cluster`]
 }
 
-function describe({ id, timeMs }: BackupManifest): string {
+export function describeBackup({ id, timeMs }: BackupManifest): string {
   return `backup ${id} from ${dateOf(timeMs).toISOString()}`
 }

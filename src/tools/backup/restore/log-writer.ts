@@ -30,7 +30,7 @@ export function configForRestoring(config: LogConfig): LogConfig {
   }
 }
 
-function hasNoRecords(batches: Buffer, at: number): boolean {
+export function hasNoRecords(batches: Buffer, at: number): boolean {
   return magic(batches, at) === CURRENT_MAGIC && recordsCount(batches, at) === 0
 }
 

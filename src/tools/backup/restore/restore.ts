@@ -5,21 +5,17 @@ import { maxTimestampAt } from '#storage/segment/any-batch.js'
 import { sum, unique } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { EMPTY_CONFIG } from '../../../config/layers.js'
-import { topicConfigOf } from '../../../config/topic-config.js'
-import { describeRetention } from '../../../kafka-client/imports/topic-rules.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { BackupManifest } from '../format/manifest.js'
 import { readBatches, type SavedBatches } from '../format/read-batches.js'
 import type { BackupChoices } from './choice.js'
 import { type ClusterFolder, RestoreDirectories } from './destination.js'
+import { type ExpiringTopic, findExpiringTopics } from './expiry.js'
 import { checkLabelIsNew } from './identity.js'
 import { type PlanChoices, planRestore } from './plan.js'
 import type { RestorePlan } from './plan-types.js'
 import { noteTimestamp, readSource, type Source } from './source.js'
 import { checkNodes, type LocalNode, writeNodes } from './write-nodes.js'
-
-/** How far to look ahead when warning about expiring records, since the nodes may not start immediately. */
-const EXPIRY_MARGIN_MS = 3_600_000
 
 export interface RestoreOptions extends BackupChoices, PlanChoices {
   readonly store: ObjectStore
@@ -30,12 +26,6 @@ export interface RestoreOptions extends BackupChoices, PlanChoices {
   readonly sharesLabel?: boolean
   readonly folder?: ClusterFolder | undefined
   readonly signal?: AbortSignal | undefined
-}
-
-export interface ExpiringTopic {
-  readonly name: string
-  /** The option and its value, for a message. */
-  readonly limit: string
 }
 
 export class Restore {
@@ -93,14 +83,7 @@ export class Restore {
    * incomplete before `run`.
    */
   expiringTopics(nowMs: number): ExpiringTopic[] {
-    return this.plan.topics.flatMap(({ name, options, partitions }) => {
-      const { cleanupPolicy, retentionMs, retentionBytes } = topicConfigOf(this.#broker, options)
-      const ageMs = nowMs + EXPIRY_MARGIN_MS - (this.#source.oldestMs.get(name) ?? Infinity)
-      const isLarge = retentionBytes >= 0 && partitions.some(({ bytes }) => bytes > retentionBytes)
-      const isOld = retentionMs >= 0 && ageMs > retentionMs
-      if (!cleanupPolicy.delete || !(isOld || isLarge)) return []
-      return { name, limit: isOld ? describeRetention(retentionMs) : `retention.bytes=${retentionBytes}` }
-    })
+    return findExpiringTopics(this.plan.topics, this.#broker, name => this.#source.oldestMs.get(name), nowMs)
   }
 
   /** Writes the nodes' directories. It reports progress by calling `onBytes` with the size of each chunk. */

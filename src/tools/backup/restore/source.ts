@@ -7,7 +7,7 @@ import { type BackupManifest, limitOffset, type SavedGroup, type SavedTopic } fr
 import { neededObjects, readBatches } from '../format/read-batches.js'
 import { mayBeCompacted } from '../source/options.js'
 import { isSelected, matches } from '../source/selection.js'
-import { type BackupChoices, chooseBackup } from './choice.js'
+import { type BackupChoices, type ChosenBackup, chooseBackup } from './choice.js'
 import { cutAt } from './cut.js'
 
 export interface Source {
@@ -29,14 +29,26 @@ export async function readSource(
   schemaTopic: string,
   signal?: AbortSignal,
 ): Promise<Source> {
-  const { name: chosen, manifest: whole, next, notes: ofChoice } = await chooseBackup(store, choices, signal)
+  const chosen = await chooseBackup(store, choices, signal)
+  const topics = selected(chosen.manifest.topics, choices, schemaTopic)
+  return narrowSource(store, chosen, { topics, atMs: choices.atMs ?? Infinity, schemaTopic }, signal)
+}
+
+/** Reduces a backup to some of its topics, and to their records up to `atMs`. `schemaTopic` is never cut. */
+export async function narrowSource(
+  store: ObjectStore,
+  { name: chosen, manifest: whole, next, notes: ofChoice }: ChosenBackup,
+  part: { readonly topics: readonly SavedTopic[]; readonly atMs: number; readonly schemaTopic: string | null },
+  signal?: AbortSignal,
+): Promise<Source> {
+  const { atMs, schemaTopic } = part
   if (!isCoherent(whole.topics)) throw damaged(store, chosen.key, 'its topics contradict each other')
   const notes = [...ofChoice, ...whole.problems.map(problem => `the backup reports: ${problem}`)]
   if (!whole.hasExactOffsets && whole.groups.length > 0) {
     notes.push('groups that commit in transactions may be behind their output, and process some records again')
   }
-  let topics = selected(whole.topics, choices, schemaTopic)
-  const timeMs = Math.min(choices.atMs ?? Infinity, whole.timeMs)
+  let { topics } = part
+  const timeMs = Math.min(atMs, whole.timeMs)
   if (timeMs < whole.timeMs) {
     // Restore the schemas topic in full. A record from before the restore time may use a schema with a later timestamp.
     const others = topics.filter(({ name }) => name !== schemaTopic)
@@ -54,7 +66,7 @@ export async function readSource(
     }
   } else if (next !== null) {
     notes.push(
-      `this is the last backup before ${textOfTime(choices.atMs!)}. For the records up to that time, add --backup ${next.id}`,
+      `this is the last backup before ${textOfTime(atMs)}. For the records up to that time, add --backup ${next.id}`,
     )
   }
   const manifest = { ...whole, topics, groups: groupsWithin(whole.groups, topics) }
@@ -97,7 +109,8 @@ function groupsWithin(groups: readonly SavedGroup[], topics: readonly SavedTopic
   }))
 }
 
-async function measure(store: ObjectStore, manifest: BackupManifest, signal?: AbortSignal) {
+/** Reads from the index how many bytes each log has, and how old each topic is at least. */
+export async function measure(store: ObjectStore, manifest: BackupManifest, signal?: AbortSignal) {
   const logs = new Map(
     manifest.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ log, endOffset }) => [log, { name, endOffset }]),

@@ -1,0 +1,131 @@
+/** Words the plan and the result of a restore into a running cluster. */
+import { groupBy, sum } from '../../base/lists.js'
+import { shellWord } from '../../kafka-client/failure.js'
+import { abridged } from '../../runtime/text.js'
+import { findExpiringTopics } from '../../tools/backup/restore/expiry.js'
+import { textOfTime } from '../../tools/backup/restore/source.js'
+import { HAS_MEMBERS, type RestoredGroup } from '../../tools/restore/groups.js'
+import type { PlannedTopic, TopicRestorePlan } from '../../tools/restore/plan.js'
+import type { AdminSession } from '../admin/session.js'
+import { counted, sizeText } from '../admin/table.js'
+
+const SHOWN_NAMES_MAX = 20
+
+export class RestoreReport {
+  readonly #session: AdminSession
+  readonly #plan: TopicRestorePlan
+  readonly #isRenamed: boolean
+  readonly #warned = new Set<string>()
+
+  constructor(session: AdminSession, plan: TopicRestorePlan, isRenamed: boolean) {
+    this.#session = session
+    this.#plan = plan
+    this.#isRenamed = isRenamed
+  }
+
+  /** The groups that need their offsets but lack them. With --as, a running group just stays at the original topic. */
+  findMissed(groups: readonly RestoredGroup[]): RestoredGroup[] {
+    return groups.filter(({ skipped }) => skipped !== null && !(this.#isRenamed && skipped === HAS_MEMBERS))
+  }
+
+  describePlan(): string[] {
+    const { source, stage, topics, groups, schemas, notes } = this.#plan
+    const { id, clusterId, timeMs } = source.manifest
+    const list = (title: string, names: readonly string[]) =>
+      names.length === 0 ? [] : [`${title}: ${abridged(names, SHOWN_NAMES_MAX)}.`]
+    const groupsWith = (reason: string | null) => groups.flatMap(one => (one.skipped === reason ? one.id : []))
+    return [
+      `Backup ${id} of cluster ${clusterId} from ${textOfTime(timeMs)}.`,
+      ...(stage === 'new' ? [] : ['This continues an unfinished restore, and stops its command if that still runs.']),
+      ...topics.map(describeTopic),
+      ...list('Offsets of groups', groupsWith(null)),
+      ...list('No offsets for the groups that are running', this.#isRenamed ? groupsWith(HAS_MEMBERS) : []),
+      ...list('Schemas to add', schemas?.additions ?? []),
+      ...notes.map(note => toSentence('Note', note)),
+    ]
+  }
+
+  /** Returns the warnings that no earlier call has returned. The age of records is known better after the copy. */
+  takeWarnings(): string[] {
+    const { source, target, stage, topics, groups, warnings } = this.#plan
+    const findOldestMs = (name: string) => source.oldestMs.get(this.#isRenamed ? topics[0]!.saved.name : name)
+    const expiring = findExpiringTopics(topics, target.defaults, findOldestMs, Date.now())
+    const obstacles = stage === 'sealed' ? [] : topics.filter(({ existing }) => existing && !existing.writer)
+    const all = [
+      ...warnings,
+      ...obstacles.map(
+        ({ name }) => `topic ${name} exists. The restore waits until you delete it, with all its records`,
+      ),
+      ...[...groupBy(expiring, ({ limit }) => limit)].map(
+        ([limit, some]) =>
+          `retention will soon delete old records of ${some.map(({ name }) => name).join(', ')}. ` +
+          `The limit is ${limit}. To keep them, restore with --keep-old-records`,
+      ),
+      ...this.findMissed(groups).map(({ id, skipped }) =>
+        skipped === HAS_MEMBERS
+          ? `group '${id}' has members. Stop them now, or it gets no offsets, and may skip or repeat records`
+          : `group '${id}' may get no offsets: ${skipped}`,
+      ),
+    ]
+    const fresh = all.filter(text => !this.#warned.has(text))
+    for (const text of fresh) this.#warned.add(text)
+    return fresh.map(text => toSentence('Warning', text))
+  }
+
+  describeResult(groups: readonly RestoredGroup[]): string[] {
+    const names = this.#plan.topics.map(({ name }) => name)
+    const written = groups.filter(({ skipped }) => skipped === null).length
+    const rest = written === 0 ? '' : `, with the offsets of ${counted(written, 'group')}`
+    return [
+      `Restored ${abridged(names, SHOWN_NAMES_MAX)}${rest}.`,
+      ...this.findMissed(groups).flatMap(({ id, skipped, offsets }) => [
+        `Group '${id}' did not get its offsets: ${skipped}. To set them, stop its consumers and run:`,
+        ...[...groupBy(offsets, ({ topic, offset }) => `${topic} ${offset}`).values()].map(alike => {
+          const { topic, offset } = alike[0]!
+          const place = ['--topic', topic, '--partition', alike.map(({ partition }) => partition).join()]
+          return `  ${formatCommand(this.#session, ['groups', 'reset-offsets', id, ...place, '--to', String(offset), '--yes'])}`
+        }),
+      ]),
+    ]
+  }
+
+  toData(groups: readonly RestoredGroup[]) {
+    const { source, stage, topics, schemas, notes } = this.#plan
+    return {
+      backup: source.manifest.id,
+      time: textOfTime(source.timeMs),
+      isContinued: stage !== 'new',
+      topics: topics.map(({ name, saved, replicationFactor, options, bytes }) => ({
+        name,
+        savedAs: saved.name,
+        replicationFactor,
+        options: Object.fromEntries(options),
+        bytes,
+        partitions: saved.partitions.map(({ startOffset, endOffset }) => ({ startOffset, endOffset })),
+      })),
+      groups: groups.map(({ id, skipped, offsets }) => ({
+        group: id,
+        skipped,
+        offsets: offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
+      })),
+      schemas: schemas?.additions ?? [],
+      notes,
+      warnings: [...this.#warned],
+    }
+  }
+}
+
+/** Formats a command for the same cluster, which the user can paste. */
+export function formatCommand({ connectionFlags }: AdminSession, words: readonly string[]): string {
+  return ['ottla', ...words, ...connectionFlags].map(shellWord).join(' ')
+}
+
+function describeTopic({ name, saved, replicationFactor, bytes }: PlannedTopic): string {
+  const offsets = sum(saved.partitions.map(({ startOffset, endOffset }) => endOffset - startOffset))
+  const shape = `${counted(saved.partitions.length, 'partition')} with ${counted(replicationFactor, 'replica')}`
+  return `Topic ${saved.name}${name === saved.name ? '' : ` as ${name}`}: ${shape}, ${counted(offsets, 'offset')}, ${sizeText(bytes)}.`
+}
+
+function toSentence(kind: string, text: string): string {
+  return `${kind}: ${text.replace(/\.?$/, '.')}`
+}
