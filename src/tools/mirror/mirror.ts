@@ -75,7 +75,7 @@ function expectNotPromoted(name: string, writer: CopyWriter | null | undefined):
   }
   if (writer?.kind === 'promotion') {
     throw fenced(
-      `mirror '${name}' is being promoted, and writes no more. If \`ottla mirror promote\` was interrupted, run it again`,
+      `mirror '${name}' is being promoted, and writes no more. If the promotion was interrupted, run it again`,
     )
   }
 }

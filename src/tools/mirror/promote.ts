@@ -12,11 +12,12 @@ import { sum, unique } from '../../base/lists.js'
 import { deleteGroup } from '../../kafka-client/admin/groups.js'
 import { mirrorGroupOf, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { claimCopies, newCopyWriter, releaseCopies, requireCopySupport } from '../../kafka-client/copies/copy-topics.js'
-import { Failure, hasCode, isOutage } from '../../kafka-client/failure.js'
+import { Failure, hasCode } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
 import { dateOf, now } from '../../runtime/node/real-time.js'
 import { BackupReport } from '../backup/source/report.js'
 import { catchUp } from './catch-up.js'
+import { explainRefusal } from './refusals.js'
 import { getWriter } from './status.js'
 import { GroupWriter } from './target/group-writer.js'
 import { MirrorTarget } from './target/mirror-target.js'
@@ -138,8 +139,7 @@ async function deleteMark({ name, say }: PromotionJob, { client }: MirrorTarget)
     await deleteGroup(client, mirrorGroupOf(name))
   } catch (error) {
     if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return
-    if (!(error instanceof Failure) || isOutage(error) || hasCode(error, ErrorCode.PRODUCER_FENCED)) throw error
-    say('problem', `Alerts report this mirror until its group is deleted: ${error.message}`)
+    say('problem', `Alerts report this mirror until its group is deleted: ${explainRefusal(error)}`)
   }
 }
 

@@ -25,7 +25,7 @@ export class TombstoneChecks {
     this.#session = session
   }
 
-  /** Checks the partitions in doubt. A failed check is repeated ever more rarely, as new records may repair the keys. */
+  /** Checks the partitions in doubt. A failed check is repeated ever more rarely, as new records may repair keys. */
   async step(): Promise<void> {
     const session = this.#session
     for (const log of session.logs) {

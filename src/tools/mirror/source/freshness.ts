@@ -1,6 +1,6 @@
 const SIGHTINGS_MAX = 32
 
-/** Measures a partition's lag in time. It uses sightings of the source's end, because records may have any timestamp. */
+/** Measures a partition's lag in time. It uses sightings of the source's end, as records may have any timestamp. */
 export class Freshness {
   #currentMs: number
   #sightings: { readonly endOffset: number; timeMs: number }[] = []

@@ -1,10 +1,9 @@
-import { ErrorCode } from '#protocol/errors.js'
 import { mapConcurrently } from '../../../base/concurrency.js'
 import { groupBy } from '../../../base/lists.js'
-import { Failure, hasCode, isOutage } from '../../../kafka-client/failure.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { readTargetOffsets, writeTargetOffsets } from '../../transfer/group-offsets.js'
+import { explainRefusal } from '../refusals.js'
 import type { MirrorTarget } from './mirror-target.js'
 import type { OffsetRow } from './state.js'
 
@@ -34,8 +33,7 @@ export class GroupWriter {
       try {
         if (!(await this.#writeGroup(rows))) active.push(group)
       } catch (error) {
-        if (!(error instanceof Failure) || isOutage(error) || hasCode(error, ErrorCode.PRODUCER_FENCED)) throw error
-        problems.push(`The target refuses the offsets of ${error.message}`)
+        problems.push(`The target refuses the offsets of ${explainRefusal(error)}`)
       }
     })
     return { active, problems }

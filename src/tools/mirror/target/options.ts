@@ -1,9 +1,8 @@
-import { ErrorCode } from '#protocol/errors.js'
 import { unique } from '../../../base/lists.js'
 import { configResource } from '../../../kafka-client/admin/configs.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { Failure, hasCode, isOutage } from '../../../kafka-client/failure.js'
 import { readOptions } from '../../backup/source/options.js'
+import { explainRefusal } from '../refusals.js'
 import type { MirrorTarget } from './mirror-target.js'
 
 type Options = Readonly<Record<string, string>>
@@ -16,8 +15,7 @@ export async function changeOptions(client: Client, kind: 'topic' | 'group', id:
     if (changes.length > 0) await configResource(client, kind, id).change(changes, false)
     return null
   } catch (error) {
-    if (!(error instanceof Failure) || isOutage(error) || hasCode(error, ErrorCode.PRODUCER_FENCED)) throw error
-    return `The target refuses the options of ${error.message}`
+    return `The target refuses the options of ${explainRefusal(error)}`
   }
 }
 
