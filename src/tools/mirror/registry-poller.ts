@@ -15,8 +15,12 @@ export class RegistryPoller {
   state: RegistryState | null = null
   /** Why the last read has failed, or null. */
   failure: string | null = null
+  /** The monotonic time at which the last completed read began. */
+  readAtMs = -Infinity
   readonly #registry: RegistryAccess
   #dueMs = -Infinity
+  /** The earliest time at which the limit of the request rate allows another read. */
+  #allowedMs = -Infinity
 
   constructor(registry: RegistryAccess) {
     this.#registry = registry
@@ -26,12 +30,18 @@ export class RegistryPoller {
   async poll(): Promise<void> {
     if (now() < this.#dueMs) return
     const isFirst = this.#dueMs === -Infinity
-    this.#dueMs = Infinity
+    this.#dueMs = this.#allowedMs = Infinity
     const reading = this.#read()
     if (isFirst) await reading
   }
 
+  /** Makes the next read due as soon as the limit of the request rate allows. */
+  hurry(): void {
+    this.#dueMs = this.#allowedMs
+  }
+
   async #read(): Promise<void> {
+    const startMs = now()
     let requests = 0
     const request: RegistryAccess['request'] = (method, path) => {
       requests++
@@ -49,6 +59,8 @@ export class RegistryPoller {
     } catch (error) {
       this.failure = (error as Error).message
     }
-    this.#dueMs = now() + Math.max(PAUSE_MS_MIN, requests * PAUSE_MS_PER_REQUEST)
+    this.readAtMs = startMs
+    this.#allowedMs = now() + requests * PAUSE_MS_PER_REQUEST
+    this.#dueMs = Math.max(this.#allowedMs, now() + PAUSE_MS_MIN)
   }
 }

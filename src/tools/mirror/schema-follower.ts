@@ -30,6 +30,8 @@ export class SchemaFollower {
   #merged: { readonly state: RegistryState; readonly revision: number; readonly atMs: number } | null = null
   /** The revision of the target for which the last plan had nothing to write. */
   #settledRevision: number | null = null
+  /** When the poll began whose result the last `sync` has used. */
+  #polledAtMs = -Infinity
   #problems: string[] = []
 
   constructor(source: MirrorSource, target: Client, signal: AbortSignal) {
@@ -53,9 +55,20 @@ export class SchemaFollower {
       return reason ? [`The source's schemas cannot be read: ${reason} ${advice}`] : []
     }
     await this.#poller.poll()
-    const { state, failure } = this.#poller
+    const { state, failure, readAtMs } = this.#poller
     const problems = state === null ? [] : await this.#merge(state)
+    this.#polledAtMs = readAtMs
     return failure === null ? problems : [`The source's schemas cannot be read: ${failure}`, ...problems]
+  }
+
+  /**
+   * Whether the last `sync` has covered what a REST API had at the monotonic time `sinceMs`, or has reported why not.
+   * Otherwise it brings the next poll forward. It does not wait, because a large registry takes minutes to read.
+   */
+  catchUp(sinceMs: number): boolean {
+    if (this.#poller === null || this.#reader.partition !== null || this.#polledAtMs >= sinceMs) return true
+    this.#poller.hurry()
+    return false
   }
 
   async #readTopic(): Promise<void> {
