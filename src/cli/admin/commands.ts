@@ -28,6 +28,7 @@ import { addExamples } from './examples.js'
 import * as features from './features.js'
 import { addFlagHints } from './flag-hints.js'
 import * as groups from './groups.js'
+import { addMirror } from './mirror/commands.js'
 import { addAlter, addAssigning, addBalancing } from './moves/commands.js'
 import { addNodeCommands } from './nodes/commands.js'
 import * as profiles from './profiles.js'
@@ -97,6 +98,8 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   const backup = add('backup', 'save a cluster to a folder or bucket', 'print a line of JSON for each backup')
   // Without --against, the subcommands of `backup` use no cluster, so they ignore profiles and variables.
   addBackup(backup, run, runIn({ OTTLA_PROFILE: '' }))
+  const mirror = 'copy a cluster into Ottla with the same offsets, and follow it (docs/reference/mirror.md)'
+  addMirror(add('mirror', mirror, 'print the status as lines of JSON'), run)
   addProfiles(withOutputFlags(bare('profiles', 'name the clusters that you work with'), host), host)
   const setAside = program.command('set-aside').description('list, export and delete records that a node had to drop')
   addSetAside(withOutputFlags(setAside, host), host)

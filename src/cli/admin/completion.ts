@@ -4,6 +4,7 @@ import { homedir } from 'node:os'
 import { Argument, type Command, type Option } from 'commander'
 import type { Environment } from '../../config/sources.js'
 import { groupNames } from '../../kafka-client/admin/groups.js'
+import { mirrorOfTopic } from '../../kafka-client/admin/mirror-marks.js'
 import { Client } from '../../kafka-client/client.js'
 import { topicNames } from '../../kafka-client/partitions.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
@@ -57,6 +58,7 @@ const LOOKUPS = new Map<string, LookUp>([
   ['topics', inCluster(topicNames)],
   ['group', inCluster(groupNames)],
   ['groups', inCluster(groupNames)],
+  ['mirror', inCluster(async client => (await topicNames(client)).flatMap(topic => mirrorOfTopic(topic) ?? []))],
   ['subject', subjects],
 ])
 

@@ -22,6 +22,20 @@ export function withConfirmationFlags(command: Command): Command {
   return command.option('--dry-run', 'show the change, but do not make it').option('-y, --yes', 'do not ask')
 }
 
+/**
+ * Creates a hook that refuses the parent's flags that a subcommand lacks. Otherwise `ottla backup prune --topics
+ * orders` would prune all topics. `purpose` says what the parent does.
+ */
+export function refuseParentFlags(purpose: string): (parent: Command, subcommand: Command) => void {
+  return (parent, subcommand) => {
+    const own = subcommand.options.map(({ long }) => long)
+    const given = parent.options.find(
+      option => !own.includes(option.long) && parent.getOptionValueSource(option.attributeName()) === 'cli',
+    )
+    if (given) subcommand.error(`error: ${given.long} is for ${purpose}, not for \`${subcommand.name()}\``)
+  }
+}
+
 /** Adds the tiered storage flags of `topics create` and `topics alter`. */
 export function withTieringFlags(command: Command): Command {
   const about = 'what stays on local disks, such as 1h or 10GiB for each partition; implies --tiered (repeatable)'

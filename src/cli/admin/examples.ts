@@ -109,6 +109,13 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'backup list': ['/backups/prod'],
   'backup verify': ['/backups/prod', '/backups/prod --all --json', '/backups/prod --against localhost:9092'],
   'backup prune': ['/backups/prod --keep 30d --dry-run'],
+  mirror: [
+    'kafka-1:9092 -b localhost:9092',
+    "kafka-1:9093 --source-config kafka.properties --profile prod --topics 'shop-*' --acls",
+    '--source-profile prod --profile standby --throttle 50MiB',
+  ],
+  'mirror status': ['-b localhost:9092', '--profile standby --verbose'],
+  'mirror promote': ['-b localhost:9092', '--profile standby --no-wait --dry-run'],
   'set-aside list': ['server.properties', '/var/lib/kafka/data --kind loss'],
   'set-aside export': ['server.properties --topic orders'],
   'set-aside delete': ['server.properties --topic orders --dry-run'],

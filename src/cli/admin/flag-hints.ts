@@ -128,6 +128,15 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
     '--controller-directory-id -d': 'leave it out; the command finds the directory id',
     '--status --replication': 'use `ottla cluster quorum --verbose`',
   },
+  mirror: {
+    ...ANYWHERE,
+    '--from --source-bootstrap-server': 'to run a mirror, name its source after the command, without a flag',
+    '--target --to': 'use `--bootstrap-server HOST:PORT`',
+    '--consumer.config --source-command-config': 'use `--source-config FILE`',
+    '--topic --include --whitelist': "use `--topics 'shop-*'`",
+    '--registry': "use `--source-registry URL`; the target's registry needs no flag",
+    '--follow': 'leave it out; a mirror runs until it is stopped or promoted',
+  },
   features: { ...ANYWHERE, '--feature --metadata': 'use `ottla features upgrade NAME=LEVEL`' },
   schemas: {
     '-b --bootstrap-server --url --schema-registry --schema-registry-url': 'use `--registry URL`; no broker is needed',

@@ -27,14 +27,16 @@ export class AdminSession {
   readonly client: Client
   readonly terminal: Terminal
   readonly target: Target
+  readonly env: Environment
   readonly #options: SessionOptions
   readonly #end = new AbortController()
   #registry: Promise<RegistryAccess | null> | undefined
 
-  constructor(target: Target, terminal: Terminal, options: SessionOptions) {
+  constructor(target: Target, terminal: Terminal, options: SessionOptions, env: Environment = {}) {
     this.client = new Client(target.settings, reason => terminal.progress(`Retrying: ${reason}`))
     this.target = target
     this.terminal = terminal
+    this.env = env
     this.#options = options
     setMaxListeners(0, this.#end.signal)
   }
@@ -144,15 +146,16 @@ export async function runSession(
   const terminal = new Terminal(stdio)
   let session: AdminSession | undefined
   try {
-    session = new AdminSession(await resolveTarget(options, env, options.timeout), terminal, options)
+    session = new AdminSession(await resolveTarget(options, env, options.timeout), terminal, options, env)
     await command(session)
     return Status.OK
   } catch (error) {
     const status = reportFailure(terminal, error, withJsonError)
+    // A Failure with a cause comes from another server, such as a registry or the source of a mirror.
     if (
       session !== undefined &&
       error instanceof Failure &&
-      !(error.cause instanceof HttpError) &&
+      error.cause === undefined &&
       (status === Status.UNREACHABLE || isRetriable(error.code))
     ) {
       const { commandConfig, profile } = session.target

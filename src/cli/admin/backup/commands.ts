@@ -1,7 +1,7 @@
 /** The definitions of `ottla backup` and its subcommands. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { duration, listed, nonEmpty, once, parseKeep } from '../../flag-values.js'
-import { lazy, type RunTask, registryOption, withConfirmationFlags } from '../definition.js'
+import { lazy, type RunTask, refuseParentFlags, registryOption, withConfirmationFlags } from '../definition.js'
 
 const PARTS = ['groups', 'acls', 'quotas', 'users']
 const PLACE = 'a folder, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
@@ -26,7 +26,7 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
     .addOption(new Option('--no-group', 'do not commit the saved offsets to that group').conflicts('name'))
     .addOption(registryOption())
     .action(run(lazy(async () => (await import('./run.js')).run)))
-    .hook('preSubcommand', refuseOptions)
+    .hook('preSubcommand', refuseParentFlags('making a backup'))
   const subcommand = (name: 'list' | 'verify' | 'prune', about: string) =>
     backup
       .command(name)
@@ -43,15 +43,6 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
   withConfirmationFlags(subcommand('prune', 'delete old backups, and what no other backup needs'))
     .option('--keep <duration>', KEEP)
     .option('--drop-last-copies', 'also delete old backups that have something that the newer ones lack')
-}
-
-/** Refuses flags that the subcommand lacks. Otherwise `ottla backup prune --topics orders` would prune all topics. */
-function refuseOptions(backup: Command, subcommand: Command): void {
-  const own = subcommand.options.map(({ long }) => long)
-  const given = backup.options.find(
-    option => !own.includes(option.long) && backup.getOptionValueSource(option.attributeName()) === 'cli',
-  )
-  if (given) subcommand.error(`error: ${given.long} is for making a backup, not for \`${subcommand.name()}\``)
 }
 
 function parsePart(text: string): string {

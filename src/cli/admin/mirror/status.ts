@@ -1,0 +1,82 @@
+/** `ottla mirror status`: shows what the mirrors have stored in their target. It does not contact the source. */
+import { groupBy, sum } from '../../../base/lists.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import { listMirrors, readMirrorStatus } from '../../../tools/mirror/status.js'
+import type { MirrorStatus, PartitionStatus } from '../../../tools/mirror/types.js'
+import type { AdminSession } from '../session.js'
+import { counted, durationText, instantText, table } from '../table.js'
+
+/** The states that need an operator, each with the end of its error message. */
+const TROUBLES: Partial<Record<MirrorStatus['state'], string>> = {
+  'source unreachable': 'cannot reach its source',
+  'not running': 'is not running',
+  promoting: 'is being promoted; if `ottla mirror promote` was interrupted, run it again',
+}
+
+export async function status(session: AdminSession, options: { readonly name?: string; readonly verbose?: boolean }) {
+  const { client } = session
+  const all: MirrorStatus[] = []
+  for (const name of options.name ? [options.name] : await listMirrors(client))
+    all.push(await readMirrorStatus(client, name))
+  await session.show(all, all.flatMap(one => ['', ...describeStatus(one, options.verbose ?? false)]).slice(1))
+  if (all.length === 0) throw noMirror(session)
+  const troubles = all.flatMap(({ name, state, problems }) => {
+    const trouble = TROUBLES[state] ?? (problems.length > 0 ? `has ${counted(problems.length, 'problem')}` : null)
+    return trouble === null ? [] : `mirror '${name}' ${trouble}`
+  })
+  if (troubles.length > 0) throw new Failure(troubles.join('; '))
+}
+
+export function noMirror({ client }: AdminSession): Failure {
+  return new Failure(`the cluster at ${client.address} shows no mirror to this user. Name the mirror's target with -b`)
+}
+
+export function summarizeStatus({ name, state, partitions, lagRecords, lagMs, problems }: MirrorStatus): string {
+  // Without contact to the source, nobody knows how many records it has got since.
+  const records = `${state in TROUBLES ? 'at least ' : ''}${counted(lagRecords, 'record')}`
+  const lag = [counted(partitions.length, 'partition'), `lag ${records} (${lagText(lagMs)})`]
+  const parts = [
+    state,
+    ...(partitions.length > 0 ? lag : []),
+    ...(problems.length > 0 ? [counted(problems.length, 'problem')] : []),
+  ]
+  return `Mirror '${name}': ${parts.join(', ')}`
+}
+
+function describeStatus(status: MirrorStatus, isVerbose: boolean): string[] {
+  const { source, state, reportedMs, checkpointMs, partitions, problems } = status
+  return [
+    summarizeStatus(status),
+    `Source: ${source}`,
+    `Last checkpoint: ${checkpointMs === null ? 'none' : instantText(checkpointMs)}`,
+    ...(state === 'not running' && reportedMs > 0 ? [`Last report: ${instantText(reportedMs)}`] : []),
+    ...(partitions.length === 0 ? [] : ['', ...(isVerbose ? partitionTable : topicTable)(partitions)]),
+    ...(problems.length === 0 ? [] : ['', ...problems.map(problem => `Problem: ${problem}`)]),
+  ]
+}
+
+function topicTable(partitions: readonly PartitionStatus[]): string[] {
+  return table([...groupBy(partitions, ({ topic }) => topic).values()], {
+    TOPIC: some => some[0]!.topic,
+    PARTITIONS: some => some.length,
+    STOPPED: some => some.filter(({ stopped }) => stopped !== null).length,
+    LAG: some => sum(some.map(({ lagRecords }) => lagRecords)),
+    BEHIND: some => lagText(some.reduce((most, { lagMs }) => Math.max(most, lagMs), 0)),
+  })
+}
+
+function partitionTable(partitions: readonly PartitionStatus[]): string[] {
+  return table(partitions, {
+    TOPIC: one => one.topic,
+    PARTITION: one => one.partition,
+    END: one => one.endOffset,
+    'SOURCE-END': one => one.sourceEndOffset,
+    LAG: one => one.lagRecords,
+    BEHIND: one => lagText(one.lagMs),
+    STOPPED: one => one.stopped,
+  })
+}
+
+function lagText(ms: number): string {
+  return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : durationText(ms)
+}
