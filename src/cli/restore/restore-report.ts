@@ -123,7 +123,8 @@ export function formatCommand({ connectionFlags }: AdminSession, words: readonly
 function describeTopic({ name, saved, replicationFactor, bytes }: PlannedTopic): string {
   const offsets = sum(saved.partitions.map(({ startOffset, endOffset }) => endOffset - startOffset))
   const shape = `${counted(saved.partitions.length, 'partition')} with ${counted(replicationFactor, 'replica')}`
-  return `Topic ${saved.name}${name === saved.name ? '' : ` as ${name}`}: ${shape}, ${counted(offsets, 'offset')}, ${sizeText(bytes)}.`
+  const names = name === saved.name ? name : `${saved.name} as ${name}`
+  return `Topic ${names}: ${shape}, ${counted(offsets, 'offset')}, ${sizeText(bytes)}.`
 }
 
 function toSentence(kind: string, text: string): string {

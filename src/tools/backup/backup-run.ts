@@ -15,7 +15,7 @@ import { IndexWriter } from './index-writer.js'
 import type { Lease } from './lease.js'
 import type { MarkState } from './mark.js'
 import { OBJECT_BYTES, ObjectWriter } from './object-writer.js'
-import { addedTo, savedGroups, savedTopics } from './saved-state.js'
+import { addedTo, reportMirroredCommits, savedGroups, savedTopics } from './saved-state.js'
 import { reportAbsentTopics } from './source/absent-topics.js'
 import { readClusterOptions } from './source/cluster-options.js'
 import { Partitions } from './source/partitions.js'
@@ -104,6 +104,7 @@ export class BackupRun {
     const snapshot = await this.#snapshotter.take()
     const base = start.base === null ? null : previous
     const saved = savedTopics(snapshot, partitions, from.hasUncutCommits, report)
+    reportMirroredCommits(snapshot, partitions, base, from.hasUncutCommits, report)
     const groups = options.without.includes('groups') ? null : savedGroups(snapshot, saved, base, report)
     const groupsAndOptions = await readClusterOptions(client, groups, previous, report)
     const topics = [...saved, ...(await this.#saveSchemas(saved))]

@@ -17,6 +17,9 @@ import type { Partitions } from './source/partitions.js'
 import type { BackupReport } from './source/report.js'
 import type { SourceSnapshot } from './source/snapshot.js'
 
+const MIRRORED_COMMITS =
+  'The last transactions of mirrored topics are not proven to be whole. Back up the source of the mirror for that.'
+
 /**
  * Builds the manifest's topics, marking unreadable partitions as stale. Throws if an unreadable partition may hold part
  * of a committed transaction.
@@ -52,6 +55,23 @@ export function savedTopics(
     })
     return { ...topic, partitions }
   })
+}
+
+/**
+ * Reports transactions in mirrored topics. The proof of a cut relies on the order in which a producer writes to its
+ * partitions, and a mirror does not keep that order. The problem stays in later backups even without new commits,
+ * because the mirror may have stopped between two markers of a transaction.
+ */
+export function reportMirroredCommits(
+  { topics }: SourceSnapshot,
+  { mirrored }: Partitions,
+  base: BackupManifest | null,
+  hasUncutCommits: boolean,
+  report: BackupReport,
+): void {
+  const mayHaveEarlier = hasUncutCommits || base?.problems.includes(MIRRORED_COMMITS)
+  const logs = topics.flatMap(({ name, logs }) => (mirrored.has(name) ? logs : []))
+  if (logs.some(log => log.hasCommits || mayHaveEarlier)) report.problem(MIRRORED_COMMITS)
 }
 
 /**

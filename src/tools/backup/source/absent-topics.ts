@@ -14,7 +14,7 @@ import { isSelected, matches, type TopicSelection } from './selection.js'
 
 /** Reports expected topics that are missing from `saved`. Returns those that the user may not read. */
 export async function reportAbsentTopics(
-  { client, visibleNames, forbidden }: Partitions,
+  { client, visibleNames, forbidden, restoring }: Partitions,
   selection: TopicSelection,
   saved: readonly SavedTopic[],
   previous: readonly string[],
@@ -31,6 +31,7 @@ export async function reportAbsentTopics(
     report.problem(`Topic '${name}' is left out: TOPIC_AUTHORIZATION_FAILED.${hint}`)
   }
   for (const name of lost.filter(one => !refused.includes(one))) report.note(`Topic '${name}' was deleted.`)
+  for (const name of restoring) report.note(`Topic '${name}' is left out, because its restore has not finished.`)
   for (const pattern of selection.topics) {
     if ([...names, ...refused].some(name => matches(pattern, name))) continue
     report.problem(`No topic that can be saved matches '${pattern}'.`)

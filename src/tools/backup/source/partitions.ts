@@ -40,6 +40,10 @@ export class Partitions {
   readonly forbidden = new Set<string>()
   /** An error message for each topic whose options the user may not read. */
   readonly refusedOptions = new Map<string, string>()
+  /** The topics that a mirror has written at some time during this backup. */
+  readonly mirrored = new Set<string>()
+  /** The topics whose restore has not finished. Nobody can read them yet, so they are left out. */
+  readonly restoring = new Set<string>()
   readonly client: Client
   readonly signal: AbortSignal
   readonly #selection: TopicSelection
@@ -87,6 +91,7 @@ export class Partitions {
     const failed = [...this.#metadata.values()].filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
     const missing = [...listed, ...failed].filter(one => {
       const topic = this.#topics.get(one.name!)
+      if (this.restoring.has(one.name!)) return false
       return this.#isSelected(one) && (topic?.id !== idOf(one) || topic.logs.length < one.partitions.length)
     })
     return unique(missing.map(({ name }) => name!))
@@ -215,12 +220,15 @@ export class Partitions {
     await this.refresh([])
     const selected = [...this.#metadata.values()].filter(one => one.partitions.length > 0 && this.#isSelected(one))
     const names = selected.map(({ name }) => name!).filter(needsOptions)
-    const { found, refusals } = await readOptions(this.client, 'topic', names)
+    const { found, refusals, writers } = await readOptions(this.client, 'topic', names)
     for (const name of names) {
       if (found.has(name)) this.refusedOptions.delete(name)
       else this.refusedOptions.set(name, refusals.get(name) ?? `The options of topic '${name}' cannot be read.`)
     }
-    this.#topics = new Map(selected.map(one => [one.name!, this.#topicOf(one, found.get(one.name!))]))
+    this.restoring.clear()
+    for (const [name, { kind }] of writers) (kind === 'restore' ? this.restoring : this.mirrored).add(name)
+    const readable = selected.filter(({ name }) => !this.restoring.has(name!))
+    this.#topics = new Map(readable.map(one => [one.name!, this.#topicOf(one, found.get(one.name!))]))
   }
 
   #isSelected({ name, isInternal }: TopicMetadata): boolean {

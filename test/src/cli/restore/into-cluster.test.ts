@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
 import { startBroker } from '#src/index.js'
+import { CopyAppender } from '#src/kafka-client/copies/copy-appender.js'
+import { createCopy, newCopyWriter, releaseCopies } from '#src/kafka-client/copies/copy-topics.js'
 import { topicNames } from '#src/kafka-client/partitions.js'
 import { framed } from '#src/serde/framing.js'
 import { dataKey, manifestKey } from '#src/tools/backup/format/keys.js'
@@ -234,6 +236,34 @@ test('a restored topic matches its backup, and is saved and restored again like 
   assert.equal(producerIdMax, producer.identity.producerId)
   await using restored = await startBroker({ restore: folder })
   assert.deepEqual(await readCommitted(() => restored.brokers, 'round', 0), ['a'])
+})
+
+test('a backup leaves out unfinished restores and the state of mirrors, and doubts mirrored transactions', async () => {
+  const unfinished = await newBackups()
+  await unfinished.save({ 'copy-half': holding('x') })
+  await unfinished.interrupt(['copy-half'])
+  const writer = newCopyWriter('mirror', 'copy-m', null)
+  const create = (name: string) =>
+    createCopy(client, { name, partitions: 1, replicationFactor: 1, options: new Map() }, writer)
+  await create('__ottla_mirror.copy-m')
+  const place = { topic: 'copy-live', topicId: await create('copy-live'), partition: 0, afterOffset: 0 }
+  const append = (records: Buffer) => new CopyAppender(client, writer).append([{ ...place, records }])
+  const { folder, store } = await newBackups()
+  const backup = `backup ${folder} --topics *copy-* --exclude _schemas`
+  await append(data(0, ['x'], { producer: [1, 0] }))
+  await ok(backup)
+  const { topics, notes } = await readManifest(store, (await findBackup(store, () => true))!)
+  assert.deepEqual(
+    topics.map(({ name, options }) => [name, options]),
+    [['copy-live', {}]],
+  )
+  assert.match(String(notes), /'copy-half' is left out, because its restore has not finished/)
+  await ok(`backup verify ${folder} --against --strict`)
+  await append(marker(1, 'COMMIT', { producer: [1, 0] }))
+  await ok(`backup verify ${folder} --against`)
+  for (const _ of ['with a new commit', 'without one']) await fails(backup, 4, /mirrored topics are not proven/)
+  await releaseCopies(client, ['copy-live'])
+  await ok(backup)
 })
 
 test('only a flag chooses a running cluster, and flags of the other mode are refused', async () => {
