@@ -1,3 +1,4 @@
+import { expectNotHalfRestored, mayBeHalfRestored } from './admin/copy-states.js'
 import { checked } from './failure.js'
 import { EARLIEST, LATEST, listFromLeader } from './leader-requests.js'
 import { nameOf, type TopicPartition, toLeaders } from './partitions.js'
@@ -34,6 +35,8 @@ export async function listOffsets(
   const entries = await toLeaders(transport, distinct, async led => {
     if (led[0]!.leader === null && skipsOffline) return []
     const results = await listFromLeader(transport, led, timestamp, isCommitted)
+    const failed = led.filter((_, at) => mayBeHalfRestored(results[at]!))
+    await expectNotHalfRestored(transport, failed)
     return led.map(nameOf).map((name, at) => [name, checked(results[at]!, name).offset] as const)
   })
   return new Map(entries)

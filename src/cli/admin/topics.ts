@@ -1,9 +1,11 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { sum, unique } from '../../base/lists.js'
 import { calendarAdvice } from '../../config/amounts.js'
+import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import { timeHint } from '../../kafka-client/admin/beyond-end.js'
-import { toPlainValue, topicConfigs } from '../../kafka-client/admin/configs.js'
+import { type ConfigEntry, toPlainValue, topicConfigs } from '../../kafka-client/admin/configs.js'
+import { type CopyState, explainCopy, readCopyStates, toCopyState } from '../../kafka-client/admin/copy-states.js'
 import {
   deletedBy,
   deleteRecords,
@@ -12,6 +14,7 @@ import {
   type Truncation,
 } from '../../kafka-client/admin/delete-records.js'
 import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
+import { mirrorOfTopic, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { tierOptions } from '../../kafka-client/admin/tier-options.js'
 import { totalOfTiers } from '../../kafka-client/admin/tiers.js'
 import {
@@ -41,8 +44,9 @@ import { counted, table } from './table.js'
 import { readTiers, SIZE_COLUMNS, type TierFlags, tieringText, uploadProblems } from './tiering.js'
 
 export async function list(session: AdminSession, options: { readonly internal?: boolean }): Promise<void> {
-  const topics = (await findTopics(session.client, null)).filter(({ isInternal }) => options.internal || !isInternal)
-  const configs = await topicConfigs(session.client, topics, ['min.insync.replicas'])
+  const isListed = ({ name, isInternal }: Topic) => options.internal || !(isInternal || mirrorOfTopic(name) !== null)
+  const topics = (await findTopics(session.client, null)).filter(isListed)
+  const configs = await topicConfigs(session.client, topics, ['min.insync.replicas', COPY_WRITER_OPTION])
   const tiers = await readTiers(session, topics)
   const rows = topics.map(({ name, partitions }) => {
     const parts = partitions.flatMap(partition => tiers.get(nameOf(partition)) ?? [])
@@ -52,6 +56,7 @@ export async function list(session: AdminSession, options: { readonly internal?:
       replicationFactor: partitions[0]?.replicas.length ?? 0,
       health: worstHealth(partitions.map(partition => healthOf(partition, configs))),
       tiers: parts.length > 0 ? totalOfTiers(parts) : undefined,
+      copy: findCopyState(configs.get(name)),
     }
   })
   await session.showTable(rows, {
@@ -59,6 +64,7 @@ export async function list(session: AdminSession, options: { readonly internal?:
     PARTITIONS: row => row.partitions,
     REPLICAS: row => row.replicationFactor,
     HEALTH: row => row.health,
+    ...(rows.some(row => row.copy) && { STATE: row => row.copy?.state ?? 'writable' }),
     ...(tiers.size > 0 && { TIERED: row => (row.tiers ? 'yes' : 'no'), ...SIZE_COLUMNS }),
   })
 }
@@ -77,6 +83,7 @@ export async function describe(
     .map(({ name, id, partitions }) => ({
       topic: name,
       id,
+      copy: findCopyState(configs.get(name)),
       config: Object.fromEntries(
         (configs.get(name) ?? []).filter(({ source }) => source === 'topic').map(one => [one.name, one.value]),
       ),
@@ -90,9 +97,9 @@ export async function describe(
         .filter(({ health }) => !options.unhealthy || health !== 'ok'),
     }))
     .filter(({ partitions }) => partitions.length > 0)
-  const lines = described.flatMap(({ topic, config, partitions }) => [
+  const lines = described.flatMap(({ topic, copy, config, partitions }) => [
     '',
-    `Topic ${topic}`,
+    ...(copy ? [`Topic ${topic} (${copy.state})`, `  ${explainCopy(copy)}`] : [`Topic ${topic}`]),
     ...Object.entries(config).map(([name, value]) => `  ${name}=${value}`),
     ...table(partitions, {
       PARTITION: row => row.partition,
@@ -112,6 +119,10 @@ export async function describe(
   ])
   const nothing = options.unhealthy ? 'All partitions are healthy.' : 'There are no topics.'
   await session.show(described, lines.length > 0 ? lines.slice(1) : [nothing])
+}
+
+function findCopyState(entries: readonly ConfigEntry[] = []): CopyState | undefined {
+  return toCopyState(entries.find(({ name }) => name === COPY_WRITER_OPTION)?.value)
 }
 
 /** Reads the start and end offsets, and returns a lookup by partition. An offset is null if no leader reported it. */
@@ -171,9 +182,23 @@ function expectChangeable(topics: readonly Topic[], { force }: Forceable): void 
   throw new Failure(`topic '${SCHEMAS_TOPIC}' is internal to a schema registry; add --force if none uses it any more`)
 }
 
+/** Refuses to change the state topic of a mirror while other topics need it for their promotion. */
+async function expectNoNeededState(client: Client, topics: readonly Topic[], { force }: Forceable): Promise<void> {
+  const names = new Set(topics.map(({ name }) => name))
+  if (force || topics.every(({ name }) => mirrorOfTopic(name) === null)) return
+  for (const [topic, { mirror }] of await readCopyStates(client, await findTopics(client, null))) {
+    if (mirror === null || names.has(topic) || !names.has(mirrorTopicOf(mirror))) continue
+    throw new Failure(
+      `topic '${mirrorTopicOf(mirror)}' has the state of the mirror ${mirror}, without which '${topic}' cannot be ` +
+        'promoted; first promote the mirror or delete its topics, or add --force',
+    )
+  }
+}
+
 async function changeableTopic(client: Client, name: string, options: Forceable): Promise<Topic> {
   const topics = await getTopics(client, [name])
   expectChangeable(topics, options)
+  await expectNoNeededState(client, topics, options)
   return topics[0]!
 }
 
@@ -262,6 +287,7 @@ export async function remove(
   const topics = await (options.ifExists ? findTopics : getTopics)(client, names)
   if (topics.length === 0) return session.show([], ['There is nothing to delete.'])
   expectChangeable(topics, options)
+  await expectNoNeededState(client, topics, options)
   const rangeOf = await readRanges(session, topics)
   const rows = topics.map(({ name, id, partitions }) => {
     const known = partitions

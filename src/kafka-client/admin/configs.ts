@@ -8,6 +8,7 @@ import { withoutUnit } from '../../config/units.js'
 import type { Client } from '../client.js'
 import { checked, Failure, hasCode, suggestion, usage } from '../failure.js'
 import type { Topic } from '../partitions.js'
+import type { Transport } from '../transport.js'
 
 export interface ConfigEntry {
   readonly name: string
@@ -126,13 +127,13 @@ export async function topicConfigs(client: Client, topics: readonly Topic[], nam
 }
 
 /** Like `topicConfigs`, but also includes options that have their default value. */
-export async function topicValues(client: Client, topics: readonly Pick<Topic, 'name'>[], names: readonly string[]) {
+export async function topicValues(client: Transport, topics: readonly Pick<Topic, 'name'>[], names: readonly string[]) {
   const all = await topicEntries(client, topics, names)
   return new Map(all.map(([topic, entries]) => [topic, new Map(entries.map(({ name, value }) => [name, value]))]))
 }
 
 async function topicEntries(
-  client: Client,
+  client: Transport,
   topics: readonly Pick<Topic, 'name'>[],
   configurationKeys: readonly string[] | null,
 ) {

@@ -73,6 +73,14 @@ export function offsetsOfGroups(survey: Survey, groups: readonly ListedGroup[]):
   )
 }
 
+/** Reads the metadata of a group's committed offsets, in which backups and mirrors store their marks. */
+export async function readOffsetMetadata(survey: Survey, { group, coordinator }: ListedGroup) {
+  const response = await survey.ask(coordinator, OffsetFetch, buildOffsetFetch([group]))
+  const found = response?.groups[0] ?? response
+  if (found === null || !isComplete(survey, [found])) return []
+  return found.topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata))
+}
+
 /** Counts each group's members. Omits a group if its coordinator does not describe it. */
 export async function memberCounts(survey: Survey, groups: readonly ListedGroup[]): Promise<Map<string, number>> {
   const describe = ({ type, coordinator }: ListedGroup, groupIds: readonly string[]) => {

@@ -16,8 +16,10 @@ import { DescribeProducers } from '#protocol/messages/describe-producers.js'
 import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
+import { isForeignProducerId } from '#protocol/records/foreign-producers.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches, unique } from '../../base/lists.js'
+import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
 import { TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { AclResourceType } from '../../metadata/acl/acl-codes.js'
 import { pause } from '../../runtime/node/real-time.js'
@@ -25,6 +27,7 @@ import type { Client, ClusterMetadata } from '../client.js'
 import { checked, Failure, fallback, refusal } from '../failure.js'
 import { byTopic, inOrder, nameOf, type TopicPartition, toLeaders } from '../partitions.js'
 import { findAcls } from './acls.js'
+import { topicValues } from './configs.js'
 import { type FoundTransaction, transactionsOn } from './transactions.js'
 
 /** A transaction as the leader of one partition knows it. */
@@ -84,7 +87,22 @@ export async function judge(client: Client, open: readonly PartitionTransaction[
 }
 
 export async function findHanging(client: Client, partitions: readonly TopicPartition[]): Promise<JudgedTransaction[]> {
-  return (await judge(client, await openTransactions(client, partitions))).filter(({ isHanging }) => isHanging)
+  const open = await withoutCopied(client, await openTransactions(client, partitions))
+  return (await judge(client, open)).filter(({ isHanging }) => isHanging)
+}
+
+/**
+ * Leaves out the transactions that a mirror or a restore is copying. No coordinator of this cluster knows them, but the
+ * copy writer ends them. A foreign producer's transaction is kept only if its topic is known to be a copy no longer.
+ */
+export async function withoutCopied(client: Client, open: readonly PartitionTransaction[]) {
+  const foreign = open.filter(({ producerId }) => isForeignProducerId(producerId))
+  const topics = unique(foreign.map(({ topic }) => topic)).map(name => ({ name }))
+  // Every topic has a cleanup.policy, so that option shows whether the user may read the options.
+  const options = await topicValues(client, topics, [COPY_WRITER_OPTION, 'cleanup.policy'])
+  const isReleased = (topic: string) =>
+    options.get(topic)?.has('cleanup.policy') && !options.get(topic)!.get(COPY_WRITER_OPTION)
+  return open.filter(({ producerId, topic }) => !isForeignProducerId(producerId) || isReleased(topic))
 }
 
 /** Asks the coordinators which of the open transactions are hanging. Omits any that end in the meantime. */

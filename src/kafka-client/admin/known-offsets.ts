@@ -13,8 +13,8 @@ const POLL_MS = 200
 const SILENCE_SHARE = 1 / 3
 
 /**
- * Lists the offsets at each of the timestamps, even in a cluster with failed nodes. Leaderless partitions are left out.
- * Partitions whose leader fails to answer are left out with a warning.
+ * Lists the offsets at each of the timestamps, even in a cluster with failed nodes. Leaderless and half-restored
+ * partitions are left out. Partitions whose leader fails to answer are left out with a warning.
  */
 export async function listKnownOffsets(
   client: Client,
@@ -32,7 +32,7 @@ export async function listKnownOffsets(
     for (const [at, timestamp] of timestamps.entries()) {
       for (const [name, offset] of await survey.offsets(led, timestamp)) found[at]!.set(name, offset)
     }
-    missing = led.filter(one => found.some(offsets => !offsets.has(nameOf(one))))
+    missing = led.filter(one => !survey.halfRestored.has(one.topic) && found.some(offsets => !offsets.has(nameOf(one))))
     return missing.length === 0
   })
   if (missing.length > 0) {

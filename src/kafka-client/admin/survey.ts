@@ -4,13 +4,16 @@ import { allFinished } from '../../base/concurrency.js'
 import { batches } from '../../base/lists.js'
 import { startTimer } from '../../runtime/node/real-time.js'
 import type { Client } from '../client.js'
-import { Failure, hasCode, isOutage, Status } from '../failure.js'
+import { type ApiOutcome, Failure, hasCode, isOutage, Status } from '../failure.js'
 import { listFromLeader } from '../leader-requests.js'
 import type { Offsets } from '../offsets.js'
 import { byLeader, nameOf, type PartitionInfo } from '../partitions.js'
+import { findHalfRestored, mayBeHalfRestored } from './copy-states.js'
 
 const WAIT_MS = 3000
 const PARTITIONS_PER_REQUEST = 2000
+
+type Refused = PartitionInfo & ApiOutcome
 
 /**
  * Reads from a cluster that may have failed nodes. Requests are not retried, and a broker that has timed out once is
@@ -18,6 +21,8 @@ const PARTITIONS_PER_REQUEST = 2000
  */
 export class Survey {
   readonly client: Client
+  /** The topics whose offsets were refused because their restore is unfinished. That is no failure, and no gap. */
+  readonly halfRestored = new Set<string>()
   readonly #waitMs: number
   readonly #gaps = new Set<string>()
   readonly #silent = new Set<number>()
@@ -82,6 +87,7 @@ export class Survey {
   /** Lists the offsets of distinct partitions. Partitions whose leader fails to answer are left out. */
   async offsets(partitions: readonly PartitionInfo[], timestamp: number): Promise<Offsets> {
     const offsets = new Map<string, number>()
+    const refused: Refused[] = []
     const askLeader = async (led: readonly PartitionInfo[]) => {
       const { leader } = led[0]!
       if (leader === null) return this.addGap('Some partitions have no leader.')
@@ -89,11 +95,23 @@ export class Survey {
         const results = await this.#visit(leader, 'ListOffsets', () => listFromLeader(this.client, batch, timestamp))
         for (const [at, { errorCode, offset }] of results?.entries() ?? []) {
           if (errorCode === ErrorCode.NONE) offsets.set(nameOf(batch[at]!), offset)
-          else this.addGap(`Broker ${leader} does not serve some of its partitions.`)
+          else refused.push({ ...batch[at]!, errorCode })
         }
       }
     }
     await allFinished(byLeader(partitions).map(askLeader))
+    await this.#explainRefusals(refused)
     return offsets
+  }
+
+  async #explainRefusals(refused: readonly Refused[]): Promise<void> {
+    const suspects = refused.filter(one => mayBeHalfRestored(one) && !this.halfRestored.has(one.topic))
+    if (suspects.length > 0) {
+      const found = await this.wait(findHalfRestored(this.client, suspects), 'The options of topics are not available.')
+      for (const topic of found ?? []) this.halfRestored.add(topic)
+    }
+    for (const { topic, leader } of refused) {
+      if (!this.halfRestored.has(topic)) this.addGap(`Broker ${leader} does not serve some of its partitions.`)
+    }
   }
 }

@@ -3,10 +3,10 @@
 import { groupBy, unique } from '../../../base/lists.js'
 import { poll } from '../../../base/retry.js'
 import { REMOTE_METADATA_TOPIC } from '../../../config/tiering/tiering-settings.js'
-import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
 import { topicConfigs } from '../../../kafka-client/admin/configs.js'
 import { listGroups, offsetsOfGroups } from '../../../kafka-client/admin/group-list.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
+import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import { healthOf } from '../../../kafka-client/admin/topics.js'
 import { electSurvivors, examineLeaderless, type Leaderless } from '../../../kafka-client/admin/unclean-election.js'
 import type { Client } from '../../../kafka-client/client.js'
@@ -125,9 +125,8 @@ function resultOf(loss: Loss, elected: number): string[] {
   const { topic, partition, end, groups, leader } = loss
   const reset = (group: string) =>
     `ottla groups reset-offsets ${shellWord(group)} --topic ${topic} --partition ${partition} --to ${end}`
-  // Skip the groups of `ottla backup`. They consume nothing; their offsets only show how far a backup has got.
   const advice = groups
-    .filter(({ group }) => backupNameOf(group) === null)
+    .filter(({ group }) => !isToolGroup(group))
     .map(({ group }) => `  So that ${group} skips no new records, stop it and run: ${reset(group)}`)
   return [`Node ${elected} leads ${nameOf(loss)}.`, ...(elected === leader ? advice : [])]
 }

@@ -4,6 +4,7 @@ import {
   mayBeCommitted,
   mayContinue,
   openTransactions,
+  withoutCopied,
   writeAbortMarker,
 } from '../../../kafka-client/admin/hanging-transactions.js'
 import { fenceProducer, subjectOf } from '../../../kafka-client/admin/transactions.js'
@@ -84,6 +85,12 @@ async function abortHanging(session: AdminSession, start: Start): Promise<void> 
 /** Finds the hanging transaction that begins at `start`, or null. Rejects if it is not safe to abort. */
 async function abortable(client: Client, start: Start): Promise<JudgedTransaction | null> {
   const open = (await openTransactions(client, [start])).filter(one => one.startOffset === start.startOffset)
+  if ((await withoutCopied(client, open)).length < open.length) {
+    throw new Failure(
+      'this transaction does not hang: a mirror or a restore is copying it. It ends with the marker from its source, ' +
+        'or when the promotion or the restore completes',
+    )
+  }
   const [judged] = await judge(client, open)
   if (judged === undefined) return null
   const id = judged.known?.transactionalId

@@ -2,9 +2,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ListConfigResources } from '#protocol/messages/list-config-resources.js'
 import { unique } from '../../../base/lists.js'
-import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
 import { listGroups, offsetsOfGroups } from '../../../kafka-client/admin/group-list.js'
 import type { Committed } from '../../../kafka-client/admin/group-offsets.js'
+import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import { checked, hasCode } from '../../../kafka-client/failure.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import type { SavedPartition } from '../format/manifest.js'
@@ -29,7 +29,7 @@ export async function compareGroups(context: Context, pairs: readonly TopicPair[
   )
   const saved = new Map(manifest.groups.map(group => [group.id, group]))
   const all = unique([...saved.keys(), ...(live?.keys() ?? []), ...(await configuredGroups(context))])
-  const ids = all.filter(id => backupNameOf(id) === null)
+  const ids = all.filter(id => !isToolGroup(id))
   const hasOptions = (id: string) => Object.keys(saved.get(id)?.options ?? {}).length > 0
   const options = await readLiveOptions(context, 'group', ids, hasOptions)
   for (const [id, now] of options) {

@@ -5,9 +5,8 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { allFinished, mapConcurrently } from '../../../base/concurrency.js'
 import { batches, groupBy } from '../../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
-import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
 import { buildOffsetFetch, groupOffsets, outcomesOf } from '../../../kafka-client/admin/group-offsets.js'
-import { mirrorOfGroup } from '../../../kafka-client/admin/mirror-marks.js'
+import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import { leaderless } from '../../../kafka-client/partitions.js'
@@ -61,7 +60,7 @@ async function findCoordinators(client: Client) {
 async function readFrom(client: Client, broker: number, groups: Map<string, SavedGroup>, report: BackupReport) {
   const response = await client.toBroker(broker, ListGroups, { statesFilter: [], typesFilter: [] })
   const listed = checked(response, `the groups of broker ${broker}`)
-    .groups.filter(({ groupId }) => backupNameOf(groupId) === null && mirrorOfGroup(groupId) === null)
+    .groups.filter(({ groupId }) => !isToolGroup(groupId))
     .map(({ groupId, groupType }) => ({ id: groupId, type: groupType.toLowerCase() || 'classic' }))
   const keep = async (group: (typeof listed)[number], read: () => SavedOffset[] | Promise<SavedOffset[]>) => {
     try {

@@ -3,8 +3,7 @@ import { OffsetCommitKey, OffsetCommitValue } from '#protocol/internal/group-rec
 import { readRecords } from '#protocol/records/reader.js'
 import { entryOf } from '../../../base/lists.js'
 import { readerOf } from '../../../coordinator/record-codec.js'
-import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
-import { mirrorOfGroup } from '../../../kafka-client/admin/mirror-marks.js'
+import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import type { TxnPart } from '../cut.js'
 import type { SavedGroup, SavedOffset } from '../format/manifest.js'
@@ -59,7 +58,7 @@ export class OffsetCommits {
     // Only key types 0 and 1 are offset commits, and both have the same fields.
     if (keyReader.int16() > OffsetCommitKey.key) return
     const { group, topic, partition } = messageCodec(OffsetCommitKey, 0).read(keyReader)
-    if (backupNameOf(group) !== null || mirrorOfGroup(group) !== null) return
+    if (isToolGroup(group)) return
     const reader = bytes && readerOf(bytes)
     const found = reader && messageCodec(OffsetCommitValue, reader.int16()).read(reader)
     const value = found && {
