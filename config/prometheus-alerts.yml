@@ -254,6 +254,75 @@ groups:
             Run `kubectl describe` and `kubectl logs` for the pods with the label app.kubernetes.io/component=backup.
             If a large first backup is still copying, wait for it. A backup without any topic does not count.
 
+      # The cluster forgets the reports of a mirror after offsets.retention.minutes, so the rule starts from its topics.
+      - alert: OttlaMirrorDown
+        expr: >-
+          max by (job, mirror) (ottla_topic_copy{state="mirrored"} or ottla_mirror_silent_seconds) unless on (job, mirror)
+          (ottla_mirror_silent_seconds < 60 or ottla_topic_copy{state="half-promoted"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            The mirror {{ $labels.mirror }} does not run, or cannot reach {{ $labels.job }}.
+          description: >-
+            Read the log of `ottla mirror`, and start it again before the source deletes records that it has not copied.
+            If the source is lost, run `ottla mirror promote`.
+
+      - alert: OttlaMirrorBehind
+        expr: >-
+          max by (job, mirror) (ottla_mirror_lag_seconds > 60 and ottla_mirror_first_copy == 0 and
+          ottla_mirror_silent_seconds < 60)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The mirror {{ $labels.mirror }} of {{ $labels.job }} is {{ $value | humanizeDuration }} behind its source.
+          description: >-
+            `ottla mirror status` shows the partitions. Check that the source is reachable and has a leader for each
+            partition, and that the network and --throttle allow more than its producers write.
+
+      - alert: OttlaMirrorPartitionsStopped
+        expr: max by (job, mirror) (ottla_mirror_stopped_partitions) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            The mirror {{ $labels.mirror }} of {{ $labels.job }} no longer copies {{ $value }} partitions.
+          description: >-
+            `ottla mirror status` says whether their source has diverged or is deleted. This cluster may have the last
+            copy of their records. Save what you need, then delete the topic here, so that the mirror copies it anew.
+
+      - alert: OttlaMirrorProblems
+        expr: max by (job, mirror) (ottla_mirror_problems > 0 and ottla_mirror_stopped_partitions == 0)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The mirror {{ $labels.mirror }} of {{ $labels.job }} reports {{ $value }} problems.
+          description: >-
+            `ottla mirror status` lists them. Until they are solved, this cluster may lack topics, offsets, schemas or
+            ACLs of the source.
+
+      - alert: OttlaPromotionUnfinished
+        expr: max by (job, mirror) (ottla_topic_copy{state="half-promoted"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            The promotion of the mirror {{ $labels.mirror }} of {{ $labels.job }} is unfinished, so producers are refused.
+          description: >-
+            Repeat `ottla mirror promote`. It continues where it was interrupted.
+
+      - alert: OttlaRestoreUnfinished
+        expr: max by (job, topic) (ottla_topic_copy{state="half-restored"})
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The restore of {{ $labels.topic }} in {{ $labels.job }} is unfinished, so nobody can read or write it.
+          description: >-
+            If `ottla restore` still runs, wait for it. Otherwise repeat the same command, or delete the topic.
+
       - alert: OttlaProduceFailures
         expr: >-
           rate(kafka_server_brokertopicmetrics_failedproducerequests_total{topic=""}[5m]) /
@@ -267,10 +336,13 @@ groups:
             The dashboard shows the topics, and the producers get the reason. For large batches, raise
             max.message.bytes. Compacted topics need keys. For NOT_ENOUGH_REPLICAS, start the missing brokers.
 
+      # In a mirrored topic, a group without members only follows the offsets that it has in the source.
       - alert: OttlaConsumerGroupBehind
         expr: >-
           max by (job, consumergroup, topic) (kafka_consumergroup_lag_sum > 1000 and
-          delta(kafka_consumergroup_lag_sum[10m]) >= 0)
+          delta(kafka_consumergroup_lag_sum[10m]) >= 0 unless
+          (kafka_consumergroup_lag_sum and on (job, topic) ottla_topic_copy
+          and on (job, consumergroup) kafka_consumergroup_members == 0))
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -172,6 +172,24 @@ export const METRICS = {
     'backup',
   ),
 
+  // Metrics of mirrors and restores
+  ottla_topic_copy: metric(
+    '1 for a topic that is mirrored, half-promoted or half-restored.',
+    'topic',
+    'state',
+    'mirror',
+  ),
+  ottla_mirror_lag_seconds: metric(
+    'Age of the state of the source that this cluster has. It grows if the mirror stops.',
+    'mirror',
+  ),
+  ottla_mirror_lag_records: metric('Offsets that this cluster lacked at the last contact with the source.', 'mirror'),
+  ottla_mirror_silent_seconds: metric('Time since the last report. A running mirror reports every second.', 'mirror'),
+  ottla_mirror_first_copy: metric('1 until the mirror has caught up for the first time.', 'mirror'),
+  ottla_mirror_partitions: metric('Partitions of the mirror.', 'mirror'),
+  ottla_mirror_stopped_partitions: metric('Partitions whose source has diverged or is deleted.', 'mirror'),
+  ottla_mirror_problems: metric('Problems that the status of the mirror lists.', 'mirror'),
+
   // Request metrics
   kafka_network_requestmetrics_requests_total: metric(
     'Requests of an API. FetchConsumer and FetchFollower are parts of Fetch.',

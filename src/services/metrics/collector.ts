@@ -6,6 +6,7 @@ import type { ClientSeries } from '../../telemetry/pushed-metrics.js'
 import { reportBackups } from './backup-metrics.js'
 import { METRICS, type MetricName, type ReportSeries, type Scrape, type SeriesTarget, toLabel } from './catalog.js'
 import { reportController } from './controller-metrics.js'
+import { reportCopies, reportMirrors } from './copy-metrics.js'
 import { EventLoopDelay } from './event-loop.js'
 import { consumedTopics, reportGroups, reportLag, wantHighWatermarks } from './group-metrics.js'
 import { HighWatermarks, WAIT_MS_MAX } from './high-watermarks.js'
@@ -18,7 +19,7 @@ import { SharePositions } from './share-positions.js'
 /** The maximum number of per-topic or per-group series that one metric may have. */
 export const SERIES_MAX = 50_000
 /** The labels that contain user-chosen names. */
-const NAMES = ['topic', 'consumergroup', 'backup']
+const NAMES = ['topic', 'consumergroup', 'backup', 'mirror']
 /** After this much work on metrics, the collector pauses so that the node can handle requests. */
 const SLICE_MS: Millis = 3
 /** Quantiles are computed over the current and the previous period of this length. */
@@ -61,7 +62,7 @@ export class Collector {
     this.#eventLoop.times.beginPeriod()
   }
 
-  /** Reports all metrics. Without `showsNames`, it omits series that name a topic, group, backup or client. */
+  /** Reports all metrics. Without `showsNames`, it omits series that have one of the `NAMES`, or name a client. */
   async collect(target: SeriesTarget, showsNames: boolean): Promise<void> {
     const counts = new Map<MetricName, number>()
     let omitted = 0
@@ -98,6 +99,7 @@ export class Collector {
     reportNode(parts, report)
     await run(requests.report(report))
     await run(reportController(parts, report))
+    if (parts.controller !== null) await run(reportCopies(parts.image().configs, report))
     if (parts.broker === null) return
     const { replicas, groups } = parts.broker
     await run(reportReplicas(replicas, parts.image, report))
@@ -118,6 +120,7 @@ export class Collector {
     await pauseUntil(clock, deadline, Promise.all(shares.answers))
     await run(reportLag(consumedTopics(groups.machines(), shares.topics), ends, report))
     await run(reportBackups(groups.machines(), ends, report))
+    await run(reportMirrors(groups.machines(), clock.wallTime(), report))
   }
 }
 

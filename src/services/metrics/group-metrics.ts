@@ -1,6 +1,6 @@
 import type { GroupMachine } from '../../coordinator/group/group-machine.js'
 import type { Group } from '../../coordinator/group/group-types.js'
-import { backupNameOf } from '../../kafka-client/admin/backup-groups.js'
+import { isToolGroup } from '../../kafka-client/admin/tool-groups.js'
 import { type ReportSeries, type Scrape, toLabel } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
 
@@ -62,11 +62,11 @@ export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighW
   }
 }
 
-/** Reports consumer lag. The groups of backups are left out, because they have their own metrics and alerts. */
+/** Reports consumer lag. The groups of backups and mirrors are left out, because they have their own metrics. */
 export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks, report: ReportSeries): Scrape {
   let unknown = 0
   for (const { group, topic, partitions } of topics) {
-    if (backupNameOf(group) !== null) continue
+    if (isToolGroup(group)) continue
     let sum: number | null = null
     for (const [partition, position] of partitions) {
       yield

@@ -6,7 +6,7 @@ import type { Client } from '../../kafka-client/client.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import type { Millis } from '../../runtime/ports.js'
 import { abridged, counted } from '../../runtime/text.js'
-import { CheckSkipped, type Examined, type Finding, firstFew, newWarning } from './finding.js'
+import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newWarning } from './finding.js'
 
 /** Reports overdue backups. Having no backup is not a finding, because many clusters need none. */
 export async function examineBackups(client: Client, nowMs: Millis): Promise<Examined> {
@@ -29,9 +29,4 @@ function oldBackup({ name, destination, ageMs }: RecordedBackup): Finding {
       'Find out why the job that runs ottla backup has stopped or fails. This warning ends by itself after ' +
       `offsets.retention.minutes. If the backup is no longer needed, run: ottla groups delete ${shellWord(backupGroupOf(name))}`,
   })
-}
-
-function ageText(ageMs: Millis): string {
-  const minutes = Math.floor(ageMs / 60_000)
-  return minutes < 120 ? counted(minutes, 'minute') : counted(Math.floor(minutes / 60), 'hour')
 }

@@ -19,6 +19,7 @@ import { brokerOptionFindings } from './broker-options.js'
 import { CLIENT_ID, type ExaminedClient, type Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
 import { type BrokerLink, connect } from './connect.js'
+import { examineCopies } from './copies.js'
 import { diskFindings } from './disks.js'
 import { type CheckResult, CheckSkipped, type DoctorReport, type Examined, type Finding, newError } from './finding.js'
 import { protocolOf } from './handshake.js'
@@ -69,6 +70,7 @@ export async function examine(
     transactions: () => examination.transactions(),
     tiering: () => examination.tiering(),
     backups: () => examination.backups(),
+    copies: () => examination.copies(),
   }
   const checks: CheckResult[] = []
   const findings: Finding[] = []
@@ -254,6 +256,10 @@ class Examination {
 
   backups(): Promise<string> {
     return this.#examineWith(client => examineBackups(client, this.#visit.wallTime()))
+  }
+
+  copies(): Promise<string> {
+    return this.#examineWith(client => examineCopies(client, this.#visit.wallTime()))
   }
 
   async #examineWith(check: (client: Client) => Promise<Examined>): Promise<string> {

@@ -1,3 +1,5 @@
+import { counted } from '../../runtime/text.js'
+
 /** The ids of all findings. Users' scripts rely on them, and docs/operate/doctor.md explains each. */
 export const FINDING_IDS = [
   'unknown-host',
@@ -45,6 +47,12 @@ export const FINDING_IDS = [
   'local-retention',
   'remote-metadata',
   'backup-old',
+  'mirror-silent',
+  'mirror-behind',
+  'mirror-partitions-stopped',
+  'mirror-problems',
+  'unfinished-promotion',
+  'unfinished-restore',
   'other-history',
   'no-controller',
   'voter-behind',
@@ -109,4 +117,10 @@ const NAMES_SHOWN_MAX = 5
 /** Truncates a list to the number of items that a message shows. */
 export function firstFew<T>(items: readonly T[]): T[] {
   return items.slice(0, NAMES_SHOWN_MAX)
+}
+
+export function ageText(ageMs: number): string {
+  const minutes = Math.floor(ageMs / 60_000)
+  if (minutes === 0) return counted(Math.floor(ageMs / 1000), 'second')
+  return minutes < 120 ? counted(minutes, 'minute') : counted(Math.floor(minutes / 60), 'hour')
 }

@@ -8,9 +8,13 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { Fetch } from '#protocol/messages/fetch.js'
+import type { MirrorMark } from '#src/kafka-client/admin/mirror-marks.js'
+import { claimCopies, newCopyWriter, releaseCopies } from '#src/kafka-client/copies/copy-topics.js'
+import { commandsFor } from '../../src/cli/admin/run.js'
 import { batchOf, commit, produce } from '../../src/services/metrics/requests.js'
 import { scrape } from '../../src/services/metrics/scrape.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { stageStandby } from '../../support/standby.js'
 import { breakStore, fillSegment, fillUntilRemote, markAt, TIERED } from '../../support/tiered-topic.js'
 import { eventually } from '../../support/wait.js'
 import { runOrThrow } from '../process.js'
@@ -37,6 +41,7 @@ export async function alertChecks(context: SuiteContext, setup: Setup): Promise<
     expect('unused groups fill the memory', manyGroups),
     expect('the object store cannot be used', brokenStore),
     expect('a backup stops running', oldBackup),
+    expect('a mirror stops, lags and has problems, and its promotion is interrupted', troubledMirror),
   ])
   await Promise.all([expect('a disk is too small', fullDisk), expect('a node gets little CPU time', starvedNode)])
   await expect('a disk does not answer', stalledDirectory)
@@ -108,6 +113,25 @@ async function oldBackup({ prometheus, nodes: [one] }: Setup): Promise<void> {
     () => complete(Date.now() - 27 * 3_600_000),
     () => complete(Date.now()),
   )
+}
+
+async function troubledMirror({ prometheus, nodes: [one] }: Setup): Promise<void> {
+  using standby = await stageStandby(one.address)
+  const report = (changes: Partial<MirrorMark> = {}) => standby.report(Date.now() + 3_600_000, changes)
+  const expect = (alerts: string[], changes: Partial<MirrorMark>) =>
+    prometheus.expectAlerts(alerts, () => report(changes), report)
+  const past = Date.now() - 120_000
+  await report()
+  await expect(['OttlaMirrorDown'], { reportedMs: past })
+  await expect(['OttlaMirrorBehind', 'OttlaMirrorProblems'], { currentMs: past, problems: 1 })
+  await expect(['OttlaMirrorPartitionsStopped'], { stoppedPartitions: 1, problems: 1 })
+  const topics = ['mirrored', '__ottla_mirror.east']
+  await prometheus.expectAlerts(
+    ['OttlaPromotionUnfinished'],
+    () => claimCopies(standby.client, topics, newCopyWriter('promotion', 'east', standby.writer)),
+    () => releaseCopies(standby.client, topics),
+  )
+  await commandsFor({ bootstrapServers: one.address }).ok(`topics delete ${topics.join(' ')} --yes`)
 }
 
 function fullDisk({ prometheus, disk }: Setup): Promise<void> {

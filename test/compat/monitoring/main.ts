@@ -4,8 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { SmallDisk } from '../../chaos/small-disk.js'
+import { commandsFor } from '../../src/cli/admin/run.js'
 import { batchOf, commit, produce } from '../../src/services/metrics/requests.js'
 import { freePort } from '../../support/spawned-broker.js'
+import { stageStandby } from '../../support/standby.js'
 import { markAt, TIERED } from '../../support/tiered-topic.js'
 import { logDirectory, succeeds, systemPackages } from '../cache.js'
 import { PrintedResults } from '../printed-results.js'
@@ -85,7 +87,10 @@ async function runChecks(context: SuiteContext, setup: Setup): Promise<void> {
     assert.match(lag!.metric.consumergroup!, /^jobs"\}\\n\\ü~\w+$/)
     await one.createTopic('archive', [[1]], TIERED)
     await commit(one.address, 'ottla-backup.nightly', 'orders', [3], markAt(Date.now()))
+    using standby = await stageStandby(one.address)
+    await standby.report(Date.now())
     await checkDashboard(prometheus)
+    await commandsFor({ bootstrapServers: one.address }).ok('topics delete mirrored __ottla_mirror.east --yes')
   })
   let replayed: readonly string[] = []
   await check(context, 'alerts that take hours fire in time, and only then', async () => {

@@ -25,6 +25,8 @@ const overdueOn = (node: string) => `ottla_backup_overdue_timestamp_seconds{job=
 const setAside = (kind: string) => `ottla_set_aside_bytes{job="ottla",instance="a",directory="/data",kind="${kind}"}`
 const expectedOn = (node: string) => `ottla_backup_expected_interval_seconds{job="ottla",instance="${node}"}`
 const COMPLETED = 'ottla_backup_completed_timestamp_seconds{job="ottla",instance="one",backup="b"}'
+const copy = (state: string) => `ottla_topic_copy{job="ottla",instance="a",topic="t",state="${state}",mirror="m"}`
+const mirror = (metric: string) => `ottla_mirror_${metric}{job="ottla",instance="b",mirror="m"}`
 const MISSING = 'OttlaScheduledBackupMissing'
 const FILLS = 'OttlaUploadBacklogFillsDisk'
 
@@ -112,6 +114,46 @@ const STORIES: readonly Story[] = [
     interval: '1h',
     series: { [expectedOn('one')]: '86400x30', [COMPLETED]: '0x30' },
     fires: { '25h': false, '29h': true },
+  },
+  {
+    name: 'a mirror dies, the cluster forgets its mark, and it is promoted',
+    alert: 'OttlaMirrorDown',
+    interval: '1m',
+    series: {
+      [mirror('silent_seconds')]: '1x10 60+60x10',
+      [copy('mirrored')]: '1x50 stale',
+      [copy('half-promoted')]: '_x45 1x5 stale',
+    },
+    fires: { '10m': false, '15m': true, '40m': true, '48m': false, '60m': false },
+  },
+  {
+    name: 'the first copy takes half an hour, and later the mirror falls behind and dies',
+    alert: 'OttlaMirrorBehind',
+    interval: '1m',
+    series: {
+      [mirror('lag_seconds')]: '0+60x30 1x10 60+60x30',
+      [mirror('first_copy')]: '1x30 0x41',
+      [mirror('silent_seconds')]: '1x60 60+60x11',
+    },
+    fires: { '29m': false, '40m': false, '55m': true, '70m': false },
+  },
+  {
+    name: 'a restore is forgotten for ten hours',
+    alert: 'OttlaRestoreUnfinished',
+    interval: '5m',
+    series: { [copy('half-restored')]: '1x120' },
+    fires: { '5h': false, '7h': true, '11h': false },
+  },
+  {
+    name: 'a group lags in a mirrored topic: without members, with one, without, and after the promotion',
+    alert: 'OttlaConsumerGroupBehind',
+    interval: '1m',
+    series: {
+      'kafka_consumergroup_lag_sum{job="ottla",instance="b",consumergroup="g",topic="t"}': '5000x90',
+      'kafka_consumergroup_members{job="ottla",instance="b",consumergroup="g"}': '0x20 1x20 0x50',
+      [copy('mirrored')]: '1x60',
+    },
+    fires: { '20m': false, '40m': true, '60m': false, '85m': true },
   },
 ]
 

@@ -15,6 +15,7 @@ import {
   useData,
 } from '../../ui/index.js'
 import { ActivityCharts, GROUP_COLUMNS, RATE, SIZE, TOPIC } from '../topics/activity.js'
+import { Mirrors } from './mirrors.js'
 import { Checks, Findings } from './report.js'
 import { Backups, TieredStorage } from './storage.js'
 
@@ -53,6 +54,7 @@ function Activity(overview: Overview) {
         <Stat label="Groups" value={formatNumber(overview.groups)} />
         <Stat label={overview.tiers ? 'Local size' : 'Size'} value={formatBytes(overview.bytes)} />
       </Stats>
+      <Mirrors {...overview} />
       <ActivityCharts history={overview.history} />
       <div class="columns">
         <Card title="Busiest topics">

@@ -1,6 +1,7 @@
 /** The table columns and charts that the topic pages share with the health page. */
 import type { HistoryPoint, TopicGroup, TopicRow } from '#src/services/console/api/topics/types.js'
 import { Badge, Card, Chart, type Column, formatBytes, formatRate, links, type Tone } from '../../ui/index.js'
+import { CopyBadge } from './copy.js'
 
 type Health = TopicRow['health']
 
@@ -25,7 +26,11 @@ export const TOPIC: Column<TopicRow> = {
   title: 'Topic',
   hasNames: true,
   value: row => row.name,
-  cell: row => <a href={links.topic(row.name)}>{row.name}</a>,
+  cell: row => (
+    <>
+      <a href={links.topic(row.name)}>{row.name}</a> {row.copy && <CopyBadge {...row.copy} />}
+    </>
+  ),
 }
 
 export const SIZE: Column<{ bytes: number | null }> = {

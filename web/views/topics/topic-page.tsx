@@ -21,6 +21,7 @@ import {
   useData,
 } from '../../ui/index.js'
 import { ActivityCharts, GROUP_COLUMNS, HEALTH, HealthBadge, SIZE } from './activity.js'
+import { CopyNotice } from './copy.js'
 import { DeleteDialog, EmptyDialog, PartitionsDialog } from './dialogs.js'
 import { Settings } from './settings.js'
 import { REMOTE, TIER_OFFSETS, TierDialog, TierFailure, TierStats } from './tiers.js'
@@ -33,17 +34,21 @@ export function TopicPage({ name }: { name: string }) {
   const { data } = detail
   const actions = data && !data.topic.isInternal && (
     <>
-      <Button writes onClick={() => setDialog(<PartitionsDialog detail={data} onClose={close} />)}>
-        Add partitions
-      </Button>
+      {!data.topic.copy && (
+        <Button writes onClick={() => setDialog(<PartitionsDialog detail={data} onClose={close} />)}>
+          Add partitions
+        </Button>
+      )}
       {!data.topic.tiers && (
         <Button writes onClick={() => setDialog(<TierDialog detail={data} onClose={close} />)}>
           Turn on tiering
         </Button>
       )}
-      <Button writes onClick={() => setDialog(<EmptyDialog detail={data} onClose={close} />)}>
-        Empty topic
-      </Button>
+      {!data.topic.copy && (
+        <Button writes onClick={() => setDialog(<EmptyDialog detail={data} onClose={close} />)}>
+          Empty topic
+        </Button>
+      )}
       <Button writes kind="danger" onClick={() => setDialog(<DeleteDialog detail={data} onClose={close} />)}>
         Delete topic
       </Button>
@@ -66,6 +71,7 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
   return (
     <>
       <Gaps gaps={gaps} />
+      {topic.copy && <CopyNotice {...topic.copy} />}
       {topic.tiers && <TierFailure {...topic.tiers} />}
       <Stats>
         <Stat label="Messages" value={formatNumber(topic.messages)} />

@@ -19,6 +19,7 @@ export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {
       ['Transactions'],
       ['Tiering', 'Passed', 'off'],
       ['Backups', 'Passed', /^none is recorded/],
+      ['Copies', 'Passed', /^no mirror/],
     ])
     await tab.see('Brokers online')
     await tab.audit('health')

@@ -14,7 +14,7 @@ import { scrape } from './scrape.js'
 const options = { 'http.listener': 0 }
 const TRAFFIC = 'kafka_server_brokertopicmetrics'
 
-test('a node without a store and backups reports every other metric, counts traffic exactly, and keeps the totals of a deleted topic', async t => {
+test('a node without a store, backups and copies reports every other metric, counts traffic exactly, and keeps the totals of a deleted topic', async t => {
   const broker = await startBroker({ options, topics: { orders: { config: { 'max.message.bytes': 1000 } } } })
   t.after(() => broker.close())
   const address = broker.bootstrapServers
@@ -43,7 +43,7 @@ test('a node without a store and backups reports every other metric, counts traf
   assert.ok(series.get('kafka_network_requestmetrics_totaltimems{request="Produce",quantile="0.99"}')! > 0)
   const names = Object.keys(METRICS)
     .filter(name => process.platform === 'linux' || !name.endsWith('_fds'))
-    .filter(name => !/remote|upload|backup/.test(name))
+    .filter(name => !/remote|upload|backup|mirror|topic_copy/.test(name))
   assert.deepEqual(new Set([...series.keys()].map(key => key.split('{')[0])), new Set(names))
 
   await askAddress(address, DeleteTopics, { topicNames: ['orders'], timeoutMs: 60_000 }, 5)

@@ -12,7 +12,7 @@ test('a missing backup is a note, and an old one a warning', async context => {
   const expectHealthy = async (detail: RegExp) => {
     const report = await diagnose(address)
     expectFindings(report)
-    assert.match(report.checks.at(-1)!.detail, detail)
+    assert.match(report.checks.find(({ name }) => name === 'backups')!.detail, detail)
   }
   await commit(address, 'ottla-backup.foreign', 'orders', [0], 'no mark')
   await expectHealthy(/^none is recorded/)

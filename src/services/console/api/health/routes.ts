@@ -42,7 +42,7 @@ async function runDoctor({ settings, signal }: ConsoleContext): Promise<Report> 
 }
 
 async function readOverview(context: ConsoleContext): Promise<Overview> {
-  const { topics, rows, groups, backups, history, gaps } = await watchesOf(context).read(null)
+  const { topics, rows, groups, backups, mirrors, history, gaps } = await watchesOf(context).read(null)
   const own = rows.filter(({ isInternal }) => !isInternal)
   const partitions = topics.flatMap(topic => (topic.isInternal ? [] : topic.partitions))
   const largestFirst = sortedBy(own, ({ bytes }) => -(bytes ?? 0))
@@ -60,6 +60,7 @@ async function readOverview(context: ConsoleContext): Promise<Overview> {
     slowestGroups: sortedBy(lagging, ({ lag }) => -lag!).slice(0, RANKED_MAX),
     tiers: tiered.length === 0 ? null : { ...totalOfTiers(tiered), topics: tiered.length },
     backups,
+    mirrors,
     gaps,
   }
 }

@@ -1,9 +1,10 @@
 import type { RecordedBackup } from '../../../../kafka-client/admin/recorded-backups.js'
+import type { RecordedMirror } from '../../../../kafka-client/admin/recorded-mirrors.js'
 import type { HistoryPoint, TierTotals, TopicGroup, TopicRow } from '../topics/types.js'
 
 export type { CheckResult as Check, DoctorReport as Report, Finding } from '../../../../tools/doctor/finding.js'
 
-export type { RecordedBackup }
+export type { RecordedBackup, RecordedMirror }
 
 /** Totals for the health page. They cover only what the user may see, and exclude internal topics. */
 export interface Overview {
@@ -19,5 +20,6 @@ export interface Overview {
   /** Null if no topic is tiered. */
   readonly tiers: (TierTotals & { readonly topics: number }) | null
   readonly backups: readonly RecordedBackup[]
+  readonly mirrors: readonly RecordedMirror[]
   readonly gaps: readonly string[]
 }

@@ -3,6 +3,7 @@ import { loadCompression } from '#protocol/records/compression/compression.js'
 import { allFinished } from '../../../../base/concurrency.js'
 import { HttpError } from '../../../../base/http.js'
 import { Deadline, Retry, type RetryPolicy } from '../../../../base/retry.js'
+import { expectNotHalfRestored, mayBeHalfRestored } from '../../../../kafka-client/admin/copy-states.js'
 import { checked, hasCode, isTemporary, refusal } from '../../../../kafka-client/failure.js'
 import {
   EARLIEST,
@@ -84,6 +85,8 @@ export class BrowsedTopic {
         list(LATEST),
         ...(timeMs === undefined ? [] : [list(timeMs)]),
       ])
+      const failed = led.filter((_, at) => mayBeHalfRestored(lists[0]![at]!))
+      await expectNotHalfRestored(this.#client, failed)
       for (const [at, { partition }] of led.entries()) {
         try {
           const [start = 0, stable = 0, end = 0, atTime = -1] = lists.map(

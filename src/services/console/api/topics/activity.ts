@@ -75,7 +75,7 @@ export function computeActivity(
   return { ...sample, rows, history: [...older, point] }
 }
 
-function rowOf({ name, isInternal, partitions, groups }: SampledTopic, rate: number | null): TopicRow {
+function rowOf({ name, isInternal, partitions, groups, copy }: SampledTopic, rate: number | null): TopicRow {
   const tiers = partitions.flatMap(partition => partition.tiers ?? [])
   return {
     name,
@@ -88,6 +88,7 @@ function rowOf({ name, isInternal, partitions, groups }: SampledTopic, rate: num
     rate,
     lag: highest(groups.map(({ lag }) => lag)),
     ...(tiers.length > 0 && { tiers: totalOfTiers(tiers) }),
+    ...(copy && { copy }),
   }
 }
 

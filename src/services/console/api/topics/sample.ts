@@ -1,14 +1,17 @@
 /** Reads offsets, sizes and lag of topics, with a few requests for each broker. */
 import { groupBy } from '../../../../base/lists.js'
 import { REMOTE_METADATA_TOPIC } from '../../../../config/tiering/tiering-settings.js'
-import { backupNameOf } from '../../../../kafka-client/admin/backup-groups.js'
 import { topicConfigs } from '../../../../kafka-client/admin/configs.js'
+import { type CopyState, readCopyStates } from '../../../../kafka-client/admin/copy-states.js'
 import { groupLags } from '../../../../kafka-client/admin/group-list.js'
 import { leaderLogs } from '../../../../kafka-client/admin/leader-logs.js'
+import { mirrorOfTopic } from '../../../../kafka-client/admin/mirror-marks.js'
 import { type RecordedBackup, recordedBackups } from '../../../../kafka-client/admin/recorded-backups.js'
+import { type RecordedMirror, recordedMirrors } from '../../../../kafka-client/admin/recorded-mirrors.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import { tieredTopics } from '../../../../kafka-client/admin/tier-options.js'
 import { surveyTiers } from '../../../../kafka-client/admin/tiers.js'
+import { isToolGroup } from '../../../../kafka-client/admin/tool-groups.js'
 import { healthOf } from '../../../../kafka-client/admin/topics.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { EARLIEST, LATEST } from '../../../../kafka-client/offsets.js'
@@ -17,21 +20,23 @@ import { wallTime } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
 import type { PartitionRow, TopicGroup } from './types.js'
 
-/** With more topics than this, skip looking up which are tiered, unless there are signs of tiered storage. */
+/** With more topics than this, skip looking up which are tiered or copies, unless there are signs of them. */
 const FEW_TOPICS = 500
 
 export interface SampledTopic extends Omit<Topic, 'partitions'> {
   readonly partitions: readonly PartitionRow[]
   readonly groups: readonly TopicGroup[]
+  readonly copy?: CopyState | undefined
 }
 
 export interface Sample {
   /** When the end offsets were requested. */
   readonly time: Millis
   readonly topics: readonly SampledTopic[]
-  /** All groups of the cluster except those of backups, each with its lag in these topics. */
+  /** All groups of the cluster except those of backups and mirrors, each with its lag in these topics. */
   readonly groups: readonly TopicGroup[]
   readonly backups: readonly RecordedBackup[]
+  readonly mirrors: readonly RecordedMirror[]
   readonly gaps: readonly string[]
 }
 
@@ -54,9 +59,14 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
     logs,
   )
   const listed = await groupLags(survey, ends)
-  // Omit the groups that record backup progress. Their lag grows between backups, and would mask real consumer lag.
-  const groups = listed.filter(({ group }) => backupNameOf(group) === null)
+  const groups = listed.filter(({ group }) => !isToolGroup(group))
   const backups = await recordedBackups(survey, listed, time)
+  const mayHaveCopies =
+    topics.length <= FEW_TOPICS ||
+    survey.halfRestored.size > 0 ||
+    topics.some(({ name }) => mirrorOfTopic(name) !== null)
+  const copies = await readCopyStates(client, mayHaveCopies ? topics : [])
+  const mirrors = await recordedMirrors(survey, listed, copies, wallTime())
   const weakened = topics.filter(({ partitions }) => partitions.some(one => one.isr.length < one.replicas.length))
   const configs = await topicConfigs(client, weakened, ['min.insync.replicas'])
   const lags = groups.flatMap(({ group, state, topics: read }) => read.map(one => ({ group, state, ...one })))
@@ -74,9 +84,11 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
       ...topic,
       partitions: topic.partitions.map(rowOf),
       groups: groupsByTopic.get(topic.name)?.map(groupRowOf) ?? [],
+      copy: copies.get(topic.name),
     })),
     groups: groups.map(groupRowOf),
     backups,
+    mirrors,
     gaps: survey.gaps,
   }
 }

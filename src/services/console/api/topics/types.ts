@@ -1,10 +1,11 @@
 /** In all of these types, null stands for a number that is unknown. */
 
+import type { CopyState } from '../../../../kafka-client/admin/copy-states.js'
 import type { RetentionLimits } from '../../../../kafka-client/admin/tier-options.js'
 import type { Tiers, TierTotals } from '../../../../kafka-client/admin/tiers.js'
 import type { ReplicationHealth } from '../../../../kafka-client/admin/topics.js'
 
-export type { RetentionLimits as Retention, TierTotals }
+export type { CopyState, RetentionLimits as Retention, TierTotals }
 
 export interface TopicRow {
   readonly name: string
@@ -22,6 +23,8 @@ export interface TopicRow {
   readonly lag: number | null
   /** The totals of tiered storage. Absent unless the topic is tiered. */
   readonly tiers?: TierTotals
+  /** Absent unless a mirror or a restore writes the topic. */
+  readonly copy?: CopyState
 }
 
 export interface PartitionRow {

@@ -1,5 +1,6 @@
 import { HttpError } from '../../../../base/http.js'
 import { Pace } from '../../../../base/pace.js'
+import { mirrorOfTopic } from '../../../../kafka-client/admin/mirror-marks.js'
 import { SCHEMAS_TOPIC } from '../../../../kafka-client/admin/topics.js'
 import { findTopics, type Topic } from '../../../../kafka-client/partitions.js'
 import { now, soon, startTimer } from '../../../../runtime/node/real-time.js'
@@ -24,12 +25,13 @@ export function watchesOf(context: ConsoleContext): Watches {
   return byUser.get(context)!
 }
 
-/** Finds one topic, or all if `name` is null. Marks the registry's topic as internal, to protect it from changes. */
+/** Finds one topic, or all if `name` is null. Protects the state of the registry and of mirrors as internal. */
 export async function topicsNamed({ client, node }: ConsoleContext, name: string | null): Promise<Topic[]> {
   const topics = await findTopics(client, name === null ? null : [name])
   if (name !== null && topics.length === 0) throw new HttpError(404, `The topic ${name} does not exist.`)
   const schemasTopic = node?.parts?.config().get('registry.topic') ?? SCHEMAS_TOPIC
-  return topics.map(topic => (topic.name === schemasTopic ? { ...topic, isInternal: true } : topic))
+  const isProtected = (topic: Topic) => topic.name === schemasTopic || mirrorOfTopic(topic.name) !== null
+  return topics.map(topic => (isProtected(topic) ? { ...topic, isInternal: true } : topic))
 }
 
 class Watches {

@@ -1,0 +1,48 @@
+import type { Overview, RecordedMirror } from '#src/services/console/api/health/types.js'
+import { Badge, Card, type Column, formatCount, formatDuration, NONE, Table, type Tone } from '../../ui/index.js'
+
+const STATES: Record<RecordedMirror['state'], { readonly label: string; readonly tone: Tone }> = {
+  following: { label: 'Following', tone: 'good' },
+  'first copy': { label: 'First copy', tone: 'info' },
+  lagging: { label: 'Lagging', tone: 'warning' },
+  promoting: { label: 'Promoting', tone: 'warning' },
+  'not running': { label: 'Not running', tone: 'bad' },
+  unknown: { label: 'Unknown', tone: 'neutral' },
+}
+
+const COLUMNS: readonly Column<RecordedMirror>[] = [
+  { title: 'Mirror', hasNames: true, value: row => row.name },
+  { title: 'Source', hasNames: true, isOptional: true, value: row => row.mark?.source ?? null },
+  {
+    title: 'State',
+    value: row => row.state,
+    cell: ({ state, mark }) => (
+      <>
+        <Badge tone={STATES[state].tone}>{STATES[state].label}</Badge>{' '}
+        {mark !== null && mark.problems > 0 && <Badge tone="warning">{formatCount(mark.problems, 'problem')}</Badge>}
+      </>
+    ),
+  },
+  { title: 'Topics', isNumeric: true, isOptional: true, value: row => row.topics },
+  {
+    title: 'Messages behind',
+    isNumeric: true,
+    isOptional: true,
+    // Nobody knows what the source has got since a mirror stopped.
+    value: ({ state, mark }) => (state === 'not running' ? null : (mark?.lagRecords ?? null)),
+  },
+  {
+    title: 'Time behind',
+    isNumeric: true,
+    value: row => row.lagMs,
+    cell: ({ lagMs }) => (lagMs === null ? NONE : formatDuration(Math.ceil(lagMs / 1000) * 1000)),
+  },
+]
+
+export function Mirrors({ mirrors }: Overview) {
+  return mirrors.length === 0 ? null : (
+    <Card title="Mirrors">
+      <Table label="Mirrors" prefix="mirrors" rows={mirrors} columns={COLUMNS} rowKey={row => row.name} />
+    </Card>
+  )
+}
