@@ -64,6 +64,23 @@ backup:
   extraVolumes: []
   extraVolumeMounts: []
 
+# One pod that runs `ottla mirror`, which copies another cluster into this one (docs/operate/kubernetes.md).
+mirror:
+  # The bootstrap addresses of the other cluster, as HOST:PORT,HOST:PORT. Empty: no mirror.
+  source: ""
+  name: default
+  # A Secret with the key client.properties, which has the login for the source. Its keys are files in /etc/ottla/source.
+  existingSecret: ""
+  # Further arguments, for example [--exclude, "tmp-*", --acls].
+  arguments: []
+  resources:
+    requests: {cpu: 250m, memory: 256Mi}
+    limits: {memory: 1Gi}
+  podAnnotations: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
 auth:
   # A Secret with the keys admin-password, node-password and metrics-token, and optionally node2-password.
   # Empty: the chart generates one.
@@ -192,7 +209,7 @@ rbac:
 serviceAccount:
   # An existing service account. Empty: the chart creates one.
   existing: ""
-  # For example eks.amazonaws.com/role-arn, which gives the nodes and the backups a web identity.
+  # For example eks.amazonaws.com/role-arn, which gives the nodes, the backups and the mirror a web identity.
   annotations: {}
 
 # A node uses about one core, and sizes its buffers by the memory limit. The page cache counts toward that limit.
@@ -220,7 +237,7 @@ securityContext:
 
 # Labels of all objects but the volume claims.
 commonLabels: {}
-# These go into the pods of the nodes as they are. The Jobs get nodeSelector, tolerations and priorityClassName too.
+# These go into the pods of the nodes as they are. Other pods get nodeSelector, tolerations and priorityClassName too.
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}

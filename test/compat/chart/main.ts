@@ -10,6 +10,7 @@ import { check, type SuiteContext } from '../suite.js'
 import { versions } from '../versions.js'
 import { ApiServer, apiServerLog } from './api-server.js'
 import { CHART, Helm, type Manifest, NAMESPACE, only } from './helm.js'
+import { expectMirrorStarts } from './mirror.js'
 import { HARD_TEXT, REFUSED, RELEASES } from './releases.js'
 import {
   expectNodesStart,
@@ -92,8 +93,11 @@ async function checkContents(context: SuiteContext, helm: Helm, rendered: Render
     async () => {
       expectNodesHaveStore(rendered.everything)
       await expectBackupStarts(rendered.everything)
-      assert.doesNotMatch(JSON.stringify(rendered.defaults), /CronJob|envFrom|remote\.log/)
+      assert.doesNotMatch(JSON.stringify(rendered.defaults), /CronJob|Deployment|envFrom|remote\.log/)
     },
+  )
+  await check(context, 'one pod runs the mirror, with the logins for both clusters', () =>
+    expectMirrorStarts(rendered.everything),
   )
   await check(context, 'the deadline of a backup follows its schedule', () => expectBackupDeadlines(helm))
   await check(context, 'Kubernetes 1.35 needs no ClusterRole for racks', async () => {

@@ -23,6 +23,16 @@ const everything = {
     arguments: ['--name', HARD_TEXT],
     extraEnv: [{ name: 'AWS_PROFILE', value: 'a' }],
   },
+  mirror: {
+    source: 'kafka-1.example.com:9093,[2001:db8::1]:9093',
+    name: 'east',
+    existingSecret: 'east-login',
+    arguments: ['--exclude', HARD_TEXT],
+    podAnnotations: { a: 'b' },
+    extraEnv: [{ name: 'AWS_PROFILE', value: 'a' }],
+    extraVolumes: [{ name: 'more', emptyDir: {} }],
+    extraVolumeMounts: [{ name: 'more', mountPath: '/more' }],
+  },
   serviceAccount: { annotations: { 'eks.amazonaws.com/role-arn': 'arn:aws:iam::000000000000:role/kafka' } },
   auth: { nodeUser: 'node2', superUsers: ['User:alice'] },
   tls: { extraHosts: ['*.example.com', '192.0.2.1'] },
@@ -47,9 +57,10 @@ const everything = {
 }
 
 const existing = {
-  // With --reuse-values, a release of an earlier chart lacks these two.
+  // With --reuse-values, a release of an earlier chart lacks these three.
   tieredStorage: null,
   backup: null,
+  mirror: null,
   auth: { existingSecret: 'logins' },
   tls: { existingSecret: 'certificate' },
   optionsSecret: 'options',
@@ -95,7 +106,7 @@ export const RELEASES = {
   },
   'a long name': {
     name: `1.${'x'.repeat(51)}`,
-    values: { replicas: 11, external: { type: 'NodePort' }, backup: { url: 's3://b' } },
+    values: { replicas: 11, external: { type: 'NodePort' }, backup: { url: 's3://b' }, mirror: { source: 'a:1' } },
   },
 } satisfies Record<string, Release>
 
@@ -126,6 +137,8 @@ export const REFUSED: readonly (readonly [object, RegExp])[] = [
   [{ ...shared, backup: { url: '/share' } }, /must be in one of backup.extraVolumeMounts/],
   [{ backup: { url: 's3://b', arguments: ['--follow'] } }, /arguments/],
   [{ options: { 'rsm.config.storage.aws.secret.access.key': 'a' } }, /secret\.access/],
+  [{ mirror: { source: 'promote' } }, /mirror.source/],
+  [{ mirror: { source: 'a:1', arguments: ['--name=b'] } }, /mirror.arguments/],
   [{ scaleDown: { throttle: '100MB' } }, /throttle/],
   [{ console: { readOnly: true } }, /readOnly/],
   [{ external: { host: 'example.com' } }, /host/],

@@ -1,6 +1,7 @@
 /** Checks of the values for tiered storage and backups. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
+import type { Pod } from '#src/cli/container/pod/settings.js'
 import { backupCommandOf } from '#src/cli/container/pod/subcommands.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
@@ -21,11 +22,28 @@ export function expectNodesHaveStore(manifests: readonly Manifest[]): void {
   assert.deepEqual(node.envFrom, [{ secretRef: { name: tieredStorage.existingSecret } }])
 }
 
-/** Gives the pod of the CronJob only the files of its own volumes, and makes its command. */
 export async function expectBackupStarts(manifests: readonly Manifest[]): Promise<void> {
   const { metadata, spec } = only(manifests, 'CronJob').spec.jobTemplate.spec.template
   assert.deepEqual(spec.containers[0].envFrom, [{ secretRef: { name: backup.existingSecret } }])
   assert.equal(spec.serviceAccountName, only(manifests, 'ServiceAccount').metadata.name)
+  const command = await buildAdminCommand(manifests, { metadata, spec }, backupCommandOf)
+  assert.deepEqual(command.slice(0, -1), [
+    'backup',
+    backup.url,
+    '--keep',
+    '90d',
+    '--name',
+    HARD_TEXT,
+    '--command-config',
+  ])
+}
+
+/** Gives a pod only the files of its own volumes. The command that `build` makes must end with the login of admin. */
+export async function buildAdminCommand(
+  manifests: readonly Manifest[],
+  { metadata, spec }: Manifest['spec'],
+  build: (pod: Pod) => string[],
+): Promise<string[]> {
   const cleanUps: (() => void)[] = []
   const pod = temporaryPod({ after: cleanUp => void cleanUps.push(cleanUp as () => void) })
   try {
@@ -38,18 +56,10 @@ export async function expectBackupStarts(manifests: readonly Manifest[]): Promis
       for (const { key, path } of name === 'auth' ? secret.items : [])
         mount(pod, { [`auth/${path}`]: atob(logins[key]!) })
     }
-    const command = backupCommandOf(pod)
-    assert.deepEqual(command.slice(0, -1), [
-      'backup',
-      backup.url,
-      '--keep',
-      '90d',
-      '--name',
-      HARD_TEXT,
-      '--command-config',
-    ])
+    const command = build(pod)
     assert.ok(readFileSync(command.at(-1)!, 'utf8').includes(atob(logins['admin-password']!)))
     await accessOfFile(command.at(-1)!)
+    return command
   } finally {
     for (const cleanUp of cleanUps) cleanUp()
   }

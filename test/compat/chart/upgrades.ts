@@ -19,12 +19,14 @@ export async function expectUpgradesKeepSecrets(helm: Helm, server: ApiServer): 
     const secrets = ['-auth', '-ca'].map(suffix => only(items as Manifest[], 'Secret', suffix).data)
     return { secrets, pod: only(items, 'StatefulSet').spec.template }
   }
+  const mirror = { source: 'kafka:9092', existingSecret: 'source' }
+  const readMirrorPod = () => kubectl('get', 'deployment/live-ottla-mirror', '--output', 'jsonpath={.spec.template}')
   await kubectl('create', 'secret', 'generic', 'options', '--from-literal', 'delegation.token.secret.key=first')
   const first = await deploy({})
   assert.deepEqual(
-    await deploy({ replicas: 5, paused: [4], upgradeWhileDown: [0] }),
+    await deploy({ replicas: 5, paused: [4], upgradeWhileDown: [0], mirror }),
     first,
-    'another number of pods restarts no pod',
+    'a mirror and another number of pods restart no node',
   )
 
   await helm.succeed(['uninstall', 'live'])
@@ -34,10 +36,15 @@ export async function expectUpgradesKeepSecrets(helm: Helm, server: ApiServer): 
   assert.notDeepEqual(second.pod, first.pod, 'a changed Secret restarts the pods')
 
   await kubectl('patch', 'secret', 'live-ottla-auth', '--patch', '{"data": {"node2-password": null}}')
-  const third = await deploy({})
+  const third = await deploy({ mirror })
   const changed = Object.entries(third.secrets[0]!).filter(([key, value]) => first.secrets[0]![key] !== value)
   assert.deepEqual(Object.keys(Object.fromEntries(changed)), ['node2-password'], 'a deleted password is generated anew')
   assert.notDeepEqual(third.pod, second.pod)
+
+  const before = await readMirrorPod()
+  await kubectl('create', 'secret', 'generic', 'source', '--from-literal', 'client.properties=client.id=a')
+  assert.deepEqual(await deploy({ mirror }), third)
+  assert.notEqual(await readMirrorPod(), before, 'a changed login for the source restarts the mirror')
 }
 
 /** The API server refuses a change of an immutable field, and `--reuse-values` leaves out all newer values. */
@@ -54,6 +61,7 @@ export async function expectReleasesUpgrade(helm: Helm, folder: string): Promise
     await helm.succeed(['install', name, chart, ...flags, '--values', '-'], { backup, tls: { existingSecret: 'tls' } })
     const { manifest } = JSON.parse(await helm.succeed(['upgrade', name, CHART, ...flags, '--reuse-values', '-o=json']))
     if (backup) assert.match(manifest, /activeDeadlineSeconds: 3600$/m)
+    await helm.succeed(['upgrade', name, CHART, ...flags, '--reuse-values', '--set', 'mirror.source=kafka:9092'])
     await helm.succeed(['template', CHART, '--values', join(chart, 'values.yaml'), '--set', 'tls.existingSecret=tls'])
   }
   await Promise.all(versions.slice(0, versions.indexOf(FIRST_CHART) + 1).map(upgradeFrom))

@@ -39,7 +39,7 @@ characters. A name that had to be changed ends with a hash, so that it stays uni
 {{ $image.repository }}{{ if $image.digest }}@{{ $image.digest }}{{ else }}:{{ $image.tag | default .Chart.AppVersion }}{{ end }}
 {{- end -}}
 
-{{/* Selects the pods of the nodes, and not those of the Jobs. */}}
+{{/* Selects the pods of the nodes, and not those of the Jobs and the mirror. */}}
 {{- define "ottla.selector" -}}
 app.kubernetes.io/name: {{ .Values.nameOverride | default "ottla" | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

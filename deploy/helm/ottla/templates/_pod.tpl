@@ -1,4 +1,4 @@
-{{/* The fields that the pods of the nodes and those of the Jobs share. */}}
+{{/* The fields that all pods share. */}}
 {{- define "ottla.podFields" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
@@ -18,6 +18,45 @@ imagePullPolicy: {{ $root.Values.image.pullPolicy }}
 command: [ottla, pod, {{ last . }}]
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext: {{- toYaml $root.Values.securityContext | nindent 2 }}
+{{- end -}}
+
+{{/* The mounts of a container that runs a command as admin. Takes the values under backup or mirror. */}}
+{{- define "ottla.adminMounts" -}}
+- {name: run, mountPath: /mnt/shared/config}
+- {name: tmp, mountPath: /tmp}
+- {name: settings, mountPath: /etc/ottla/settings, readOnly: true}
+- {name: auth, mountPath: /etc/ottla/auth, readOnly: true}
+- {name: tls, mountPath: /etc/ottla/tls, readOnly: true}
+{{- with .extraVolumeMounts }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
+
+{{/* The volumes of such a pod. Takes the root, and "backup" or "mirror". */}}
+{{- define "ottla.adminVolumes" -}}
+{{- $root := first . -}}
+{{- $step := last . -}}
+- {name: run, emptyDir: {medium: Memory, sizeLimit: 8Mi}}
+- {name: tmp, emptyDir: {}}
+- name: settings
+  downwardAPI:
+    items:
+      - {path: pod.json, fieldRef: {fieldPath: "metadata.annotations['ottla/settings']"}}
+      - {path: live.json, fieldRef: {fieldPath: "metadata.annotations['ottla/live-settings']"}}
+      - {path: {{ $step }}.json, fieldRef: {fieldPath: "metadata.annotations['ottla/{{ $step }}-arguments']"}}
+- name: auth
+  secret:
+    secretName: {{ include "ottla.authSecret" $root | quote }}
+    items: [{key: admin-password, path: admin-password}]
+{{- /* The Secret need not have ca.crt, and the pod does not get its private key. */}}
+- name: tls
+  secret:
+    secretName: {{ include "ottla.tlsSecret" $root | quote }}
+    optional: true
+    items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}]
+{{- with (get $root.Values $step).extraVolumes }}
+{{ toYaml . }}
+{{- end }}
 {{- end -}}
 
 {{- define "ottla.affinity" -}}

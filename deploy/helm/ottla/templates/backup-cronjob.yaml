@@ -45,35 +45,6 @@ spec:
               {{- with $backup.extraEnv }}
               env: {{- toYaml . | nindent 16 }}
               {{- end }}
-              volumeMounts:
-                - {name: run, mountPath: /mnt/shared/config}
-                - {name: tmp, mountPath: /tmp}
-                - {name: settings, mountPath: /etc/ottla/settings, readOnly: true}
-                - {name: auth, mountPath: /etc/ottla/auth, readOnly: true}
-                - {name: tls, mountPath: /etc/ottla/tls, readOnly: true}
-                {{- with $backup.extraVolumeMounts }}
-                {{- toYaml . | nindent 16 }}
-                {{- end }}
-          volumes:
-            - {name: run, emptyDir: {medium: Memory, sizeLimit: 8Mi}}
-            - {name: tmp, emptyDir: {}}
-            - name: settings
-              downwardAPI:
-                items:
-                  - {path: pod.json, fieldRef: {fieldPath: "metadata.annotations['ottla/settings']"}}
-                  - {path: live.json, fieldRef: {fieldPath: "metadata.annotations['ottla/live-settings']"}}
-                  - {path: backup.json, fieldRef: {fieldPath: "metadata.annotations['ottla/backup-arguments']"}}
-            - name: auth
-              secret:
-                secretName: {{ include "ottla.authSecret" . | quote }}
-                items: [{key: admin-password, path: admin-password}]
-            {{- /* The Secret need not have ca.crt, and the pod does not get its private key. */}}
-            - name: tls
-              secret:
-                secretName: {{ include "ottla.tlsSecret" . | quote }}
-                optional: true
-                items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}]
-            {{- with $backup.extraVolumes }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+              volumeMounts: {{- include "ottla.adminMounts" $backup | nindent 16 }}
+          volumes: {{- include "ottla.adminVolumes" (list . "backup") | nindent 12 }}
 {{- end }}
