@@ -3,7 +3,7 @@ import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control
 import { InvalidRecordError } from '#protocol/records/error.js'
 import type { EndedTransaction } from '../producers/producer-state.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
-import type { Segment } from '../segment/segment.js'
+import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
 import type { EpochEntry } from './epoch-history.js'
 import { expectOrderedBounds } from './invariants.js'
 import type { LogConfig } from './log-config.js'
@@ -127,6 +127,7 @@ export class Appender {
     state.environment.guarded(`rolling ${state.place.path}`, () => {
       // Sync any truncation first. Otherwise a power failure could bring the truncated batches back.
       old.syncTruncation()
+      if (old.isWide(at)) old.syncNow()
       old.seal()
       state.snapshots.take(at)
       state.spliceSegments(state.segments.length, 0, newSegment(state.environment, state.place, at, nowMs))
@@ -268,17 +269,17 @@ export class Appender {
     const state = this.#state
     const { config, active: segment } = state
     const size = segment.size + this.#bytes
-    const canHold = segment.canHold(lastOffset)
     if (
       size <= config.segmentBytes - bytes &&
-      canHold &&
+      segment.canHold(lastOffset) &&
       !segment.offsetIndex.isFull(config.segmentIndexBytes) &&
       !segment.timeIndex.isFull(config.segmentIndexBytes) &&
       (size === 0 || this.#waited(segment, timestamp, nowMs) <= segmentMsMax(config) - computeJitterMs(state, segment))
     ) {
       return
     }
-    this.roll(nowMs, canHold ? -1 : firstOffset)
+    // Leave a gap between the segments only if a segment that begins at the log end could not hold the offsets.
+    this.roll(nowMs, lastOffset - this.#stagedEnd > RELATIVE_OFFSET_MAX ? firstOffset : -1)
   }
 
   #waited(segment: Segment, timestamp: number, nowMs: number): number {

@@ -80,10 +80,12 @@ export class LogRecovery {
     state.markUnsynced()
     yield* this.#indexFlushedSegments(first)
     let truncated: RecoveryReport['truncated'] = null
+    let previousEnd = Infinity
     for (let index = first; index < state.segments.length; index++) {
       const segment = state.segments[index]!
       segment.markUnsynced()
       const gap = index > first ? this.#gapBefore(segment) : null
+      if (gap === null && index > first) previousEnd = state.logEndOffset
       const damage = gap ?? (yield* this.#scan(segment, index === first))
       if (damage !== null) {
         const at = gap === null ? index : index - 1
@@ -94,6 +96,7 @@ export class LogRecovery {
       }
       if (index < state.segments.length - 1) segment.seal()
     }
+    this.#undoJump(previousEnd)
     state.recoveryPoint = Math.min(this.#recoveryPoint, state.logEndOffset)
     if (state.epochFile.isLoaded) state.epochs.truncateStart(state.logStartOffset)
     if (this.#producers !== null) {
@@ -126,16 +129,31 @@ export class LogRecovery {
 
   /**
    * Checks that a segment starts where the previous segment ends, and returns the damage if not. A gap means that the
-   * end of the previous segment was lost. Only compacted logs may have gaps.
+   * end of the previous segment was lost. Gaps are allowed only in compacted logs, and after wide segments.
    */
   #gapBefore(segment: Segment): Damage | null {
     const expected = this.#state.logEndOffset
     if (segment.baseOffset === expected) return null
     const mayHaveGap = this.#state.config.cleanupPolicy.compact || segment.baseOffset <= this.#state.cleanedOffset
-    if (segment.baseOffset > expected && mayHaveGap) return null
-    const reason = `the next segment begins at offset ${segment.baseOffset}, not at ${expected}`
     const previous = this.#state.segments[this.#state.segments.indexOf(segment) - 1]!
+    if (segment.baseOffset > expected && (mayHaveGap || previous.isWide(segment.baseOffset))) return null
+    const reason = `the next segment begins at offset ${segment.baseOffset}, not at ${expected}`
     return { position: previous.size, reason }
+  }
+
+  /**
+   * Removes an empty last segment that was rolled for a batch after a gap, if the crash has lost that batch. Otherwise
+   * the log would end at an offset that no follower can reach. The segment before it ends at `previousEnd`.
+   */
+  #undoJump(previousEnd: number): void {
+    const state = this.#state
+    const { size, baseOffset } = state.active
+    const previous = state.segments.at(-2)
+    if (size > 0 || previous?.isWide(baseOffset) !== true) return
+    if (baseOffset <= Math.max(previousEnd, this.#recoveryPoint, state.cleanedOffset)) return
+    state.logEndOffset = previousEnd
+    state.epochs.truncateEnd(previousEnd)
+    this.#cut(state.segments.length - 2, { position: previous.size, reason: 'the next segment is empty' })
   }
 
   /** Checks a segment and advances the log end offset. */
@@ -148,7 +166,7 @@ export class LogRecovery {
     if (segment.size === 0) return null
     state.markModified()
     // Drop the leader epochs from this offset on, because their batches may be gone. The scan adds back the rest.
-    if (isFirst) {
+    if (this.#scannedSegments === 0) {
       this.#knownEpochs = state.epochFile.readAllEntries()
       state.epochs.truncateEnd(state.logEndOffset)
     }

@@ -115,6 +115,8 @@ export class Syncer {
     const state = this.#state
     if (state.environment.failure !== null) throw state.environment.offlineError()
     if (state.isClosed) throw state.closedError()
+    // The active segment may begin after a gap. Its base offset is then no recovery point without its first batch.
+    isWhole ||= state.segments.at(-2)?.isWide(state.active.baseOffset) === true
     this.#target = isWhole ? state.logEndOffset : state.active.baseOffset
     // Start at the segment with the last synced record, because that segment's indexes may still be unsynced.
     const from = Math.max(0, state.segmentIndexOf(state.recoveryPoint - 1))

@@ -39,7 +39,9 @@ export interface FoundBatch {
 }
 
 /** Largest offset that an index can hold, counted from the base offset. */
-const RELATIVE_OFFSET_MAX = 0x7fff_ffff
+export const RELATIVE_OFFSET_MAX = 0x7fff_ffff
+/** A segment that spans more offsets than this is wide. It takes gaps to get there. */
+const NARROW_OFFSETS_MAX = 2 ** 30 - 1
 /** The index interval for rebuilding an index when the options of the topic are not known. */
 const DEFAULT_INDEX_INTERVAL_BYTES = 4096
 /** How many bytes are read at a time while an index is rebuilt. */
@@ -152,6 +154,14 @@ export class Segment implements IndexOwner {
   /** Whether the indexes can store `lastOffset` relative to the base offset. */
   canHold(lastOffset: number): boolean {
     return lastOffset - this.baseOffset <= RELATIVE_OFFSET_MAX
+  }
+
+  /**
+   * Whether this segment is wide, given where the next one begins. Only after a wide segment can an append leave a gap
+   * between two segments. A wide segment is synced before it is rolled, so recovery knows that such a gap is no loss.
+   */
+  isWide(nextBaseOffset: number): boolean {
+    return nextBaseOffset - this.baseOffset > NARROW_OFFSETS_MAX
   }
 
   /** Incremented by each truncation and by `giveUpFiles`. A change invalidates earlier results of `locate`. */
