@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import type { Api, DecodedFields, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import { entryOf } from '../base/lists.js'
 import { createDialer, type DialSecurity } from '../peers/dialer.js'
 import { Peer, PeerError } from '../peers/peer.js'
 import { type Address, addressText } from '../runtime/host-addresses.js'
@@ -35,6 +36,8 @@ const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
 const CHANGES =
   /^(Create|Delete|Alter|Incremental|Elect|Update|Unregister|AddRaft|RemoveRaft|Produce|InitProducerId|OffsetCommit)/
 const FORWARDED_READS = ['DescribeQuorum', 'ListPartitionReassignments', 'DescribeShareGroupOffsets']
+/** A connection serves one write to copies at a time, so overlapping writes use up to this many for each broker. */
+const COPY_CONNECTIONS_MAX = 4
 
 /** Whether requests of this API change something in the cluster. */
 export function isChange(apiName: string): boolean {
@@ -69,6 +72,8 @@ export class Connections {
   readonly #clock = createNodeClock()
   readonly #network: Network
   readonly #links = new Map<string, Promise<Link>>()
+  /** For each address, the number of requests in progress on each connection for copies. */
+  readonly #copyLoads = new Map<string, number[]>()
   #isClosed = false
 
   constructor(settings: ClientSettings) {
@@ -77,12 +82,25 @@ export class Connections {
   }
 
   /** Sends a request in the highest version that both sides support. Rejects with Failure. */
-  async send<Q extends Fields, R extends Fields>(
+  send<Q extends Fields, R extends Fields>(
     to: Address,
     api: Api<Q, R>,
     request: Encodable<Q>,
   ): Promise<DecodedFields<R>> {
-    const { peer, apiKeys } = await this.open(to, api.name)
+    if (api.name !== 'WriteCopies') return this.#send(to, api, request, 0)
+    const loads = entryOf(this.#copyLoads, addressText(to), () => new Array<number>(COPY_CONNECTIONS_MAX).fill(0))
+    const index = loads.indexOf(Math.min(...loads))
+    loads[index]!++
+    return this.#send(to, api, request, index).finally(() => loads[index]!--)
+  }
+
+  async #send<Q extends Fields, R extends Fields>(
+    to: Address,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+    index: number,
+  ): Promise<DecodedFields<R>> {
+    const { peer, apiKeys } = await this.open(to, api.name, index)
     const [from, until] = VERSIONS[api.name] ?? [api.versions.from, api.versions.to]
     const served = apiKeys.find(({ apiKey }) => apiKey === api.key)
     if (served === undefined || served.maxVersion < from || served.minVersion > until) {
@@ -93,8 +111,9 @@ export class Connections {
     return peer.send(api, Math.min(served.maxVersion, until), request).catch(unreachable)
   }
 
-  async open(address: Address, apiName: string): Promise<Link> {
-    const key = `${addressText(address)} ${chooseConnection(apiName)}`
+  /** Opens the connection for an API, unless it is open. `index` chooses one if the API has several. */
+  async open(address: Address, apiName: string, index = 0): Promise<Link> {
+    const key = `${addressText(address)} ${chooseConnection(apiName)} ${index}`
     for (let known = this.#links.get(key); known !== undefined; known = this.#links.get(key)) {
       const link = await known
       if (!link.peer.isClosed) return link

@@ -1,3 +1,4 @@
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log/log-error.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { MetadataDelta, TopicDelta } from '../metadata/delta.js'
@@ -46,6 +47,11 @@ export class ReplicaUpdater {
   readonly #changed = new Set<Partition>()
   /** Replicas that the current delta assigns to this broker, and that do not exist yet. */
   readonly #missing: MissingReplica[] = []
+  /**
+   * For each directory, one replica of a copy that the current delta releases. These directories store their log start
+   * offsets at once, because no writer would raise them again after a crash.
+   */
+  readonly #released = new Map<LogDirectory, Partition>()
   /** True while the first metadata after startup is applied. Existing replicas should then have logs on disk. */
   #isFirst = false
   /** The metadata that is being applied. */
@@ -73,6 +79,8 @@ export class ReplicaUpdater {
       if (change.after !== null) this.#changeTopic(change)
     }
     this.#changeConfigs(delta, image)
+    for (const partition of this.#released.values()) partition.checkpointStart()
+    this.#released.clear()
     this.#updateFetchers(image)
     this.#changeBrokers(delta, image)
     for (const missing of this.#missing.splice(0)) {
@@ -217,6 +225,10 @@ export class ReplicaUpdater {
 
   #updateConfig(topic: HostedTopic): void {
     const config = this.#parts.configOf(topic.name)
-    for (const partition of topic.hosted) partition?.updateConfig(config)
+    for (const partition of topic.hosted) {
+      const isReleased = partition?.config.copyWriter != null && config.copyWriter == null
+      if (isReleased) this.#released.set(partition.directory, partition)
+      partition?.updateConfig(config)
+    }
   }
 }

@@ -48,6 +48,7 @@ function checkBatch(records: Uint8Array, at: number, offsetMin: number): void {
   if (first < offsetMin || last < first || last > OFFSET_MAX) {
     throw invalid(`its offsets ${first} to ${last} are not between ${offsetMin} and ${OFFSET_MAX}`)
   }
+  if (last - first > APPEND_OFFSETS_MAX) throw invalid(`it spans more than ${APPEND_OFFSETS_MAX} offsets`)
   const marker = readControlMarker(records, at)
   if (marker?.type === 'ABORT' || marker?.type === 'COMMIT') coordinatorEpochOf(marker.value)
 }

@@ -74,7 +74,7 @@ export class CopyAppend {
     }
   }
 
-  *#steps({ records, afterOffset, abortsOpen }: PartitionWrite): Steps {
+  *#steps({ records, afterOffset, abortsOpen, startOffset }: PartitionWrite): Steps {
     const partition = this.#partition
     if (partition.log.logEndOffset < afterOffset) {
       this.#requireUndisputed()
@@ -90,14 +90,16 @@ export class CopyAppend {
       at = skipBelow(records, end, partition.log.logEndOffset)
     }
     while (abortsOpen && this.#abortSome()) yield
+    // Raise the start offset as far as is possible now, so that the followers learn it together with the records.
+    partition.advanceStart(Math.min(startOffset, partition.highWatermark))
     this.#endOffset = partition.log.logEndOffset
     if (records.length === 0) this.#open = this.#listOpen()
   }
 
   /**
    * Keeps a leader epoch from beginning with a gap. Followers learn the start of an epoch from its first batch. If that
-   * batch came after a gap, they would count the gap to the previous epoch. As leaders, they would then accept a replica
-   * that has uncommitted records of the previous epoch in that gap.
+   * batch came after a gap, they would count the gap to the previous epoch. As leaders, they would then accept a
+   * replica that has uncommitted records of the previous epoch in that gap.
    */
   #anchorEpoch(firstOffset: number): void {
     const { log, leaderEpochStartOffset } = this.#partition

@@ -143,7 +143,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     const { parameters } = this
     if (parameters.onlyLeader && !partition.isLeader) return true
     if (moved.currentLeaderEpoch !== -1 && moved.currentLeaderEpoch !== partition.leaderEpoch) return true
-    if (moved.isLoading) return false
+    if (moved.isLoading || awaitsRestore(moved)) return false
     if (moved.fetchOffset > partition.log.logEndOffset || !partition.log.isHistoryLoaded) return true
     const bound = readBound(partition, parameters)
     if (bound <= moved.fetchOffset || this.#handler.isThrottled(partition, parameters)) return false
@@ -210,7 +210,15 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** Whether to respond without waiting, because of an error, a diverging epoch or a preferred read replica. */
   get #mustRespondNow(): boolean {
     return this.partitions.some(
-      each => each.errorCode !== ErrorCode.NONE || each.divergingEpoch !== -1 || each.preferredReadReplica !== -1,
+      each =>
+        (each.errorCode !== ErrorCode.NONE && !awaitsRestore(each)) ||
+        each.divergingEpoch !== -1 ||
+        each.preferredReadReplica !== -1,
     )
   }
+}
+
+/** Whether a partition is refused because it is being restored. The fetch then waits, or its consumer would spin. */
+function awaitsRestore({ errorCode, topic, index }: FetchPartition): boolean {
+  return errorCode === ErrorCode.REPLICA_NOT_AVAILABLE && topic?.hosted[index]?.isBeingRestored === true
 }

@@ -176,7 +176,7 @@ export class Partition {
     this.future?.log.updateConfig(config)
     if (this.log.isTiered !== wasTiered) {
       this.wakeLater()
-      this.#checkpointStart()
+      this.checkpointStart()
     }
     if (this.leader !== null) {
       this.leader.minInsyncReplicas = config.minInsyncReplicas
@@ -398,7 +398,7 @@ export class Partition {
       this.durability.onRenamed()
     }
     ignoreLogError(syncName)
-    if (log.isTiered) this.#checkpointStart()
+    if (log.isTiered) this.checkpointStart()
   }
 
   /* ---- High watermark, and the requests that wait for it ---- */
@@ -498,7 +498,7 @@ export class Partition {
   /* ---- Log start offset ---- */
 
   /** Checkpoints the log start offset at once. After a crash, a tiered log cannot derive it from its local segments. */
-  #checkpointStart(): void {
+  checkpointStart(): void {
     const { log, directory } = this
     if (directory.offline !== null || directory.isClosed) return
     directory.checkpointLogStartOffsets().catch(error => this.#host.onSyncFailure(this, log, error))

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterConfigs } from '#protocol/messages/alter-configs.js'
+import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
+import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
+import { ZERO_UUID } from '#protocol/schema.js'
 import { COPY_WRITER_OPTION } from '#src/config/copy-writer.js'
 import { configResource } from '#src/kafka-client/admin/configs.js'
 import type { Client } from '#src/kafka-client/client.js'
@@ -17,7 +20,10 @@ import {
   requireCopySupport,
 } from '#src/kafka-client/copies/copy-topics.js'
 import { startCluster } from '#src/testing/start-cluster.js'
-import { listBatches, sourceBatches } from '../../../support/copied-batches.js'
+import { inTransaction, listBatches, sourceBatches } from '../../../support/copied-batches.js'
+import { valuesOf } from '../../../support/plain-requests.js'
+import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { until } from '../../../support/wait.js'
 import { connect, newCopy } from './support.js'
 
 const kafka = await startCluster({ brokers: 3 })
@@ -60,6 +66,41 @@ test('only the same writer can repeat the creation of a copy', async () => {
   await releaseCopies(client, ['twice'])
   await assert.rejects(createCopy(client, definition, writer), taken)
   await assert.rejects(newCopy(client, '__share_group_state'), /internal topic .* cannot be a copy/)
+})
+
+test('a copy is created although the response is lost', async () => {
+  const fault = kafka.fault({ api: 'CreateTopics', loseResponse: true, times: 1 })
+  const { first } = await newCopy(client, 'lost')
+  assert.deepEqual([fault.hits, first.topicId], [1, (await client.topics(['lost']))[0]!.id])
+})
+
+test('a transaction that wrote to a deleted topic ends without a marker in the copy of the same name', async () => {
+  await kafka.createTopics({ deleted: 1 })
+  const producer = new TransactionalProducer(() => kafka.brokers, 'old', 2)
+  await producer.init()
+  await producer.send('deleted', 0, ['lost'])
+  await client.toAny(DeleteTopics, { topics: [{ name: 'deleted', topicId: ZERO_UUID }], timeoutMs: 60_000 })
+  const copy = await newCopy(client, 'deleted')
+  await copy.write({ records: sourceBatches([0], inTransaction(producer.identity.producerId)) })
+  await producer.end(true)
+  await producer.init()
+  const { endOffset, open } = await copy.write()
+  assert.deepEqual([endOffset, open.length], [1, 1])
+
+  const topics = [{ name: 'deleted', partitionIndexes: [0] }]
+  const markers = [{ ...open[0]!, transactionResult: false, coordinatorEpoch: 0, topics }]
+  const aborted = await client.toLeader([await copy.locate()], WriteTxnMarkers, { markers })
+  assert.equal(aborted.markers[0]!.topics[0]!.partitions[0]!.errorCode, ErrorCode.POLICY_VIOLATION)
+  await assert.rejects(kafka.produce('deleted', [{ value: 'x' }]), /read-only/)
+
+  await copy.write({ abortsOpen: true })
+  await releaseCopies(client, ['deleted'])
+  await producer.send('deleted', 0, ['new'])
+  await producer.end(true)
+  await until(
+    () => valuesOf(kafka, 'deleted'),
+    values => values.join() === 'new',
+  )
 })
 
 test('a claim needs the same name and a higher epoch, and cannot undo a promotion', async () => {
