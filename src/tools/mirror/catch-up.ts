@@ -39,6 +39,11 @@ export async function catchUp(job: PromotionJob, reader: StateReader, waitMs: nu
         const source = await reachSource(job, origin, isCutOff)
         if (source === null) return false
         if (own === null) {
+          if (origin.readsRegistry && source.registry === null) {
+            throw new Failure(
+              'the mirror does not follow the source now. Start it, or add its --source-registry URL here',
+            )
+          }
           job.say('note', 'The source answers, but the mirror does not follow it. This command copies the rest.')
           const mirror = { ...job, source, settings: origin.settings, bytesPerSecond: Infinity, signal: stop.signal }
           own = { ended: runMirror(mirror).catch(error => stop.abort(error)), afterHeartbeat: heard.number }

@@ -31,24 +31,25 @@ const QUIET_MS = 750
 /** How long the offset of a deleted group is remembered. By then it has expired in the target too. */
 const GONE_OFFSET_MS = 8 * 86_400_000
 
+interface SchemaSync {
+  sync(): Promise<unknown>
+  /** Whether the schemas were read after this monotonic time. If not, they soon will be. */
+  catchUp(since: number): boolean
+}
+
 export class Checkpointer {
   readonly #session: MirrorSession
   readonly #topics: TopicFollower
   readonly #settings: SettingsFollower
-  readonly #syncSchemas: () => Promise<unknown>
+  readonly #schemas: SchemaSync
   /** The monotonic time at which a checkpoint last had new records. */
   #changedAt = now()
 
-  constructor(
-    session: MirrorSession,
-    topics: TopicFollower,
-    settings: SettingsFollower,
-    syncSchemas: () => Promise<unknown>,
-  ) {
+  constructor(session: MirrorSession, topics: TopicFollower, settings: SettingsFollower, schemas: SchemaSync) {
     this.#session = session
     this.#topics = topics
     this.#settings = settings
-    this.#syncSchemas = syncSchemas
+    this.#schemas = schemas
   }
 
   /** Takes a checkpoint, releases its batches, and waits until the next one is due. */
@@ -94,7 +95,7 @@ export class Checkpointer {
     const hasNewOffsets = offsetsTopic === undefined && this.#topics.listed.has(OFFSETS_TOPIC)
     if (hasNewOffsets || session.logs.length > logs.length + leftOut.length) throw spoiled('partitions were added')
     const absentTopics = [...this.#topics.refused.keys()]
-    await this.#syncSchemas()
+    await this.#schemas.sync()
 
     const late = groupBy(cut.late, ({ partition }) => partition)
     const cuts = logs.map((log, at) => {
@@ -107,7 +108,7 @@ export class Checkpointer {
     const isBusy = logs.some(isUnchecked) || leftOut.some(log => log.stopped === null)
     if (isMoving || isBusy || cut.late.size > 0) this.#changedAt = now()
     const isStill = startedAt - this.#changedAt >= QUIET_MS
-    const isQuiet = isStill && (await this.#settings.syncWhileQuiet())
+    const isQuiet = isStill && this.#schemas.catchUp(this.#changedAt) && (await this.#settings.syncWhileQuiet())
     const checkpoint = {
       number: (state.values.checkpoint?.number ?? 0) + 1,
       timeMs,

@@ -172,7 +172,8 @@ class Mirror {
   async #startTasks(session: MirrorSession): Promise<void> {
     const { job, target } = session
     const { startedMs = wallTime(), clusterId = this.#clusterId } = target.state.values.origin ?? {}
-    await target.update(() => ({ origin: { clusterId, settings: job.settings, startedMs } }))
+    const origin = { clusterId, settings: job.settings, startedMs, readsRegistry: job.source.registry !== null }
+    await target.update(() => ({ origin }))
     await release(target, 'wait')
     const topics = new TopicFollower(session)
     await topics.resume()
@@ -183,7 +184,10 @@ class Mirror {
     const copiesSchemas = job.settings.copiesSchemas && isSelected(job.settings.selection, SCHEMAS_TOPIC)
     const schemas = copiesSchemas ? new SchemaFollower(job.source, target.client, session.signal) : null
     const syncSchemas = sharedRuns(async () => session.problems.set('schemas', (await schemas?.sync()) ?? []))
-    const checkpointer = new Checkpointer(session, topics, settings, syncSchemas)
+    const checkpointer = new Checkpointer(session, topics, settings, {
+      sync: syncSchemas,
+      catchUp: since => schemas?.catchUp(since) ?? true,
+    })
     const tombstones = new TombstoneChecks(session)
     const groups = new GroupWriter(target)
     const watch = new TargetWatch(target)

@@ -177,7 +177,10 @@ export class TopicFollower {
   async #create(names: readonly string[]): Promise<void> {
     const session = this.#session
     const fresh = names.filter(name => !session.topics.has(name))
-    const { found, refusals } = await this.#readOptions(fresh)
+    const { found, refusals, writers } = await this.#readOptions(fresh)
+    for (const [name, { kind }] of writers) {
+      if (kind === 'restore') refusals.set(name, 'its restore at the source has not finished.')
+    }
     const taken = new Set((await session.target.client.topics(fresh)).map(({ name }) => name))
     this.#cluster = await describeTarget(session.target.client)
     await mapConcurrently(names, async name => {
@@ -196,6 +199,10 @@ export class TopicFollower {
       }
     })
     this.#setLeaders()
+    for (const name of [...writers.keys()].filter(one => session.topics.has(one))) {
+      const risk = 'a promotion without the source may show its transactions in part'
+      session.job.say('note', `Topic '${name}' is itself mirrored into the source. Until that ends, ${risk}.`)
+    }
     const unknown = fresh.find(name => !session.topics.has(name) && !this.refused.has(name))
     if (unknown !== undefined) throw refusal({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }, `topic '${unknown}'`)
   }

@@ -13,6 +13,8 @@ export interface MirrorOrigin {
   readonly clusterId: string | null
   readonly settings: MirrorSettings
   readonly startedMs: number
+  /** Whether the schemas come from the API of a registry. Its URL is not stored, because it may have a password. */
+  readonly readsRegistry: boolean
 }
 
 /** A moment of the source for which the target has all records, whole transactions, and the offsets of groups. */
