@@ -57,7 +57,7 @@ export const migrationProcedures: readonly Procedure[] = [
 
   procedure({
     name: 'move from a hosted Kafka',
-    sections: ['operations.md: Moving from a hosted Kafka'],
+    sections: ['move-from-kafka.md: Move with a backup'],
     async prepare(operator: Operator) {
       await operator.site.install(3, { 'offsets.topic.num.partitions': '3' })
       const hosted = await installFourth(operator.site, 'broker,controller', {

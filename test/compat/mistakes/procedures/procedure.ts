@@ -23,6 +23,8 @@ interface Table<Setting, Step extends string> {
   readonly name: string
   /** The headings and bold titles under which the manual has it, such as 'quorum.md: Removing nodes'. */
   readonly sections: readonly string[]
+  /** Whether the long form also runs it without a mistake, because no other suite does. */
+  readonly runsAsWritten?: boolean
   /** Builds the situation in which the procedure begins. */
   readonly prepare: (operator: Operator) => Promise<Setting>
   /** In the order of the manual. */
@@ -51,7 +53,7 @@ export function procedure<Setting, Step extends string>(table: Table<Setting, St
     ...steps.slice(1).map((step, at) => ({ swapped: [steps[at]!, step] as const })),
   ]
   const scenarios = (isExhaustive: boolean) => {
-    const mistakes = [...(isExhaustive ? further : []), ...table.mistakes]
+    const mistakes = [...(isExhaustive ? further : []), ...(table.runsAsWritten ? [null] : []), ...table.mistakes]
     return [...new Map(mistakes.map(mistake => [describe(mistake), mistake]))].map(([text, mistake]) => ({
       name: `${table.name}, ${text}`,
       isLong: mistake?.isQuick !== true,

@@ -92,9 +92,7 @@ export class StatefulSet {
     }
     for (const node of created) {
       this.#create(node.id, this.#values.replicas)
-      const variables = Object.entries(this.#environment(node.id)).map(pair => pair.join('='))
-      node.command = ['env', ...variables, process.execPath, POD_PROCESS, 'pod', 'start']
-      node.launch()
+      this.#launch(node, node.id, 'start')
     }
     // A container answers its probes after any mistake, so only a slow machine makes this wait long.
     for (const { id } of created) {
@@ -134,6 +132,26 @@ export class StatefulSet {
     this.#create('job', replicas)
     const finished = await this.#exec('job', ['pod', 'shrink'])
     if (finished.code !== 0) throw new Refusal(`the Job ${describeEnd(finished)}`)
+  }
+
+  /** Starts the container of the mirror's Deployment. `sourceConfig` is the content of its Secret. */
+  launchMirror(source: string, sourceConfig: string): SiteNode {
+    const { site } = this.operator
+    this.#create('job', this.#values.replicas)
+    mount(this.#pod('job'), {
+      'settings/mirror.json': JSON.stringify({ source, name: 'default', hasSourceConfig: true, arguments: [] }),
+      'source/client.properties': sourceConfig,
+    })
+    const container = new SiteNode(site.nodes.length, site.folder, 0, POD_PROCESS)
+    site.nodes.push(container)
+    this.#launch(container, 'job', 'mirror')
+    return container
+  }
+
+  #launch(container: SiteNode, id: number | 'job', step: string): void {
+    const variables = Object.entries(this.#environment(id)).map(pair => pair.join('='))
+    container.command = ['env', ...variables, process.execPath, POD_PROCESS, 'pod', step]
+    container.launch()
   }
 
   async #terminate(id: number): Promise<void> {
