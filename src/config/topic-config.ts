@@ -1,7 +1,7 @@
 import type { LogConfig, TopicCompressionType } from '#storage/log/log-config.js'
 import type { LogTiering } from '#storage/log/tiering-types.js'
 import type { BrokerConfig } from './broker-config.js'
-import { COPY_WRITER_OPTION, type CopyWriter, parseCopyWriter } from './copy-writer.js'
+import { type CopyWriter, parseCopyWriter } from './copy-writer.js'
 import type { ConfigMap } from './layers.js'
 import { longText, type TypedValue } from './option.js'
 import { brokerOptionOf, type TopicValues } from './options.js'
@@ -154,7 +154,7 @@ function configOf(broker: BrokerConfig, values: TopicValues): TopicConfig {
     remoteLogDeleteOnDisable: values['remote.log.delete.on.disable'],
     tiering: isTiered ? logTieringOf(values) : null,
     errorsDeadletterqueueGroupEnable: values['errors.deadletterqueue.group.enable'],
-    copyWriter: parseCopyWriter(values[COPY_WRITER_OPTION]),
+    copyWriter: parseCopyWriter(values['ottla.copy.writer']),
     schemaValidation: schemaValidationOf(
       values['confluent.key.schema.validation'] && values['confluent.key.subject.name.strategy'],
       values['confluent.value.schema.validation'] && values['confluent.value.subject.name.strategy'],
