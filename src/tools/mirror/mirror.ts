@@ -1,11 +1,12 @@
 import { setMaxListeners } from 'node:events'
 import { ErrorCode } from '#protocol/errors.js'
+import { sortedBy } from '../../base/lists.js'
 import { sharedRuns } from '../../base/waits.js'
 import type { CopyWriter } from '../../config/copy-writer.js'
 import { mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { claimCopies, createCopy, newCopyWriter, requireCopySupport } from '../../kafka-client/copies/copy-topics.js'
-import { Failure, hasCode, isOutage, Status, usage } from '../../kafka-client/failure.js'
+import { Failure, fallback, hasCode, isOutage, Status, usage } from '../../kafka-client/failure.js'
 import { pause, wallTime } from '../../runtime/node/real-time.js'
 import { isSelected } from '../backup/source/selection.js'
 import { describeTarget } from '../transfer/topic-options.js'
@@ -17,7 +18,7 @@ import { MirrorSession } from './session.js'
 import { SettingsFollower } from './settings-follower.js'
 import { findWriter } from './status.js'
 import { GroupWriter } from './target/group-writer.js'
-import { MirrorTarget } from './target/mirror-target.js'
+import { findCopies, MirrorTarget } from './target/mirror-target.js'
 import { release } from './target/staging.js'
 import { StateReader } from './target/state-log.js'
 import { TargetWatch } from './target/target-watch.js'
@@ -36,6 +37,8 @@ const STATE_TOPIC_OPTIONS = new Map([
   ['retention.bytes', '-1'],
   ['segment.bytes', String(64 * 1024 * 1024)],
   ['unclean.leader.election.enable', 'false'],
+  // The state is written before the copies that it describes, so a power failure must not take it and leave them.
+  ['flush.messages', '1'],
 ])
 
 /** Mirrors until the job's signal aborts. Rejects if another writer takes over, or if the job cannot work. */
@@ -132,12 +135,16 @@ class Mirror {
     if (own !== null && !found) throw fenced(`topic ${topic}, which had the state of mirror '${name}', was deleted`)
     const previous = own !== null && own.epoch > found!.epoch ? own : (found ?? null)
     if (own !== null && previous!.nonce !== own.nonce) throw fenced(`another process has taken over mirror '${name}'`)
-    const writer = { ...newCopyWriter('mirror', name, previous), nonce: this.#nonce }
+    // Copies outlive a state topic that was deleted by mistake, and accept only a higher epoch.
+    const latest = previous ?? sortedBy((await findCopies(target, name)).values(), ({ epoch }) => epoch).at(-1)
+    const writer = { ...newCopyWriter('mirror', name, latest ?? null), nonce: this.#nonce }
     if (previous !== null) await claimCopies(target, [topic], writer)
     else {
       const { brokerCount } = await describeTarget(target)
       const replicationFactor = Math.max(Math.min(3, brokerCount), this.#job.settings.replicationFactor ?? 1)
-      await createCopy(target, { name: topic, partitions: 2, replicationFactor, options: STATE_TOPIC_OPTIONS }, writer)
+      const wanted = { name: topic, partitions: 2, replicationFactor, options: STATE_TOPIC_OPTIONS }
+      const id = await createCopy(target, wanted, writer).catch(fallback(null, ErrorCode.TOPIC_ALREADY_EXISTS))
+      if (id === null) throw fenced(`another process has taken over mirror '${name}'`)
     }
     this.#writer = writer
     return writer

@@ -1,11 +1,12 @@
 import { sum } from '../../base/lists.js'
-import type { CopyWriter } from '../../config/copy-writer.js'
+import { COPY_WRITER_OPTION, type CopyWriter } from '../../config/copy-writer.js'
 import { MIRROR_SILENCE_MS, mirrorOfTopic, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import type { Client } from '../../kafka-client/client.js'
 import { readCopyWriters } from '../../kafka-client/copies/copy-topics.js'
-import { missing } from '../../kafka-client/failure.js'
+import { Failure, missing } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
 import { wallTime } from '../../runtime/node/real-time.js'
+import { findCopies } from './target/mirror-target.js'
 import type { MirrorState } from './target/state.js'
 import { StateReader } from './target/state-log.js'
 import type { MirrorStatus } from './types.js'
@@ -25,8 +26,12 @@ export async function findWriter(target: Client, name: string): Promise<CopyWrit
 
 export async function getWriter(target: Client, name: string): Promise<CopyWriter | null> {
   const writer = await findWriter(target, name)
-  if (writer === undefined) throw missing('mirror', name, await listMirrors(target))
-  return writer
+  if (writer !== undefined) return writer
+  if ((await findCopies(target, name)).size === 0) throw missing('mirror', name, await listMirrors(target))
+  throw new Failure(
+    `the state topic of mirror '${name}' was deleted. Start the mirror again. If its source is gone, ` +
+      `\`ottla configs set --topic NAME ${COPY_WRITER_OPTION}=\` makes a topic writable as it is`,
+  )
 }
 
 export async function readMirrorStatus(target: Client, name: string): Promise<MirrorStatus> {

@@ -94,6 +94,7 @@ export class TopicFollower {
     await this.#readOptions(unread)
     // Unknown options count as those of a compacted topic.
     for (const name of unread) if (!isKnown(name)) this.#options.set(name, { options: {}, inherited: {} })
+    await this.#learnTopicIds()
     this.#setLeaders()
     const lacking = names.filter(name => this.#lacksPartitions(name))
     for (const name of this.refused.keys()) if (!lacking.includes(name)) this.refused.delete(name)
@@ -123,6 +124,19 @@ export class TopicFollower {
     const age = ({ partitions }: TopicMetadata) => partitions.reduce((total, one) => total + one.leaderEpoch + 2, 0)
     const newest = (views: TopicMetadata[]) => views.reduce((best, one) => (age(one) > age(best) ? one : best))
     this.listed = new Map([...groupBy(all, ({ name }) => name ?? '')].map(([name, views]) => [name, newest(views)]))
+  }
+
+  /** A topic's id is unknown if the state was lost, or if the source had no topic ids before an upgrade. */
+  async #learnTopicIds(): Promise<void> {
+    const { topics, target } = this.#session
+    for (const [name, logs] of topics) {
+      const sourceId = this.listed.get(name)?.topicId ?? ZERO_UUID
+      if (sourceId === ZERO_UUID || logs[0]!.topicId !== ZERO_UUID) continue
+      await this.#session.vital(
+        target.update(() => ({ topics: [[name, { ...target.state.topics.get(name)!, sourceId }]] })),
+      )
+      for (const log of logs) log.topicId = sourceId
+    }
   }
 
   #isSelected(name: string): boolean {

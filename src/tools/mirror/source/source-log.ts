@@ -2,7 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { buildFiller, isFiller, sourceProducerId } from '#protocol/records/foreign-producers.js'
+import { buildFiller, sourceProducerId } from '#protocol/records/foreign-producers.js'
 import { legacyHasValidCrc } from '#protocol/records/legacy.js'
 import { sortedBy } from '../../../base/lists.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
@@ -42,7 +42,7 @@ export class SourceLog implements TopicPartition {
   readonly partition: number
   readonly name: string
   /** The id of the topic in the source. */
-  readonly topicId: string
+  topicId: string
   readonly copy: Copy
   readonly transactions = new TransactionTracker()
   readonly freshness: Freshness
@@ -166,7 +166,8 @@ export class SourceLog implements TopicPartition {
   setLastBatch(bytes: Uint8Array, at: number): void {
     const leaderEpoch = this.lastEpoch
     const isControl = batch.magic(bytes, at) === batch.CURRENT_MAGIC && batch.isControl(bytes, at)
-    const isAdded = isControl && (leaderEpoch < 0 || isFiller(bytes, at))
+    // Fillers, and the ABORT markers in a gap, are the only markers without a timestamp.
+    const isAdded = isControl && batch.maxTimestamp(bytes, at) === batch.NO_TIMESTAMP
     this.lastBatch = isAdded ? null : { ...identifyBatch(bytes, at), leaderEpoch }
   }
 

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { unique } from '../../../base/lists.js'
 import type { CopyWriter } from '../../../config/copy-writer.js'
 import { mirrorTopicOf } from '../../../kafka-client/admin/mirror-marks.js'
 import type { Client } from '../../../kafka-client/client.js'
@@ -6,6 +7,8 @@ import { CopyAppender, type CopyEnd } from '../../../kafka-client/copies/copy-ap
 import { claimCopies, fencedClient, readCopyWriters } from '../../../kafka-client/copies/copy-topics.js'
 import { refusal } from '../../../kafka-client/failure.js'
 import { nameOf, type Topic, type TopicPartition } from '../../../kafka-client/partitions.js'
+import { wallTime } from '../../../runtime/node/real-time.js'
+import { readOptions } from '../../backup/source/options.js'
 import type { Chunk } from './staging.js'
 import type { MirrorState, StateChange } from './state.js'
 import { type CopyId, Journal, STAGING_PARTITION, STATE_PARTITION, StateReader, StateWriter } from './state-log.js'
@@ -110,19 +113,43 @@ export class MirrorTarget {
 
   async #claimCopies(): Promise<void> {
     const { state, writer } = this
-    const names = [...state.topics.keys()]
+    const names = unique([...state.topics.keys(), ...(await findCopies(this.client, writer.name)).keys()])
     const { topics, writers } = await describeAfterClaim(this.client, writer, names, this.signal)
-    const own = names.flatMap(name => {
-      const [found, known] = [topics.get(name), writers.get(name)]
-      if (found === undefined || known?.name !== writer.name || known.kind === 'restore') return []
-      return (state.topics.get(name)!.id ?? found.id) === found.id ? [found] : []
-    })
+    const own = names.flatMap(name => (isOfMirror(writers.get(name), writer.name) ? (topics.get(name) ?? []) : []))
+    const isKnown = ({ name, id }: Topic) => state.topics.has(name) && (state.topics.get(name)!.id ?? id) === id
+    const orphans = own.filter(topic => !isKnown(topic))
+    await this.update(() => forget(state, new Set(orphans.map(({ name }) => name))))
+    await this.update(() => adoptOrphans(orphans))
     const kept = new Set(own.map(({ name }) => name))
     await claimCopies(this.client, [...kept], writer)
     await this.update(() => ({ topics: own.map(({ name, id }) => [name, { ...state.topics.get(name)!, id }]) }))
     // The other topics were deleted in the target, unless a promotion has released them.
     if (writer.kind === 'mirror') await this.update(() => forget(state, new Set(names.filter(one => !kept.has(one)))))
     await this.adopt(own.flatMap(({ name, id, partitions }) => copyIds(name, id, 0, partitions.length)))
+  }
+}
+
+/** Finds the writers of all copies of a mirror, without its state. */
+export async function findCopies(client: Client, mirror: string): Promise<Map<string, CopyWriter>> {
+  const names = (await client.metadata(null)).topics.map(({ name }) => name!)
+  const { writers } = await readOptions(client, 'topic', names)
+  return new Map([...writers].filter(([name, writer]) => name !== mirrorTopicOf(mirror) && isOfMirror(writer, mirror)))
+}
+
+function isOfMirror(writer: CopyWriter | undefined, mirror: string): boolean {
+  return writer?.name === mirror && writer.kind !== 'restore'
+}
+
+/** Makes rows for copies whose state was deleted or lost. Each partition goes on once the source has its last batch. */
+function adoptOrphans(orphans: readonly Topic[]): StateChange {
+  const row = { sourceId: null, isUnfinished: true, leftOutSinceMs: wallTime(), options: {} }
+  const stopped = "the mirror's state was lost, and nothing proves that the source has the same history"
+  const history = { epochs: [], firstLeader: null, stopped, mayLackTombstones: false }
+  return {
+    topics: orphans.map(({ name, id }) => [name, { ...row, id }]),
+    histories: orphans
+      .flatMap(({ partitions }) => partitions)
+      .map(({ topic, partition }) => [nameOf({ topic, partition }), { topic, partition, ...history }]),
   }
 }
 
@@ -153,7 +180,7 @@ function forget(state: MirrorState, names: ReadonlySet<string>): StateChange {
   const removals = (table: ReadonlyMap<string, TopicPartition>) =>
     [...table].filter(([, row]) => names.has(row.topic)).map(([key]) => [key, null] as const)
   const { checkpoint } = state.values
-  const absent = [...names].filter(name => state.topics.get(name)!.id !== null)
+  const absent = [...names].filter(name => state.topics.get(name)?.id !== null)
   return {
     ...(checkpoint && { checkpoint: { ...checkpoint, absentTopics: [...checkpoint.absentTopics, ...absent] } }),
     topics: [...names].map(name => [name, null]),

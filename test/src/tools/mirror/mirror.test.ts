@@ -204,6 +204,20 @@ describe('a mirror', { concurrency: 4 }, () => {
     assert.deepEqual(await readRecords(target, 'a'), await readRecords(source, 'a'))
   })
 
+  test('continues its copies after its state topic was deleted', async context => {
+    const { source, target, start, promote } = await startPair(context, { records: { t: ['a'], other: ['a'] } })
+    const first = await start()
+    await first.settled()
+    await first.stop()
+    await commandsFor(target).ok('topics delete __ottla_mirror.default --yes --force')
+    await assert.rejects(promote(), /state topic of mirror 'default' was deleted/)
+    await commandsFor(source).ok('topics delete other --yes')
+    for (const topic of ['t', 'other', 'other']) await source.produce(topic, 'b')
+    await (await start()).reaches(({ partitions }) => partitions[1]?.endOffset === 2)
+    assert.match(String((await promote({ acceptsUnfinished: true })).missing), /other-0 was stopped/)
+    assert.deepEqual([await readRecords(target, 't'), await readRecords(target, 'other')], [['0:a', '1:b'], ['0:a']])
+  })
+
   test('gives way to a second process', async context => {
     const { source, target, start } = await startPair(context, { records: { t: ['a'] } })
     const first = await start()
