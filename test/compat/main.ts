@@ -23,6 +23,7 @@ import { kubernetesMain } from './kubernetes/main.js'
 import { lifecycleMain } from './lifecycle/main.js'
 import { manualMain } from './manual/main.js'
 import { memoryMain } from './memory/main.js'
+import { mirrorMain } from './mirror/main.js'
 import { mistakesMain } from './mistakes/main.js'
 import { mixedMain } from './mixed/main.js'
 import { monitoringMain } from './monitoring/main.js'
@@ -85,6 +86,7 @@ npm run compat -- backup      interrupts backups, and restores clusters and a St
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
 npm run compat -- chains      compares the verdicts on generated certificate chains with Java's
+npm run compat -- mirror      mirrors Apache Kafka under load, kills it, promotes, and continues a Streams application
 npm run compat -- mistakes    makes the mistakes of operators, and checks that no committed record is lost
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
 npm run compat -- registry    compares the schema registry with others, and tests it with serializers
@@ -242,6 +244,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   kubernetes: kubernetesMain,
   lifecycle: lifecycleMain,
   backup: backupMain,
+  mirror: mirrorMain,
   manual: manualMain,
   memory: memoryMain,
   groups: groupsMain,

@@ -46,6 +46,13 @@ export async function check(context: SuiteContext, name: string, body: () => Pro
   }
 }
 
+/** Runs a check that the later ones need, and throws if it fails. */
+export async function step(context: SuiteContext, name: string, body: () => Promise<void>): Promise<void> {
+  let hasPassed = false
+  await check(context, name, () => body().then(() => void (hasPassed = true)))
+  if (!hasPassed) throw new Error('the other checks are left out')
+}
+
 /** A program that runs the checks of a suite in the language of the client. */
 export interface ClientProgram {
   readonly command: string

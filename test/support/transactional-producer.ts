@@ -128,10 +128,10 @@ export class TransactionalProducer {
   }
 
   /** Fences earlier producers with this transactional id, and aborts their transaction. */
-  async init(): Promise<void> {
+  async init(transactionTimeoutMs = 60_000): Promise<void> {
     const { transactionalId } = this
     const next = await this.#ask('InitProducerId', async coordinator => {
-      const request = { transactionalId, transactionTimeoutMs: 60_000 }
+      const request = { transactionalId, transactionTimeoutMs }
       const answer = await askAddress(coordinator, InitProducerId, request, 5)
       return [answer.errorCode, answer]
     })

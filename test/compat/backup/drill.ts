@@ -9,7 +9,7 @@ import type { S3Server } from '../object-store/servers.js'
 import type { StoreProxy } from '../object-store/store-proxy.js'
 import { describeEnd, type Finished, type RunOptions, run } from '../process.js'
 import { Program } from '../program.js'
-import { check, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext, step } from '../suite.js'
 import { responds } from '../wire.js'
 import { SETTLE_MS } from './partition-client.js'
 
@@ -92,10 +92,8 @@ export class Drill {
   }
 
   /** A check that the later ones need. Its failure ends the part. */
-  async step(name: string, body: () => Promise<void>): Promise<void> {
-    let hasPassed = false
-    await this.check(name, () => body().then(() => void (hasPassed = true)))
-    assert.ok(hasPassed, 'the other checks are left out')
+  step(name: string, body: () => Promise<void>): Promise<void> {
+    return step(this.context, name, body)
   }
 
   /** Prints a measurement above the result of the running check. */

@@ -33,6 +33,7 @@ export class Ledger {
   #running: Promise<unknown> = Promise.resolve()
   #failure: unknown = null
   #isOver = false
+  #isClosed = false
 
   constructor(addresses: readonly string[]) {
     this.#addresses = addresses
@@ -60,7 +61,9 @@ export class Ledger {
     if (this.#failure !== null) throw this.#failure
   }
 
+  /** Also ends the retries of a pipeline whose cluster is gone. */
   close(): void {
+    this.#isClosed = true
     this.#isOver = true
     this.#client[Symbol.dispose]()
   }
@@ -92,7 +95,7 @@ export class Ledger {
 
   /** Resolves with the offset of the first record. */
   produce(topic: string, index: number, records: readonly Omit<NewRecord, 'timestamp'>[]): Promise<number> {
-    return this.#client.produce(topic, index, records, index ? 'gzip' : 'none')
+    return this.#client.produce(topic, index, records)
   }
 
   async #offsetOf(partition: number): Promise<number> {
@@ -103,14 +106,15 @@ export class Ledger {
     for (; !this.#isOver; await setTimeout(INTERVAL_MS)) {
       const next = this.written[partition]!
       const records = [0, 1, 2].map(at => ({ key: null, value: Buffer.from(`${partition}:${next + at}`) }))
-      assert.equal(await this.produce(INPUT, partition, records), next)
+      assert.equal(await this.#client.produceOnce(INPUT, partition, records, partition ? 'gzip' : 'none'), next)
       this.written[partition] = next + records.length
     }
   }
 
   /** The two processors use both versions of the protocol. */
   async #process(partition: number): Promise<void> {
-    const producer = new TransactionalProducer(() => this.#addresses, `processor-${partition}`, partition ? 0 : 2)
+    const addresses = () => (this.#isClosed ? assert.fail('the ledger is closed') : this.#addresses)
+    const producer = new TransactionalProducer(addresses, `processor-${partition}`, partition ? 0 : 2)
     await producer.init()
     let offset = await this.#offsetOf(partition)
     for (let count = 1; !this.#isOver; await setTimeout(INTERVAL_MS)) {

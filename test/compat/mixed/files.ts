@@ -76,7 +76,7 @@ function partitionsOf(node: MixedNode): string[] {
   })
 }
 
-function storedReplica(node: MixedNode, partition: string): StoredReplica {
+export function storedReplica(node: MixedNode, partition: string): StoredReplica {
   const holding = node.directories.filter(directory => existsSync(join(directory, partition)))
   if (holding.length !== 1) throw new Error(`${partition} is in ${holding.length} directories of ${node.name}`)
   const directory = join(holding[0]!, partition)
