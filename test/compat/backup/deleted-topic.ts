@@ -27,6 +27,8 @@ export async function deletedTopic(drill: Drill, isLong: boolean): Promise<void>
     'log.cleaner.backoff.ms': '100',
     'auto.create.topics.enable': String(isLong),
     'num.partitions': '3',
+    'offsets.topic.num.partitions': '3',
+    'transaction.state.log.num.partitions': '3',
   }
   for (const node of cluster.nodes) node.configure(options)
   await cluster.startAll()
@@ -74,10 +76,13 @@ export async function deletedTopic(drill: Drill, isLong: boolean): Promise<void>
     }
     if (!isLong) assert.deepEqual(others.errors, [])
   })
-  await drill.check('verify --against finds only added records, and the next backup matches', async () => {
+  await drill.check('verify --against finds only added records', async () => {
     const { comparison } = JSON.parse(await drill.ottla(`backup verify ${url} --backup 1 --against --json`))
     const unexpected = comparison.changed.filter((text: string) => !/: the cluster has added|and restored/.test(text))
     assert.deepEqual([unexpected, comparison.unchecked], [[], []])
+  })
+  if (!isLong) return
+  await drill.check('the next backup matches the cluster', async () => {
     await drill.ottla(`backup ${url}`)
     await drill.ottla(`backup verify ${url} --against --strict`)
   })

@@ -1,7 +1,7 @@
 """The load of backup/deleted-topic.ts. Arguments: bootstrap servers, and a topic with three partitions.
 
-One producer writes a number to all partitions in each transaction until standard input ends, and aborts every fourth
-one. Keys repeat. Prints one line of JSON for each commit and error, and exits after a fatal error.
+One producer writes a number to all partitions in each transaction until standard input ends, and aborts about every
+fourth one. Keys repeat. Prints one line of JSON for each commit and error, and exits after a fatal error.
 """
 
 import select
@@ -42,8 +42,9 @@ while not select.select([sys.stdin], [], [], PAUSE_S)[0]:
     try:
         for partition in range(PARTITIONS):
             producer.produce(topic, str(number), str(number % KEYS), partition, headers={"padding": "x" * 200})
-        producer.flush()
-        if number % 4 != 0:
+        # After an error, librdkafka holds back queued records until the abort. So do not wait for them for long.
+        unsent = producer.flush(1)
+        if number % 4 != 0 or unsent > 0:
             retry(producer.commit_transaction)
             write({"committed": number})
             continue
