@@ -76,7 +76,7 @@ export interface Plan {
 }
 
 const COMPRESSION: readonly CompressionType[] = ['none', 'none', 'none', 'none', 'gzip', 'snappy', 'lz4']
-const SINGLE_FAULTS = [
+export const SINGLE_FAULTS = [
   'kill',
   'kill at an effect',
   'power',
@@ -94,7 +94,7 @@ const SINGLE_FAULTS = [
 ]
 /** Nodes with one directory use the first. */
 const DIRECTORIES = ['/data', '/data2', '/data3']
-const CLUSTER_FAULTS = ['partition', 'isolate', 'cut one way between nodes']
+export const CLUSTER_FAULTS = ['partition', 'isolate', 'cut one way between nodes']
 
 /** Choices by hand instead of by the seed; null for none. */
 export interface Wanted {

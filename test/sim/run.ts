@@ -16,13 +16,11 @@ import { SimProducer } from './client/producer.js'
 import { readAll, SimReader } from './client/reader.js'
 import { VoterKeeper } from './client/voters.js'
 import type { Coverage } from './coverage.js'
-import { listFiles } from './disk-files.js'
 import { FaultInjector } from './faults.js'
 import { DEAD_LETTER_TOPIC, type GroupKind } from './group-plan.js'
 import { GroupRun } from './groups.js'
 import type { IoChoice } from './io-plan.js'
-import { CLUSTER_ID, SimNode } from './node.js'
-import { simulateTimeAndRandomness } from './operator/ambient.js'
+import { runWorld, startNodes } from './life-cycle.js'
 import { drawMistake, type Mistake } from './operator/mistakes.js'
 import { Operator } from './operator/operator.js'
 import { drawPlan, type TopicPlan } from './plan.js'
@@ -78,13 +76,6 @@ export interface RunResult {
 const LIVENESS_MS = 90_000
 const TAIL_LINES = 60
 
-/** The current run, which handles unhandled rejections. */
-let worldNow: World | null = null
-process.on('unhandledRejection', error => {
-  if (worldNow === null) throw error
-  worldNow.onUncaught(worldNow.scheduler.current, error)
-})
-
 /** Runs one seed. Never rejects: the result contains the failure. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
@@ -100,31 +91,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   if (plan.tiered !== null) await loadTiering()
   const world = new World(seed, plan, options.debug === true)
   if (options.echo !== undefined) world.scheduler.echo = options.echo
-  worldNow = world
-  const restorers = [simulateTimeAndRandomness(world), world.losses.watchLeaders()]
-  try {
-    let isDone = false
-    const phases = new Phases(world, mistake)
-    world.scheduler.at(0, null, 'begin', () => {
-      phases.run().then(
-        () => {
-          isDone = true
-        },
-        error => world.onUncaught(null, error),
-      )
-    })
-    await world.scheduler.run(() => isDone || world.failure !== null)
-  } catch (error) {
-    world.fail(error as Error)
-  }
-  world.isOver = true
-  if (world.failure !== null && options.dump !== undefined) dumpDisks(world, options.dump)
-  for (const node of world.nodes) node.kill()
-  // Let pending work finish before the next run.
-  await new Promise<void>(resolve => setImmediate(resolve))
-  await new Promise<void>(resolve => setImmediate(resolve))
-  for (const restore of restorers) restore()
-  worldNow = null
+  await runWorld(world, () => new Phases(world, mistake), { dump: options.dump })
   const { scheduler, coverage, history } = world
   return {
     seed,
@@ -137,12 +104,6 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     acknowledged: history.acknowledged,
     read: history.read,
     commits: history.commits,
-  }
-}
-
-function dumpDisks(world: World, dump: (path: string, content: Buffer) => void): void {
-  for (const { disk, hostName } of world.nodes) {
-    for (const [path, content] of listFiles(disk)) dump(`${hostName}${path}`, content)
   }
 }
 
@@ -174,7 +135,7 @@ class Phases {
   async run(): Promise<void> {
     const world = this.#world
     const { plan } = world
-    this.#begin()
+    startNodes(world, this.#mistake !== null)
     const director = world.client('director')
     this.#director = director
     this.#operator = new Operator(world)
@@ -236,49 +197,6 @@ class Phases {
     this.#operator.isMistaken = true
     await make(this.#operator)
     this.#operator.isMistaken = false
-  }
-
-  #begin(): void {
-    const world = this.#world
-    const { plan } = world
-    const ids = Array.from({ length: plan.nodes }, (_, i) => i + 1)
-    const quorum =
-      plan.initialVoters === null
-        ? (['controller.quorum.voters', ids.map(id => `${id}@node${id}:9093`).join(',')] as const)
-        : (['controller.quorum.bootstrap.servers', ids.map(id => `node${id}:9093`).join(',')] as const)
-    const random = world.randomOf('directories')
-    const initial = ids.slice(0, plan.initialVoters ?? 0).map(id => `${id}@node${id}:9093:${random.uuid()}`)
-    for (let id = 1; id <= (plan.balance?.lastNode ?? plan.nodes); id++) {
-      const isController = id <= plan.nodes
-      const node = new SimNode(
-        world,
-        id,
-        new Map([
-          ['process.roles', isController ? 'broker,controller' : 'broker'],
-          ['node.id', String(id)],
-          quorum,
-          ['listeners', `PLAINTEXT://node${id}:9092${isController ? `,CONTROLLER://node${id}:9093` : ''}`],
-          ['inter.broker.listener.name', 'PLAINTEXT'],
-          ['controller.listener.names', 'CONTROLLER'],
-          ['log.dirs', plan.directories.join(',')],
-          ...(plan.metadataDirectory === plan.directories[0]
-            ? []
-            : [['metadata.log.dir', plan.metadataDirectory] as const]),
-          ...(plan.racks > 0 ? [['broker.rack', `rack${id % plan.racks}`] as const] : []),
-          ['log.dir.io.mode', plan.io?.nodes[id - 1]?.mode ?? 'inline'],
-          ...plan.options,
-        ]),
-      )
-      world.nodes.push(node)
-      if (this.#mistake !== null) node.clusterIdChoice = { [world.seed % 3 === 0 ? 'assumed' : 'given']: CLUSTER_ID }
-      if (plan.initialVoters === null) {
-        if (node.clusterIdChoice === null) node.format(CLUSTER_ID, { kind: 'static' })
-      } else if (id > plan.initialVoters) node.format(CLUSTER_ID, { kind: 'noInitialControllers' })
-      else node.format(CLUSTER_ID, { kind: 'initialControllers', voters: initial.join(',') })
-      node.isAway = plan.balance?.lateNodes.includes(id) ?? false
-      node.start()
-    }
-    world.truth.setVoters(world.nodes.slice(0, plan.initialVoters ?? plan.nodes))
   }
 
   async #createTopic(topic: TopicPlan): Promise<void> {

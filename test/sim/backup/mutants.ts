@@ -1,5 +1,7 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
-import { type Edit, MutableBuild } from '../mutants/mutable-build.js'
+
+import { type Edit, findMutants, type MutableBuild } from '../mutants/mutable-build.js'
+import type { SearchFlags } from '../search.js'
 import type { Episode } from './operator.js'
 import type { Check } from './world.js'
 
@@ -242,34 +244,17 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
   },
 ]
 
-interface Choices {
-  readonly only?: string | undefined
-  readonly from?: string | undefined
-  readonly runs?: string | undefined
-}
-
 /** Returns whether all were found. */
-export function runMutants(choices: Choices): boolean {
-  const chosen = MUTANTS.filter(({ name }) => name.includes(choices.only ?? ''))
-  const build = new MutableBuild()
-  let count = 0
-  try {
-    for (const mutant of chosen) {
-      const found = 'test' in mutant ? runTest(build, mutant) : runSeeds(build, mutant, choices)
-      console.log(found === undefined ? `NOT FOUND  ${mutant.name}` : `found      ${mutant.name}: ${found}`)
-      if (found !== undefined) count++
-    }
-  } finally {
-    build.remove()
-  }
-  console.log(`${count} of ${chosen.length} mutants were found`)
-  return count > 0 && count === chosen.length
+export function runMutants(flags: SearchFlags): boolean {
+  return findMutants(MUTANTS, flags.only, (build, mutant) =>
+    'test' in mutant ? runTest(build, mutant) : runSeeds(build, mutant, flags),
+  )
 }
 
 function runSeeds(
   build: MutableBuild,
   { edits, seed, breaks, episode }: SeededMutant,
-  { from = String(seed), runs = RUNS }: Choices,
+  { from = String(seed), runs = RUNS }: SearchFlags,
 ) {
   const search = ['--episode', episode, '--from', from, '--runs', runs, '--until', `${breaks}: `]
   // The optimizing compiler costs more than it saves in a single seed.

@@ -1,6 +1,7 @@
 import { syncBuiltinESMExports } from 'node:module'
 import zlib from 'node:zlib'
 import { SeededRandom } from '../../support/random.js'
+import { Violation as BrokenPromise } from '../checkers/history.js'
 import { simulateTimeAndRandomness } from '../operator/ambient.js'
 import { WALL_ZERO } from '../process.js'
 import { Scheduler } from '../scheduler.js'
@@ -30,7 +31,7 @@ export type Check =
   | 'continuation'
   | 'liveness'
 
-export class Violation extends Error {
+export class Violation extends BrokenPromise {
   constructor(check: Check, text: string) {
     super(`${check}: ${text}`)
   }
@@ -38,13 +39,14 @@ export class Violation extends Error {
 
 /** The time, the randomness and the trace of one seed. */
 export class BackupWorld {
-  readonly scheduler = new Scheduler()
+  readonly scheduler: Scheduler
   readonly counts = new Map<Occurrence, number>()
   /** The first error ends the run. */
   failure: Error | null = null
   readonly #seed: number
 
-  constructor(seed: number) {
+  constructor(seed: number, scheduler = new Scheduler()) {
+    this.scheduler = scheduler
     this.#seed = seed
   }
 

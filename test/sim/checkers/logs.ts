@@ -179,6 +179,10 @@ export class LogWatcher {
   directoryOf: (nodeId: number, partition: string) => string = () => ''
   /** The epoch that a running node has for an offset. It decides only if several histories have a batch that ends there. */
   epochOf: (nodeId: number, partition: string, offset: number) => number | undefined = () => undefined
+  /** The topics that the nodes may compact. */
+  readonly compactedTopics = new Set(['__consumer_offsets', '__transaction_state'])
+  /** The topics that may be deleted and created again. */
+  readonly recreatedTopics = new Set([RECREATED_TOPIC])
   readonly #tieredTopics = new Set<string>()
   /** By the name of each tiered partition. */
   readonly #ancestries = new Map<string, Ancestry>()
@@ -190,6 +194,14 @@ export class LogWatcher {
   readonly #seen = new Map<string, Map<number, LoggedBatch[]>>()
   /** The node that wrote the first batch, by partition and epoch. */
   readonly #leaders = new Map<string, number>()
+
+  isCompacted(partition: string): boolean {
+    return this.compactedTopics.has(splitPartition(partition)[0])
+  }
+
+  isRecreated(partition: string): boolean {
+    return this.recreatedTopics.has(splitPartition(partition)[0])
+  }
 
   /** Call before the first write to a topic whose logs may begin in the object store. */
   addTiered(topic: string): void {
@@ -227,7 +239,7 @@ export class LogWatcher {
   reachedEnd(nodeId: number, partition: string, epoch: number): number {
     const { baseOffset, endByEpoch } = this.#reached(nodeId, partition)
     // An earlier topic with the same name has used the same epochs.
-    const end = partition === `${RECREATED_TOPIC}-0` ? undefined : endByEpoch.get(epoch)
+    const end = this.isRecreated(partition) ? undefined : endByEpoch.get(epoch)
     return Math.max(baseOffset, end ?? Math.max(...endByEpoch.values()))
   }
 
@@ -269,14 +281,14 @@ export class LogWatcher {
       while (file.batches.length > 0 && file.batches.at(-1)!.end > change.size) cut.push(file.batches.pop()!)
       if (cut.length > 0 && !isFuture) this.events.cutOff(nodeId, partition, cut)
     } else if (change.position === file.size) {
-      this.#append(nodeId, place, file, change.bytes, !(isFuture && isCompacted(partition)))
+      this.#append(nodeId, place, file, change.bytes, !(isFuture && this.isCompacted(partition)))
     }
   }
 
   /** A compacted segment is complete. A queued directory serves it before the file has its final name. */
   #compacted(disk: SimDisk, path: string): void {
     const place = placeOf(path.slice(0, -cleanedSuffix.length))
-    if (place === null || !isCompacted(place.partition) || !disk.exists(path)) return
+    if (place === null || !this.isCompacted(place.partition) || !disk.exists(path)) return
     const bytes = disk.readFile(path)
     for (const at of batch.batchPositions(bytes)) this.#thinned.add(thinnedKey(place.partition, batchAt(bytes, at, 0)))
   }
@@ -320,7 +332,7 @@ export class LogWatcher {
     const file = this.#file(nodeId, place)
     const bytes = disk.readFile(path)
     // Compaction removes records from batches.
-    this.#append(nodeId, place, file, bytes, !isCompacted(place.partition))
+    this.#append(nodeId, place, file, bytes, !this.isCompacted(place.partition))
     file.synced = file.size
   }
 
@@ -402,7 +414,7 @@ export class LogWatcher {
 
   #match(nodeId: number, partition: string, found: LoggedBatch): void {
     // The files of this topic do not tell which of the topics with its name they belong to.
-    if (partition === `${RECREATED_TOPIC}-0`) return
+    if (this.isRecreated(partition)) return
     let offsets = this.#seen.get(partition)
     if (offsets === undefined) this.#seen.set(partition, (offsets = new Map()))
     const known = offsets.get(found.baseOffset)
@@ -496,10 +508,6 @@ function thinnedKey(partition: string, { baseOffset, leaderEpoch, crc }: LoggedB
 export function splitPartition(name: string): [topic: string, index: number] {
   const at = name.lastIndexOf('-')
   return [name.slice(0, at), Number(name.slice(at + 1))]
-}
-
-export function isCompacted(partition: string): boolean {
-  return partition.startsWith('__consumer_offsets-') || partition.startsWith('__transaction_state-')
 }
 
 function placeOf(path: string): FilePlace | null {

@@ -1,7 +1,7 @@
 import { entryOf } from '#src/base/lists.js'
 import type { PartitionImage } from '#src/metadata/image.js'
 import { Partition } from '#src/replication/partition/partition.js'
-import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
+import { SEGMENTS_TOPIC } from '../tiered-plan.js'
 import type { World } from '../world.js'
 import { CommittedLog } from './committed-log.js'
 import { Violation } from './history.js'
@@ -50,7 +50,7 @@ export class LossChecker {
   #advanced({ name, topic, leaderId, leaderEpoch, highWatermark, log: { logStartOffset } }: Partition): void {
     const { logs, nodes } = this.#world
     // The files of the recreated topic do not tell which of the topics with its name they belong to.
-    if (topic.name === RECREATED_TOPIC || !nodes[leaderId - 1]?.isRunning) return
+    if (logs.recreatedTopics.has(topic.name) || !nodes[leaderId - 1]?.isRunning) return
     const log = logs.log(leaderId, name)
     if (log !== undefined) this.committedLog(name).commit(log, leaderEpoch, logStartOffset, highWatermark)
   }

@@ -6,7 +6,6 @@ import type { MetadataRecord } from '#src/metadata/record.js'
 import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import type { World } from '../world.js'
 import { type PartitionHistory, Violation } from './history.js'
-import { isCompacted } from './logs.js'
 
 /** The logs of these topics lose their first segments, and no history of clients tells how many. */
 const PRUNED_TOPICS = ['__share_group_state', RECREATED_TOPIC]
@@ -207,7 +206,7 @@ export class ReplicaChecker {
         const found = partition.replicas.map(nodeId => logs.log(nodeId, name))
         const ends = new Set(found.map(log => log?.end ?? 0))
         if (ends.size > 1) return `the replicas of ${name} end at different offsets: ${[...ends]}`
-        if (isCompacted(name)) continue
+        if (logs.isCompacted(name)) continue
         // Deletion removes whole segments, which differ between replicas.
         const isWhole = !PRUNED_TOPICS.includes(topic.name) && (history.partitions.get(name)?.deletedEnd ?? 0) === 0
         const from = isWhole

@@ -2,7 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { listFiles } from '../disk-files.js'
 import type { World } from '../world.js'
 import { Violation } from './history.js'
-import { batchAt, isCompacted, type LoggedBatch } from './logs.js'
+import { batchAt, type LoggedBatch } from './logs.js'
 
 interface GivenUp {
   readonly nodeId: number
@@ -21,7 +21,8 @@ export class SetAsideChecker {
 
   /** A node has these committed batches, but the new leader does not. */
   givenUp(nodeId: number, partition: string, batches: readonly LoggedBatch[]): void {
-    if (batches.length > 0 && !isCompacted(partition)) this.#givenUp.push({ nodeId, partition, batches })
+    if (batches.length > 0 && !this.#world.logs.isCompacted(partition))
+      this.#givenUp.push({ nodeId, partition, batches })
   }
 
   /** A fault, or the deletion of old records, has taken these batches from a node. */

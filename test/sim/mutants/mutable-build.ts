@@ -43,3 +43,25 @@ export class MutableBuild {
     rmSync(this.#folder, { recursive: true, force: true })
   }
 }
+
+/** Tries the mutants whose name contains `only`, and returns whether all were found. `find` returns the failure. */
+export function findMutants<Mutant extends { readonly name: string }>(
+  mutants: readonly Mutant[],
+  only: string | undefined,
+  find: (build: MutableBuild, mutant: Mutant) => string | undefined,
+): boolean {
+  const chosen = mutants.filter(({ name }) => name.includes(only ?? ''))
+  const build = new MutableBuild()
+  let count = 0
+  try {
+    for (const mutant of chosen) {
+      const found = find(build, mutant)
+      console.log(found === undefined ? `NOT FOUND  ${mutant.name}` : `found      ${mutant.name}: ${found}`)
+      if (found !== undefined) count++
+    }
+  } finally {
+    build.remove()
+  }
+  console.log(`${count} of ${chosen.length} mutants were found`)
+  return count > 0 && count === chosen.length
+}

@@ -21,7 +21,7 @@ export function simulateTimeAndRandomness(
       const event = scheduler.after(delayMs, timerOwner(), 'timer', wake)
       return () => scheduler.cancel(event)
     },
-    soon: task => void scheduler.after(0, null, 'soon', task),
+    soon: task => void scheduler.after(0, timerOwner(), 'soon', task),
     keepProcessAlive: () => () => {},
   })
   const random = world.randomOf('commands')

@@ -80,7 +80,7 @@ export class Activity {
     const gapMs = this.isDisturbed ? this.#random.pick([4, 10, 30]) : 30
     let steps = 0
     const step = (): void => {
-      this.#step()
+      this.step()
       next = scheduler.after(
         this.#random.next() * gapMs * (this.isDisturbed ? Math.max(1, ++steps / 100) ** 4 : 1),
         null,
@@ -95,7 +95,7 @@ export class Activity {
   /** Lets time pass, with so many steps in it. */
   async pass(ms: number, steps: number): Promise<void> {
     for (let left = steps; left > 0; left--) {
-      this.#step()
+      this.step()
       await this.#cluster.world.sleep(ms / steps)
     }
   }
@@ -108,7 +108,7 @@ export class Activity {
     await world.sleep(1)
   }
 
-  #step(): void {
+  step(): void {
     const random = this.#random
     const disturbs = this.isDisturbed && this.#disturbances.length > 0 && random.below(this.#stepsPerDisturbance) === 0
     if (disturbs) this.#change(random.pick(this.#disturbances))

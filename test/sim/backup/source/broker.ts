@@ -78,7 +78,7 @@ export class SourceBroker {
   }
 
   /** Returns the log, or an error code. */
-  #lead(topic: string, partition: number, epoch: number): SourceLog | number {
+  lead(topic: string, partition: number, epoch: number): SourceLog | number {
     const log = this.#cluster.topic(topic)?.logs[partition]
     if (log === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     if (epoch > log.leaderEpoch) return ErrorCode.UNKNOWN_LEADER_EPOCH
@@ -91,7 +91,7 @@ export class SourceBroker {
       topics: topics.map(({ name, partitions }) => ({
         name,
         partitions: partitions.map(({ partitionIndex, timestamp, currentLeaderEpoch }) => {
-          const log = this.#lead(name, partitionIndex, currentLeaderEpoch)
+          const log = this.lead(name, partitionIndex, currentLeaderEpoch)
           if (typeof log === 'number') return { partitionIndex, errorCode: log }
           if (timestamp === -2) return { partitionIndex, errorCode: 0, offset: log.start.value }
           if (timestamp !== -1) throw new Error(`the model cannot list offsets for the timestamp ${timestamp}`)
@@ -111,7 +111,7 @@ export class SourceBroker {
     ) => {
       if (topic.startsWith('__') && !this.#cluster.showsInternalTopics)
         return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }
-      const log = this.#lead(topic, partition, currentLeaderEpoch)
+      const log = this.lead(topic, partition, currentLeaderEpoch)
       if (typeof log === 'number') return { errorCode: log }
       if (fetchOffset < log.start.value) return { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
       const offsets = { highWatermark: log.end, lastStableOffset: log.stableOffset, logStartOffset: log.start.value }

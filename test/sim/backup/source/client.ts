@@ -32,7 +32,7 @@ export function connect(cluster: SourceCluster, process: SimProcess, link: Link)
   const respond = (id: number, api: Api, request: unknown) => {
     const handle = brokers.get(id)!.handlers[api.name]
     if (handle === undefined) throw new Error(`the model does not answer ${api.name} requests`)
-    const version = VERSIONS[api.name] ?? api.versions.to
+    const version = chooseVersion(api)
     scheduler.note(process.name, `${api.name} at broker ${id}`)
     return transmit(responseCodec(api, version), handle(transmit(requestCodec(api, version), request)))
   }
@@ -47,6 +47,18 @@ export function connect(cluster: SourceCluster, process: SimProcess, link: Link)
         travel(() => resolve(response))
       })
     })
+  return createClient(cluster, toBroker)
+}
+
+export function chooseVersion(api: Api): number {
+  return VERSIONS[api.name] ?? api.versions.to
+}
+
+/** A real client that sends all its requests through `toBroker`. */
+export function createClient(
+  cluster: SourceCluster,
+  toBroker: (id: number, api: Api, request: unknown) => Promise<unknown>,
+): Client {
   const settings = { timeoutMs: TIMEOUT_MS, bootstrap: [{ host: 'model', port: 1 }], network: {} }
   const client = new Client(settings as unknown as ClientSettings, () => {})
   return Object.assign(client, {
@@ -64,7 +76,7 @@ export function connect(cluster: SourceCluster, process: SimProcess, link: Link)
 }
 
 /** The receiver gets its own copy, with the defaults and only the fields of the version. */
-function transmit(codec: Codec<unknown, never>, message: unknown): never {
+export function transmit(codec: Codec<unknown, never>, message: unknown): never {
   const writer = new Writer()
   codec.write(writer, message as never)
   return codec.read(readerOf(writer.toBuffer())) as never

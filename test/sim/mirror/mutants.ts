@@ -1,0 +1,183 @@
+/** Bugs that the checks must find. Each is put into a copy of the compiled code. */
+import { type Edit, findMutants } from '../mutants/mutable-build.js'
+import type { SearchFlags } from '../search.js'
+
+const RUNS = '300'
+
+interface Mutant {
+  readonly name: string
+  /** The invariant whose check must fail. */
+  readonly breaks: string
+  /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
+  readonly seed: number
+  /** Further edits turn off other protections, which would hide the bug. */
+  readonly edits: readonly Edit[]
+}
+
+export const MUTANTS: readonly Mutant[] = [
+  {
+    name: 'a copy takes producers',
+    breaks: 'a copy refuses producers',
+    seed: 1,
+    edits: [
+      { file: 'src/replication/produce/produce-handler.js', find: 'partition.config.copyWriter == null', put: 'true' },
+    ],
+  },
+  {
+    name: 'a leader takes batches from any writer',
+    breaks: 'nothing is written after a promotion',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/replication/copies/copy-append.js',
+        find: 'requireCopyWriter(partition.topic.name,',
+        put: 'void (partition.topic.name,',
+      },
+    ],
+  },
+  {
+    name: 'nodes ignore the fence of other requests',
+    breaks: 'nothing is written after a promotion',
+    seed: 1,
+    edits: [{ file: 'src/request/copy-fence.js', find: 'requireCopyWriter(topic,', put: 'void (topic,' }],
+  },
+  {
+    name: 'a leader keeps foreign producer ids',
+    breaks: 'promoted topics take producers',
+    seed: 1,
+    edits: [{ file: 'src/replication/copies/copied-batches.js', find: 'stampForeignProducer(batches, at)', put: '' }],
+  },
+  {
+    name: 'a leader that has lost records goes on after the gap',
+    breaks: 'a promotion misses nothing',
+    seed: 1,
+    edits: [
+      { file: 'src/replication/copies/copy-append.js', find: 'partition.log.logEndOffset < afterOffset', put: 'false' },
+    ],
+  },
+  {
+    name: 'a leader answers a copy writer before the commit',
+    breaks: 'groups stay within the records',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/replication/copies/copy-append.js',
+        find: 'await this.#waits.forCommit(partition, this.#endOffset)',
+        put: '',
+      },
+    ],
+  },
+  {
+    name: 'the mirror stages no COMMIT marker',
+    breaks: 'promoted transactions are whole',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/pumps.js', find: 'hasCommit && !isFirstCopy(log)', put: 'false' }],
+  },
+  {
+    name: 'a checkpoint keeps all markers of its last sample',
+    breaks: 'promoted transactions are whole',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/target/staging.js', find: 'cut.lateCommits.includes(offset)', put: 'false' }],
+  },
+  {
+    name: 'a checkpoint does not wait for its records',
+    breaks: 'a promotion misses nothing',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/source/cut-search.js', find: 'this.#logs.every(isStored)', put: 'true' }],
+  },
+  {
+    name: 'the mirror ignores a diverged source',
+    breaks: 'a copy equals its source',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/pumps.js', find: "verdict === 'diverged'", put: 'false' }],
+  },
+  {
+    name: 'the mirror takes a compacted batch for a divergence',
+    breaks: 'only divergence stops a copy',
+    seed: 1,
+    edits: [
+      { file: 'src/tools/mirror/source/history-check.js', find: 'epochEnd >= 0 && epochEnd < endOffset', put: 'true' },
+    ],
+  },
+  {
+    name: 'the mirror deletes the copy of a stopped partition',
+    breaks: 'a mirror takes nothing back',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/mirror/checkpoints.js',
+        find: 'state.cuts.get(log.name)?.startOffset ?? 0',
+        put: 'log.storedOffset',
+      },
+    ],
+  },
+  {
+    name: 'the mirror follows no start offsets',
+    breaks: 'a copy equals its source',
+    seed: 1,
+    edits: [
+      { file: 'src/tools/mirror/target/mirror-target.js', find: 'wanted(copy) > copy.startOffset', put: 'false' },
+    ],
+  },
+  {
+    name: 'a promotion commits the staged transactions',
+    breaks: 'pipelines continue',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/target/staging.js', find: 'withCommitsAborted(bytes, late)', put: 'bytes' }],
+  },
+  {
+    name: 'a promotion aborts no open transaction',
+    breaks: 'a promotion leaves no transaction open',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/promote.js', find: 'await target.abortOpenTransactions()', put: '' }],
+  },
+  {
+    name: 'a promotion commits no offsets',
+    breaks: 'groups continue',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/mirror/promote.js',
+        find: 'await new GroupWriter(target).write()',
+        put: '{ active: [], problems: [] }',
+      },
+    ],
+  },
+  {
+    name: 'a promotion does not wait for the lag',
+    breaks: 'a promotion misses nothing',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/mirror/catch-up.js',
+        find: 'values.checkpoint?.isQuiet && values.checkpoint.number >= wanted',
+        put: 'values.checkpoint',
+      },
+    ],
+  },
+  {
+    name: 'a promotion keeps quiet about stopped partitions',
+    breaks: 'divergence is reported',
+    seed: 1,
+    edits: [
+      { file: 'src/tools/mirror/promote.js', find: 'leftOutSinceMs !== null', put: 'false' },
+      { file: 'src/tools/mirror/promote.js', find: 'stopped !== null', put: 'false' },
+    ],
+  },
+  {
+    name: 'the mirror ends at an outage of the target',
+    breaks: 'mirrors make progress',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/mirror.js', find: ' && !isOutage(error)', put: '' }],
+  },
+]
+
+/** Returns whether all were found. */
+export function runMutants({ only, from, runs = RUNS }: SearchFlags): boolean {
+  return findMutants(MUTANTS, only, (build, { edits, seed, breaks }) => {
+    const search = ['--from', from ?? String(seed), '--runs', runs, '--until', `${breaks}: `]
+    // The optimizing compiler costs more than it saves in a few seeds.
+    const output = build.run(edits, ['--no-opt', 'dist/test/sim/mirror/main.js', ...search])
+    return output.split('\n').find(line => line.includes(`FAILED ${breaks}: `))
+  })
+}

@@ -1,0 +1,96 @@
+import { SeededRandom } from '../../support/random.js'
+import { drawIo } from '../io-plan.js'
+import { CLUSTER_FAULTS, type Plan, SINGLE_FAULTS } from '../plan.js'
+
+/** The ways in which a run comes to its promotion. */
+export const ENDINGS = ['planned', 'source dies', 'source dies during a catch-up', 'source goes on'] as const
+/** What may happen to a mirror before that. */
+export const MISHAPS = [
+  'killed',
+  'interrupted',
+  'started twice',
+  'frozen',
+  'frozen and replaced',
+  'source away',
+] as const
+
+export interface MirrorPlan {
+  readonly target: Plan
+  readonly ending: (typeof ENDINGS)[number]
+  /** Whether the target compacts within seconds. */
+  readonly compacts: boolean
+  /** Whether the operator deletes stopped copies, so that the mirror copies them anew. */
+  readonly copiesAnew: boolean
+  /** The number of steps that the source takes before the mirror starts. */
+  readonly pastSteps: number
+  readonly excluded: readonly string[]
+}
+
+export function drawMirrorPlan(seed: number): MirrorPlan {
+  const random = new SeededRandom(Math.imul(seed + 41, 0x85ebca6b) >>> 0)
+  const compacts = random.below(3) === 0
+  return {
+    compacts,
+    ending: random.pick(ENDINGS),
+    copiesAnew: random.below(3) === 0,
+    pastSteps: random.pick([1, 40, 150]),
+    excluded: random.pick([[], ['archive'], ['archive', 'jobs'], ['archive', 'jobs', 'scratch']]),
+    target: drawTarget(seed, random, compacts),
+  }
+}
+
+/** A cluster without the usual clients. Its timeouts are short, because an idle second costs CPU time too. */
+function drawTarget(seed: number, random: SeededRandom, compacts: boolean): Plan {
+  const nodes = random.pick([1, 1, 3])
+  const isFlushed = random.below(3) === 0
+  const directories = random.below(10) === 0 ? ['/data', '/data2'] : ['/data']
+  const io = drawIo(seed, nodes, random.below(6) === 0 ? 'mixed' : 'no', false)
+  const possible = [...SINGLE_FAULTS, ...(nodes > 1 ? CLUSTER_FAULTS : []), ...(io?.faults.keys() ?? [])]
+  // The checks of retention and tombstones assume that the clocks differ by little.
+  const faults = possible.filter(fault => fault !== 'clock jump' && (fault === 'kill' || random.below(2) === 0))
+  const minIsr = Math.min(2, nodes)
+  const options = {
+    'offsets.topic.replication.factor': nodes,
+    'offsets.topic.num.partitions': 1,
+    'transaction.state.log.replication.factor': nodes,
+    'transaction.state.log.num.partitions': 1,
+    'transaction.state.log.min.isr': minIsr,
+    'share.coordinator.state.topic.replication.factor': nodes,
+    'share.coordinator.state.topic.num.partitions': 1,
+    'share.coordinator.state.topic.min.isr': minIsr,
+    'default.replication.factor': random.pick([1, nodes, nodes]),
+    'min.insync.replicas': minIsr,
+    'metadata.max.idle.interval.ms': 0,
+    'replica.lag.time.max.ms': 3000,
+    'broker.session.timeout.ms': 2000,
+    'broker.heartbeat.interval.ms': 500,
+    'log.segment.bytes': 1048576,
+    'log.roll.ms': compacts || random.below(4) === 0 ? 1500 : 604_800_000,
+    'log.initial.task.delay.ms': 1000,
+    'log.retention.check.interval.ms': 1500,
+    'log.cleaner.backoff.ms': compacts ? 700 : 3_600_000,
+    'log.cleaner.min.cleanable.ratio': compacts ? 0.01 : 1,
+    ...(isFlushed ? { 'log.flush.interval.messages': 1 } : {}),
+  }
+  return {
+    nodes,
+    options: new Map(Object.entries(options).map(([name, value]) => [name, String(value)])),
+    directories,
+    metadataDirectory: directories[0]!,
+    isFlushed,
+    io,
+    safetyMs: 500 + random.below(2000),
+    faultMs: random.pick([400, 1000, 3000]),
+    faults: new Map(faults.map(fault => [fault, 1 + random.below(4)])),
+    initialVoters: null,
+    racks: 0,
+    topics: [],
+    producers: [],
+    groups: [],
+    assignedGroups: null,
+    transactions: null,
+    balance: null,
+    tiered: null,
+    hasAdmin: false,
+  }
+}

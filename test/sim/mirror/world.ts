@@ -1,0 +1,117 @@
+import { ResourceType } from '#src/metadata/image.js'
+import { Violation } from '../checkers/history.js'
+import type { TopicPlan } from '../plan.js'
+import { WALL_ZERO } from '../process.js'
+import { World } from '../world.js'
+import type { Occurrence } from './coverage.js'
+import { drawMirrorPlan, type MirrorPlan } from './plan.js'
+
+export const MIRROR_NAME = 'standby'
+/** The time limit of each step after the faults have ended. */
+export const LIVENESS_MS = 60_000
+
+export interface TargetPartition {
+  readonly name: string
+  readonly topic: string
+  readonly topicId: string
+  readonly partition: number
+  readonly leader: number
+}
+
+/** The target cluster, with the time, the randomness and the trace of one seed. */
+export class MirrorWorld extends World {
+  readonly mirrorPlan: MirrorPlan
+  /** When the operator first said yes to a promotion. */
+  confirmedMs = Infinity
+  /** Whether the operator passes --accept-unfinished, after a promotion has asked for that. */
+  acceptsUnfinished = false
+  /** When a command first reported that the promotion is complete. */
+  promotedMs = Infinity
+  /** By partition: when the target last lost committed records in a disaster. Only the LossChecker decides that. */
+  readonly lostAtMs = new Map<string, number>()
+  /** A mirror has had the time to repair the disasters before this time. */
+  repairedMs = 0
+  /** By topic: when the operator deleted its copy. It is Infinity while the request is under way. */
+  readonly deletedAtMs = new Map<string, number>()
+  readonly #topicPlans: TopicPlan[]
+
+  constructor(seed: number, logsDebug: boolean) {
+    const plan = drawMirrorPlan(seed)
+    const topics: TopicPlan[] = []
+    super(seed, { ...plan.target, topics }, logsDebug)
+    this.mirrorPlan = plan
+    this.#topicPlans = topics
+    this.onDisaster = partition => this.lostAtMs.set(partition, this.nowMs)
+  }
+
+  /** The partitions of all topics but the internal ones and that of the mirror's state. */
+  get partitions(): TargetPartition[] {
+    const topics = [...this.truth.image.topics.all()].filter(({ name }) => !name.startsWith('__'))
+    return topics.flatMap(({ name: topic, id: topicId, partitions }) =>
+      partitions.map(({ leader }, partition) => ({ name: `${topic}-${partition}`, topic, topicId, partition, leader })),
+    )
+  }
+
+  readOptions(topic: string): ReadonlyMap<string, string> {
+    return this.truth.image.configs.of(ResourceType.TOPIC, topic)
+  }
+
+  /** Tells the checkers of logs what the options of the topics allow. Call after each change of the metadata. */
+  adoptTopics(): void {
+    for (const { name, partitions } of this.truth.image.topics.all()) {
+      const options = this.readOptions(name)
+      if (this.mirrorPlan.compacts && options.get('cleanup.policy')?.includes('compact'))
+        this.logs.compactedTopics.add(name)
+      for (const at of partitions.keys()) this.history.partition(name, at).willDelete(Infinity)
+      // The option of a topic replaces that of the nodes.
+      if (Number(options.get('flush.messages')) > 1) Object.assign(this.plan, { isFlushed: false })
+      const allowsUnclean = options.get('unclean.leader.election.enable') === 'true'
+      if (this.#topicPlans.some(one => one.name === name && one.allowsUnclean === allowsUnclean)) continue
+      const size = { partitions: partitions.length, replicationFactor: partitions[0]!.replicas.length }
+      this.#topicPlans.push({ name, ...size, configs: [], allowsUnclean, deletes: 'never' })
+    }
+  }
+
+  /** The checkers of logs know partitions by their names, so they must leave out a topic that is made again. */
+  forgetTopic(topic: string): void {
+    this.logs.recreatedTopics.add(topic)
+    for (const one of this.partitions) if (one.topic === topic) this.losses.committedLog(one.name).giveUp(0, -1)
+  }
+
+  /** Nobody knows what a forgotten topic loses, so each power failure counts as its disaster. */
+  override onDiskFault(...fault: Parameters<World['onDiskFault']>): void {
+    super.onDiskFault(...fault)
+    for (const { name } of this.partitions) if (this.logs.isRecreated(name)) this.onDisaster(name)
+  }
+
+  /** Whether a partition has lost records that no mirror could copy again. */
+  isDamaged(partition: string): boolean {
+    return (this.lostAtMs.get(partition) ?? 0) > this.repairedMs
+  }
+
+  /** Milliseconds since 1970, by the clock of the source and of all commands. */
+  get nowMs(): number {
+    return WALL_ZERO + this.scheduler.now
+  }
+
+  count(what: Occurrence, detail = ''): void {
+    if (detail !== '') this.note('sim', `${what}: ${detail}`)
+    this.coverage.count(what)
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise(resolve => this.scheduler.after(ms, null, 'sleep', resolve))
+  }
+
+  /** Resolves with whether `isDone` has become true in time. */
+  async waitAtMost(ms: number, isDone: () => boolean): Promise<boolean> {
+    for (const deadlineMs = this.nowMs + ms; !isDone(); await this.sleep(50)) if (this.nowMs > deadlineMs) return false
+    return true
+  }
+
+  /** Waits until `findProblem` returns null. */
+  async expectSoon(findProblem: () => string | null): Promise<void> {
+    if (await this.waitAtMost(LIVENESS_MS, () => findProblem() === null)) return
+    throw new Violation(`mirrors make progress: after ${LIVENESS_MS} ms, ${findProblem()}`)
+  }
+}
