@@ -61,8 +61,13 @@ export async function catchUp(job: PromotionJob, reader: StateReader, waitMs: nu
 /** Connects to the source. Resolves with null if it is gone. Rejects if it may only be that the login is missing. */
 async function reachSource(job: PromotionJob, origin: MirrorOrigin, isCutOff: boolean): Promise<MirrorSource | null> {
   const source = await job.openSource(origin.settings.source)
+  const answered = new AbortController()
   try {
-    const { clusterId } = await source.client.metadata([])
+    // A source that hangs would take the whole timeout, although the mirror has given it up already.
+    const answer = source.client.metadata([])
+    const metadata = await (isCutOff ? Promise.race([answer, pause(SILENCE_MS, answered.signal)]) : answer)
+    if (metadata === undefined) throw new Failure(`no response within ${SILENCE_MS / 1000} s`)
+    const { clusterId } = metadata
     if (clusterId === origin.clusterId) return source
     job.say('note', `Another cluster (${clusterId}) answers at ${source.client.address}.`)
   } catch (error) {
@@ -75,6 +80,8 @@ async function reachSource(job: PromotionJob, origin: MirrorOrigin, isCutOff: bo
       )
     }
     job.say('note', `The source does not answer: ${reason}.`)
+  } finally {
+    answered.abort()
   }
   return null
 }
@@ -82,7 +89,7 @@ async function reachSource(job: PromotionJob, origin: MirrorOrigin, isCutOff: bo
 async function explainTimeout({ name, target }: PromotionJob, { state }: StateReader, hasTakenOver: boolean) {
   const { lagRecords, problems } = describeStatus(name, state, await getWriter(target, name), wallTime())
   const sentences = [
-    `nothing was promoted, because the lag did not stay at 0 (now ${lagRecords} records).`,
+    `nothing was promoted, because the source still gets records, or the mirror is behind (lag: ${lagRecords}).`,
     ...problems.slice(0, 3),
     'Stop the producers of the source, or raise --wait. To promote only what has arrived, add --no-wait.',
     ...(hasTakenOver ? ['No mirror runs now.'] : []),

@@ -63,6 +63,7 @@ export class Checkpointer {
     await this.#take(logs, search, groups).finally(() => search.close())
     const takenAt = now()
     await session.vital(release(session.target, 'wait'))
+    session.hasCheckpoint = true
     await session.pause(takenAt + BUSY_PAUSE_MS - now())
     const isIdle = () => staging.neededOffset === staging.endOffset && !session.signal.aborted
     while (isIdle() && now() - takenAt < IDLE_PAUSE_MS) await session.pause(BUSY_PAUSE_MS)

@@ -26,7 +26,6 @@ import { TombstoneChecks } from './tombstone-check.js'
 import { TopicFollower } from './topic-follower.js'
 import type { MirrorJob } from './types.js'
 
-const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$/
 const SESSION_PAUSE_MS = 500
 /** How long a mirror that is told to stop tries to store its last status. */
 const FAREWELL_MS = 2000
@@ -43,7 +42,6 @@ const STATE_TOPIC_OPTIONS = new Map([
 
 /** Mirrors until the job's signal aborts. Rejects if another writer takes over, or if the job cannot work. */
 export async function runMirror(job: MirrorJob): Promise<void> {
-  if (!NAME.test(job.name)) throw usage("the name of a mirror has up to 100 letters, digits, '.', '_' and '-'")
   await requireCopySupport(job.target)
   await new Mirror(job, await identifySource(job)).run()
 }

@@ -18,6 +18,7 @@ import { dateOf, now } from '../../runtime/node/real-time.js'
 import { BackupReport } from '../backup/source/report.js'
 import { catchUp } from './catch-up.js'
 import { explainRefusal } from './refusals.js'
+import { RECOPY_ADVICE } from './reporter.js'
 import { getWriter } from './status.js'
 import { GroupWriter } from './target/group-writer.js'
 import { MirrorTarget } from './target/mirror-target.js'
@@ -175,7 +176,8 @@ function describePlan(
     if (stopped !== null) report.problem(`${key} was stopped: ${stopped}.`)
     if (mayLackTombstones) report.problem(`${key} may lack tombstones, and so have keys that the source has deleted.`)
   }
-  for (const problem of problems) report.problem(`The mirror has reported: ${problem}`)
+  // Leave out the mirror's advice to delete a topic, because its copy may be the last one now.
+  for (const problem of problems) report.problem(`The mirror has reported: ${problem.split(RECOPY_ADVICE)[0]}`)
   for (const [key, { endOffset, sourceEndOffset }] of state.progress) {
     const end = ends?.get(key) ?? Math.max(endOffset, state.cuts.get(key)?.endOffset ?? 0)
     if (end < sourceEndOffset)

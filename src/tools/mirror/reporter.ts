@@ -12,6 +12,7 @@ import type { ProgressRow } from './target/state.js'
 const SOURCE_SILENCE_MS = 4000
 /** A partition that was complete this recently has no lag. Its row then stays the same while it is idle. */
 const FRESH_MS = 2000
+export const RECOPY_ADVICE = ' To give the copy up and start again, run'
 
 /** Stores the lag and the problems in the target. `told` has the problems that the user knows already. */
 export async function reportStatus(session: MirrorSession, told: Set<string>, isRunning: boolean): Promise<void> {
@@ -24,7 +25,13 @@ export async function reportStatus(session: MirrorSession, told: Set<string>, is
   for (const problem of problems) told.add(problem)
   await target.update(() => {
     const timeMs = wallTime()
-    const heartbeat = { number: (target.state.values.heartbeat?.number ?? 0) + 1, timeMs, isSourceReachable, isRunning }
+    const heartbeat = {
+      number: (target.state.values.heartbeat?.number ?? 0) + 1,
+      timeMs,
+      isSourceReachable,
+      isRunning,
+      isCatchingUp: !session.hasCheckpoint,
+    }
     return { heartbeat, problems, progress: session.logs.map(log => [log.name, progressOf(log, timeMs)]) }
   })
   if (isRunning) job.onStatus?.(describeStatus(job.name, target.state, target.writer, wallTime()))
@@ -83,16 +90,16 @@ function listProblems(session: MirrorSession, isSourceReachable: boolean): strin
     )
   }
   for (const [topic, logs] of session.topics) {
-    const remedy = `run \`ottla topics delete ${shellWord(topic)}\` in the target`
+    const remedy = `${RECOPY_ADVICE} \`ottla topics delete ${shellWord(topic)}\` in the target`
     for (const [stopped, some] of groupBy(logs, log => log.stopped)) {
       const subject = some.length === logs.length ? `Topic '${topic}'` : some.map(({ name }) => name).join(', ')
       if (stopped === null) continue
-      report.problem(`${subject} is stopped: ${stopped}. Its copy is kept. To give that up and start again, ${remedy}.`)
+      report.problem(`${subject} is stopped: ${stopped}. Its copy is kept.${remedy}.`)
     }
     for (const { name, history, hasDeletedKeys, trouble, stopped } of logs) {
       if (history.mayLackTombstones && hasDeletedKeys) {
         const cause = 'the source may have removed tombstones before they were copied (delete.retention.ms)'
-        report.problem(`${name} may have keys that the source has deleted: ${cause}. To copy it again, ${remedy}.`)
+        report.problem(`${name} may have keys that the source has deleted: ${cause}.${remedy}.`)
       }
       const isStuck = isSourceReachable && stopped === null && trouble !== null && now() - trouble.since > PATIENCE_MS
       if (isStuck) report.problem(`${name} cannot be read: ${trouble.message}`)

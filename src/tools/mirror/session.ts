@@ -23,6 +23,7 @@ export class MirrorSession {
   readonly problems = new Map<string, readonly string[]>()
   /** The monotonic time at which the source last answered. */
   sourceSeenAt = now()
+  hasCheckpoint = false
   readonly #ending: AbortController
   readonly #waiters = new Set<() => void>()
 

@@ -3,13 +3,15 @@ import { COPY_WRITER_OPTION, type CopyWriter } from '../../config/copy-writer.js
 import { MIRROR_SILENCE_MS, mirrorOfTopic, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import type { Client } from '../../kafka-client/client.js'
 import { readCopyWriters } from '../../kafka-client/copies/copy-topics.js'
-import { Failure, missing } from '../../kafka-client/failure.js'
+import { Failure, missing, usage } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
 import { wallTime } from '../../runtime/node/real-time.js'
 import { findCopies } from './target/mirror-target.js'
 import type { MirrorState } from './target/state.js'
 import { StateReader } from './target/state-log.js'
 import type { MirrorStatus } from './types.js'
+
+const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$/
 
 /** The names of the mirrors that write to a cluster, or were promoted there. */
 export async function listMirrors(target: Client): Promise<string[]> {
@@ -19,6 +21,7 @@ export async function listMirrors(target: Client): Promise<string[]> {
 
 /** The writer of a mirror's state topic: null after a promotion, and undefined if there is no such mirror. */
 export async function findWriter(target: Client, name: string): Promise<CopyWriter | null | undefined> {
+  if (!NAME.test(name)) throw usage("the name of a mirror has up to 100 letters, digits, '.', '_' and '-'")
   const topic = mirrorTopicOf(name)
   if ((await target.topics([topic])).length === 0) return undefined
   return (await readCopyWriters(target, [topic])).get(topic) ?? null
@@ -80,5 +83,6 @@ function classify(
   if (!heartbeat?.isRunning || nowMs - heartbeat.timeMs > MIRROR_SILENCE_MS) return 'not running'
   if (!heartbeat.isSourceReachable) return 'source unreachable'
   const isCopying = [...progress.values()].some(row => row.stopped === null && topics.get(row.topic)?.isUnfinished)
-  return checkpoint === undefined || isCopying ? 'first copy' : 'following'
+  if (checkpoint === undefined || isCopying) return 'first copy'
+  return heartbeat.isCatchingUp ? 'catching up' : 'following'
 }

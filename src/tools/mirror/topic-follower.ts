@@ -196,6 +196,9 @@ export class TopicFollower {
       if (kind === 'restore') refusals.set(name, 'its restore at the source has not finished.')
     }
     const taken = new Set((await session.target.client.topics(fresh)).map(({ name }) => name))
+    for (const [name, writer] of (await readOptions(session.target.client, 'topic', [...taken])).writers) {
+      if (writer.kind !== 'restore') refusals.set(name, `mirror '${writer.name}' has it already. Use --exclude.`)
+    }
     this.#cluster = await describeTarget(session.target.client)
     await mapConcurrently(names, async name => {
       try {

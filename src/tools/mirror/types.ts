@@ -51,7 +51,14 @@ export interface PartitionStatus extends TopicPartition {
 export interface MirrorStatus {
   readonly name: string
   readonly source: string
-  readonly state: 'first copy' | 'following' | 'source unreachable' | 'not running' | 'promoting' | 'promoted'
+  readonly state:
+    | 'first copy'
+    | 'catching up'
+    | 'following'
+    | 'source unreachable'
+    | 'not running'
+    | 'promoting'
+    | 'promoted'
   /** When the mirror last reported, in ms since 1970. */
   readonly reportedMs: number
   /** The time of the last checkpoint, to which a promotion without the source returns. Null before the first. */

@@ -94,6 +94,7 @@ export class CutSearch {
       if (this.#slots === 0) log.transactions.windowOffset = ends[at]!
       this.samples[at]!.push(ends[at]!)
       log.neededOffset = ends[at]!
+      log.sourceEndOffset = Math.max(log.sourceEndOffset, ends[at]!)
     }
     for (const [at, log] of offsetLogs.entries()) log.setSample(this.#slots, ends[this.#logs.length + at]!)
     this.#slots++

@@ -21,8 +21,8 @@ export type HistoryVerdict = 'same' | 'plausible' | 'diverged'
 
 export async function checkHistory(source: Client, target: MirrorTarget, log: SourceLog): Promise<HistoryVerdict> {
   const { endOffset } = log
-  if (endOffset === 0) return 'same'
   const led = positionAt(log, endOffset - 1)
+  if (endOffset === 0) return 'same'
   if ((await listAll(source, [led], LATEST))[0]! < endOffset) return 'diverged'
   if (log.lastBatch === undefined) await readLastBatch(target, log)
   const last = log.lastBatch

@@ -36,6 +36,8 @@ export interface Heartbeat {
   readonly isSourceReachable: boolean
   /** False in the last heartbeat of a mirror that was told to stop. */
   readonly isRunning: boolean
+  /** Whether this run has taken no checkpoint yet, so that its lag may be higher than it knows. */
+  readonly isCatchingUp?: boolean
 }
 
 export interface TopicRow {
