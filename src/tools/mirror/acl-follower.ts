@@ -83,7 +83,7 @@ function describeWithheld(acl: ReturnType<typeof inWords>[number]): string {
   return `The ACL "${what}" is left out, because it could lock the mirror out.${others} Run the mirror as a super user of the target.`
 }
 
-/** Finds out once whether ACLs bind this user, by denying everybody the right to describe a topic that does not exist. */
+/** Finds out once whether ACLs bind this user, by denying everybody the right to describe an absent topic. */
 async function isSuperUser(target: Client, own: readonly string[], remember: Remember): Promise<boolean> {
   if (superUsers.has(target)) return superUsers.get(target)!
   const probe: Acl = {

@@ -56,7 +56,12 @@ function planSettings(source: RegistryState, target: RegistryState, isMirrored: 
   const isFromSource = (one: SchemaVersion) =>
     isSameSchema(one, source.version(one.subject, one.version)) || isMirrored(toSchemaRecord(one))
   for (const subject of unique([...source.configs.keys(), ...target.configs.keys()])) {
-    const wanted = { type: 'CONFIG', subject, value: source.configs.get(subject) ?? null } as const
+    // An empty subject stands for the default context, but would be stored as the whole registry.
+    const wanted = {
+      type: 'CONFIG',
+      subject: subject === '' ? ':.:' : subject,
+      value: source.configs.get(subject) ?? null,
+    } as const
     const present = { ...wanted, value: target.configs.get(subject) ?? null }
     if (String(encodeRecord(wanted).value) === String(encodeRecord(present).value)) continue
     if (isMirrored(present)) {

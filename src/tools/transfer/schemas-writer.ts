@@ -3,6 +3,7 @@
  * state at the end of the log, and is appended only if the log still ends there. So a running registry and this writer
  * never give one id to two schemas.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { configResource, topicValues } from '../../kafka-client/admin/configs.js'
@@ -12,7 +13,7 @@ import { checked, Failure, fallback, hasCode, Status } from '../../kafka-client/
 import { produceToLeader } from '../../kafka-client/leader-requests.js'
 import { encodeCondition, WAITED_HEADER } from '../../replication/produce/conditional-append.js'
 import { now, wallTime } from '../../runtime/node/real-time.js'
-import { encodeRecord } from '../../serde/registry/stored/encode.js'
+import { encodeKey, encodeRecord } from '../../serde/registry/stored/encode.js'
 import { type RegistryRecord, SCHEMAS_TOPIC_OPTIONS } from '../../serde/registry/stored/records.js'
 import { ORIGIN_HEADER, SchemasReader } from './schemas-reader.js'
 
@@ -39,20 +40,26 @@ export class SchemasWriter {
    * harm, because the next plan lacks what has arrived. `origin` becomes the ORIGIN_HEADER of the records.
    */
   async write(plan: () => readonly RegistryRecord[], origin: string | null): Promise<void> {
+    let written: RegistryRecord | undefined
     for (let isDone = false; !isDone; ) {
       const sinceMs = now()
       isDone = await this.#client.retry(this.#signal).run(async () => {
         await this.reader.read()
         const records = plan()
         if (records.length === 0) return true
+        // A foreign record that is read back differently would otherwise be written for ever.
+        if (isDeepStrictEqual(records[0], written)) {
+          throw new Failure(`the record ${encodeKey(records[0]!)} has no effect in topic '${this.reader.topic}'.`)
+        }
         await this.#prepareTopic()
         await this.#append(takeBatch(records), origin, now() - sinceMs)
+        written = records[0]
         return false
       })
     }
   }
 
-  /** Sends CreateTopics even if the topic exists, because that request carries a mirror's fence and Produce does not. */
+  /** Sends CreateTopics even if the topic exists, because it carries a mirror's fence and Produce does not. */
   async #prepareTopic(): Promise<void> {
     const { topic, partition } = this.reader
     const options = { partitions: 1, replicationFactor: this.#replicationFactor }

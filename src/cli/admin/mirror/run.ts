@@ -35,7 +35,10 @@ export async function run(session: AdminSession, options: Options, addresses: st
   try {
     await runJob(session, connector, async ports => {
       const source = await connector.open()
-      await source.client.metadata([]).catch(blameSource)
+      const { topics } = await source.client.metadata(null).catch(blameSource)
+      if (options.sourceRegistry && topics.some(topic => topic.name === SCHEMAS_TOPIC)) {
+        ports.say('note', `The source has ${SCHEMAS_TOPIC}, so --source-registry is used only if that cannot be read.`)
+      }
       const settings = { source: connector.addresses!, ...choices }
       const bytesPerSecond = throttle === 'none' ? Infinity : throttle
       const onStatus = createStatusPrinter(session, options.json ?? false)

@@ -33,8 +33,8 @@ export function noMirror({ client }: AdminSession): Failure {
 
 export function summarizeStatus({ name, state, partitions, lagRecords, lagMs, problems }: MirrorStatus): string {
   // Without contact to the source, nobody knows how many records it has got since.
-  const records = `${state in TROUBLES ? 'at least ' : ''}${counted(lagRecords, 'record')}`
-  const lag = [counted(partitions.length, 'partition'), `lag ${records} (${lagText(lagMs)})`]
+  const records = counted(lagRecords, 'record') + (state in TROUBLES ? ' at the last contact' : '')
+  const lag = [counted(partitions.length, 'partition'), `lag ${records} (${lagText(lagMs)} behind)`]
   const parts = [
     state,
     ...(partitions.length > 0 ? lag : []),

@@ -20,7 +20,9 @@ test('each command has examples, and each example parses', () => {
       const { status, output, reached } = parse(example)
       assert.ok(status === 0 && example.startsWith(name), `${example}: ${output}`)
       const required = reached?.registeredArguments.filter(argument => argument.required).length
-      if (reached?.commands.length) assert.deepEqual(reached.args.slice(required), [], `${example}: unknown subcommand`)
+      // The optional argument of `mirror` is an address, which cannot be a misspelled subcommand.
+      const words = reached?.args.slice(required).filter(word => reached.name() !== 'mirror' || !/:\d+$/.test(word))
+      if (reached?.commands.length) assert.deepEqual(words, [], `${example}: unknown subcommand`)
     }
   }
 })

@@ -144,3 +144,8 @@ test('a REST API is polled with pauses, and its outage is a problem that deletes
   assert.match(await until(async () => (await follower.sync()).join()), /cannot be read: slow down/)
   assert.deepEqual(await target.versions(), ['a/1=1', 'a/2=2'])
 })
+
+test('the settings of the default context do not become those of the registry', () => {
+  const records = [{ type: 'CONFIG', subject: ':.:', value: { normalize: true } }] as const
+  assert.deepEqual(planSchemaChanges(replayRecords(records), replayRecords([]), () => false).records, records)
+})

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { guidOfDigest, hashContent } from '#src/serde/registry/state/content.js'
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
 import { planSchemas } from '#src/tools/transfer/schemas.js'
+import { openSchemasWriter } from '#src/tools/transfer/schemas-writer.js'
 import { numberedSchema } from '../../../support/registry/registry-request.js'
 import { REFERRER, startRegistry } from './registries.js'
 
@@ -53,4 +54,13 @@ test("megabytes of schemas reach a registry's own topic while it registers other
   const plan = await planSchemas(target.client, backup, wanted('orders'))
   await Promise.all([plan.apply(), ...[1, 2, 3, 4, 5].map(number => target.register(`own-${number}`, number))])
   assert.equal(new Set((await target.versions()).map(text => text.split('=')[1])).size, 25)
+})
+
+test('a plan that its own records do not satisfy is written once', async t => {
+  const writer = await openSchemasWriter((await startRegistry(t)).client)
+  await assert.rejects(
+    writer.write(() => [saved('a', 1, 1)], null),
+    /has no effect/,
+  )
+  assert.equal(writer.reader.log.offset, 1)
 })

@@ -98,7 +98,7 @@ test('a promotion copies the rest, can be repeated, and ends the mirror', async 
   assert.match(await target.ok('consume _schemas'), /events-value/)
   assert.match(await ok('mirror promote --yes'), /was promoted before/)
   assert.match(await ok('mirror status'), /^Mirror 'move': promoted$/m)
-  await fails(mirror, 1, /was promoted/)
+  await fails(`${mirror} --source-registry ${source.kafka.registryUrl}`, 1, /is used only if.*was promoted/s)
   await target.ok('topics create __ottla_mirror.second')
   await fails('mirror promote --yes', 2, /choose one with --name: move, second/)
 })
