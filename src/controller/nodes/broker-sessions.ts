@@ -1,6 +1,9 @@
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
 
+/** How many refused broker processes are remembered. */
+const REFUSED_MAX = 1000
+
 /** The heartbeat state of a broker. Only the active controller has it, in memory. */
 export interface BrokerSession {
   readonly id: number
@@ -18,6 +21,7 @@ export interface BrokerSession {
 
 /** The sessions of all brokers: which are alive, and how much metadata they have replayed. */
 export class BrokerSessions {
+  readonly #refused = new Set<string>()
   readonly #sessions = new Map<number, BrokerSession>()
 
   /** A new controller gives every unfenced broker a full session. */
@@ -101,5 +105,13 @@ export class BrokerSessions {
       lowest = Math.min(lowest, session.metadataOffset)
     }
     return lowest
+  }
+
+  /** Remembers that a broker process could not register. Returns whether that is news. */
+  noteRefusal(incarnationId: string): boolean {
+    if (this.#refused.has(incarnationId)) return false
+    if (this.#refused.size >= REFUSED_MAX) this.#refused.clear()
+    this.#refused.add(incarnationId)
+    return true
   }
 }

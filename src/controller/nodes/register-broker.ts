@@ -5,8 +5,8 @@ import { brokerRecord } from '../../metadata/image-to-records.js'
 import { METADATA_VERSION, metadataAllows } from '../../metadata/metadata-version.js'
 import { supportsCopies } from '../../metadata/registration/copy-feature.js'
 import { KILLED_FEATURE, sharePageCache, wasKilled } from '../../metadata/registration/recovery-features.js'
-import type { Command, ControllerContext } from '../command.js'
-import { expectNoCopies } from '../topics/copy-guard.js'
+import type { Command, CommandResult, ControllerContext } from '../command.js'
+import { olderBrokerProblem } from '../topics/copy-guard.js'
 import { brokerStopped, unregisterRecords } from './broker-changes.js'
 
 /**
@@ -25,6 +25,8 @@ export function registerBroker(
     const { image, sessions, now } = context
     const { brokerId, incarnationId } = request
     check(context, request, isThisProcess)
+    const problem = supportsCopies(request) ? null : olderBrokerProblem(image, brokerId)
+    if (problem !== null) return refuseVersion(context, request, problem)
     const existing = image.cluster.broker(brokerId)
     const isSameProcess = existing?.incarnationId === incarnationId
     // "Killed" means that the previous process died but the machine kept running, so no write was lost. It requires
@@ -72,6 +74,19 @@ export function registerBroker(
   }
 }
 
+/** Refuses a broker. The response has no field for the reason, so the controller logs it, once for each process. */
+function refuseVersion(
+  { sessions }: ControllerContext,
+  { incarnationId }: BrokerRegistrationRequest,
+  message: string,
+): CommandResult<BrokerRegistrationResponse> {
+  return {
+    records: [],
+    response: { throttleTimeMs: 0, errorCode: ErrorCode.UNSUPPORTED_VERSION, brokerEpoch: -1 },
+    notes: sessions.noteRefusal(incarnationId) ? [{ level: 'warn', message }] : [],
+  }
+}
+
 function check(context: ControllerContext, request: BrokerRegistrationRequest, isThisProcess: boolean): void {
   const { identity, image, sessions, config, now } = context
   if (request.clusterId !== identity.clusterId) {
@@ -100,7 +115,6 @@ function check(context: ControllerContext, request: BrokerRegistrationRequest, i
   }
   checkDirectories(context, request)
   checkFeatures(context, request)
-  if (!supportsCopies(request)) expectNoCopies(image, request.brokerId)
 }
 
 function checkDirectories({ image }: ControllerContext, { brokerId, logDirs }: BrokerRegistrationRequest): void {

@@ -64,15 +64,14 @@ export function checkCopyChanges(
   return changes
 }
 
-/** Refuses the registration of a broker that does not know copies, because it would let producers write to them. */
-export function expectNoCopies({ configs }: MetadataImage, brokerId: number): void {
+/** Says why a broker without the feature cannot register, or returns null. It would let producers write to copies. */
+export function olderBrokerProblem({ configs }: MetadataImage, brokerId: number): string | null {
   const isCopy = (name: string) => configs.of(ResourceType.TOPIC, name).has(COPY_WRITER_OPTION)
   const topic = configs.resourceNames(ResourceType.TOPIC).find(isCopy)
-  if (topic === undefined) return
-  throw new ApiError(
-    ErrorCode.UNSUPPORTED_VERSION,
-    `Broker ${brokerId} cannot register while topic '${topic}' is being restored or mirrored, because its version ` +
-      'does not support that. Upgrade the broker, or first finish the restore or promote the mirror.',
+  if (topic === undefined) return null
+  return (
+    `broker ${brokerId} cannot register while topic '${topic}' is being restored or mirrored, because its version ` +
+    'does not support that. Upgrade the broker, or first finish the restore or promote the mirror'
   )
 }
 

@@ -16,7 +16,7 @@ export interface CopyWrite extends TopicPartition {
   readonly afterOffset: number
   /** Whole batches with ascending offsets and any gaps. Batches that begin below the log end are skipped. */
   readonly records?: Uint8Array | undefined
-  /** Whether to append an ABORT marker for each open transaction. */
+  /** Whether to append an ABORT marker for each open transaction, and to sync the leader's log. */
   readonly abortsOpen?: boolean | undefined
   /** The log start offset rises to this offset, or to the log end if that is lower. */
   readonly startOffset?: number | undefined

@@ -90,6 +90,8 @@ export class CopyAppend {
       at = skipBelow(records, end, partition.log.logEndOffset)
     }
     while (abortsOpen && this.#abortSome()) yield
+    // This is the last write before a release, after which nobody could repeat what a power failure has lost.
+    if (abortsOpen) partition.durability.requireSync()
     // Raise the start offset as far as is possible now, so that the followers learn it together with the records.
     partition.advanceStart(Math.min(startOffset, partition.highWatermark))
     this.#endOffset = partition.log.logEndOffset

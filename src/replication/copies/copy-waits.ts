@@ -34,9 +34,15 @@ export class CopyWaits {
     return preparing && this.#forDirectory(partition, preparing)
   }
 
-  /** Resolves when the records before `endOffset` are committed. Rejects with ApiError. */
+  /** Resolves when the records before `endOffset` are stored on the leader and committed. Rejects with ApiError. */
   async forCommit(partition: Partition, endOffset: number): Promise<void> {
-    if (endOffset <= partition.highWatermark) return
+    const { leaderEpoch } = partition
+    if (!partition.durability.isStored(endOffset)) await this.#forOffset(partition, 'whenStored', endOffset)
+    partition.requireLeader(leaderEpoch)
+    if (endOffset > partition.highWatermark) await this.#forOffset(partition, 'whenCommitted', endOffset)
+  }
+
+  async #forOffset(partition: Partition, event: 'whenStored' | 'whenCommitted', endOffset: number): Promise<void> {
     const { promise, resolve } = deferred<ErrorCode>()
     const waiter = { endOffset, isOver: false, onReached: () => resolve(ErrorCode.NONE), onLost: resolve }
     const timeout: Parkable = {
@@ -44,7 +50,7 @@ export class CopyWaits {
       parkedAt: -1,
       onDeadline: () => resolve(ErrorCode.REQUEST_TIMED_OUT),
     }
-    if (this.#parking.park(timeout)) partition.whenCommitted(waiter)
+    if (this.#parking.park(timeout)) partition[event](waiter)
     else timeout.onDeadline()
     const code = await promise
     waiter.isOver = true

@@ -140,6 +140,12 @@ export class Durability {
     }
   }
 
+  /** Syncs the log whatever `flush.messages` says. Its records count as stored when that is done. */
+  requireSync(): void {
+    this.synced.requiredEnd = this.#partition.log.logEndOffset
+    this.#start(this.synced)
+  }
+
   /** Starts any required sync, and watches for queued writes to finish. Call this after passing batches to the log. */
   store(): void {
     if (this.synced.isWanted) {

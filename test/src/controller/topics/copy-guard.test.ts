@@ -4,6 +4,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { COPY_WRITER_OPTION, parseCopyWriter } from '#src/config/copy-writer.js'
 import type { Command } from '#src/controller/command.js'
 import { incrementalAlterConfigs } from '#src/controller/configs/alter-configs.js'
+import { registerBroker } from '#src/controller/nodes/register-broker.js'
 import { registerController } from '#src/controller/nodes/register-controller.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { COPY_FEATURE } from '#src/metadata/registration/copy-feature.js'
@@ -54,9 +55,13 @@ test('no copy is created while a fenced broker or a controller lacks the feature
 test('a broker without the feature can register only after the last copy is released', () => {
   const { controller, create } = setting()
   create()
-  assert.throws(() => controller.register(2), { code: ErrorCode.UNSUPPORTED_VERSION, message: /topic 't'/ })
+  const register = registerBroker(registration(2), false)
+  const { response, records, notes } = controller.run(register)
+  assert.deepEqual([response.errorCode, records], [ErrorCode.UNSUPPORTED_VERSION, []])
+  assert.match(notes![0]!.message, /^broker 2 cannot register while topic 't'/)
+  assert.deepEqual(controller.run(register).notes, [])
   controller.run(setWriter(''))
-  controller.register(2)
+  assert.equal(controller.run(register).response.errorCode, ErrorCode.NONE)
 })
 
 test('the controller checks a fence again when it runs the command', () => {

@@ -19,6 +19,7 @@ import {
   releaseCopies,
   requireCopySupport,
 } from '#src/kafka-client/copies/copy-topics.js'
+import { Peer } from '#src/peers/peer.js'
 import { startCluster } from '#src/testing/start-cluster.js'
 import { inTransaction, listBatches, sourceBatches } from '../../../support/copied-batches.js'
 import { valuesOf } from '../../../support/plain-requests.js'
@@ -101,6 +102,19 @@ test('a transaction that wrote to a deleted topic ends without a marker in the c
     () => valuesOf(kafka, 'deleted'),
     values => values.join() === 'new',
   )
+})
+
+test('overlapping writes to a broker use up to four connections of their own', async t => {
+  const { first, writer } = await newCopy(client, 'overlapping')
+  const fresh = await connect(kafka.bootstrapServers)
+  t.after(() => fresh.close())
+  const appender = new CopyAppender(fresh, writer)
+  await appender.append([first])
+  const { mock } = t.mock.method(Peer.prototype, 'send')
+  await Promise.all([fresh.metadata([]), ...Array.from({ length: 9 }, () => appender.append([first]))])
+  const peersOf = (name: string) => mock.calls.filter(call => call.arguments[0]!.name === name).map(call => call.this)
+  const forCopies = new Set(peersOf('WriteCopies'))
+  assert.deepEqual([forCopies.size, peersOf('Metadata').some(peer => forCopies.has(peer))], [4, false])
 })
 
 test('a claim needs the same name and a higher epoch, and cannot undo a promotion', async () => {

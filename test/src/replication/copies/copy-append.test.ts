@@ -113,6 +113,18 @@ test('open transactions outlive the expiry of producers and a leader change, unt
   )
 })
 
+test('the write that aborts open transactions waits for a sync, even if there are none', async () => {
+  const { cluster, clock, send, write, logOf } = await startCopy()
+  await write({ records: sourceBatch(4) })
+  const release = cluster.node(1).disk.holdSyncs()
+  const client = send({ abortsOpen: true })
+  await clock.advance(100)
+  assert.equal(answerOf(client), 'waits')
+  release()
+  await clock.advance(100)
+  assert.deepEqual([answerOf(client), logOf(1).recoveryPoint], ['0-5', 5])
+})
+
 test('a former leader drops uncommitted records that lie in a gap of its successors', async () => {
   const { cluster, clock, write, list } = await startCopy()
   await write({ records: sourceBatch(0) })
