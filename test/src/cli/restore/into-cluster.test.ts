@@ -266,6 +266,22 @@ test('a backup leaves out unfinished restores and the state of mirrors, and doub
   await ok(backup)
 })
 
+test('the documented permissions are enough, and a forbidden group is reported', async () => {
+  const { folder, save } = await newBackups()
+  await save({ t: holding('x') }, { groups: ['own', 'foreign'].map(id => group(id, 'classic', [['t', 0, 1]])) })
+  const user = 'ANONYMOUS'
+  await using guarded = await startBroker({
+    acls: [
+      { user, cluster: true, allow: ['alter', 'describeConfigs'] },
+      { user, topic: 't', allow: ['create', 'read', 'write', 'alterConfigs'] },
+      { user, group: 'own', allow: 'read' },
+    ],
+  })
+  const { status, text } = await runRestore(`${folder} -b ${guarded.bootstrapServers} --topics t --yes`)
+  assert.match(text, /Restored t, with the offsets of 1 group\.\nGroup 'foreign' .*GROUP_AUTHORIZATION_FAILED/)
+  assert.equal(status, 4)
+})
+
 test('only a flag chooses a running cluster, and flags of the other mode are refused', async () => {
   const backups = await newBackups()
   await backups.save({ offline: holding('x') })

@@ -4,7 +4,7 @@ import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { after } from 'node:test'
-import { batchPositions } from '#protocol/records/batch.js'
+import { batchPositions, recordsCount } from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
@@ -62,6 +62,7 @@ export async function startTarget() {
     for (let next = start; next < end; ) {
       const bytes = await reader.fetch(topic, partition, next)
       for (const at of batchPositions(bytes)) {
+        assert.notEqual(recordsCount(bytes, at), 0)
         for (const { offset, value } of readRecords(bytes, at)) {
           if (offset >= start) entries.push(`${offset}:${readControlMarker(bytes, at)?.type ?? Buffer.from(value!)}`)
           next = offset + 1

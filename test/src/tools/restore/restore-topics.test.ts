@@ -122,3 +122,14 @@ test('a throttled restore takes its time, and a continued one does not read fini
   assert.deepEqual([mock.calls.filter(call => call.arguments[0].startsWith('data/')).length, shares], [1, [1]])
   assert.equal((await readLog('slow', 1)).replaceAll('\0', ''), 'from 0 0: 1: 2:')
 })
+
+test('batches without records are left out, and the log keeps its end', async () => {
+  const empty = (baseOffset: number) =>
+    buildBatch({ baseOffset, lastOffset: baseOffset + 1, maxTimestamp: THEN, partitionLeaderEpoch: 0, records: [] })
+  const backups = await newBackups()
+  await backups.save({
+    thin: { partitions: [{ batches: [empty(0), data(2, ['a']), empty(3), data(5, ['b']), empty(7)] }] },
+  })
+  await restore(backups.job(['thin']))
+  assert.equal(await readLog('thin'), 'from 0 2:a 5:b 8:ABORT')
+})
