@@ -73,7 +73,7 @@ async function checkListeners(context: SuiteContext, at: Listeners, tls: Propert
       expectFindings(report)
       assert.deepEqual(
         report.checks.map(({ status }) => status),
-        Array(11).fill('ok'),
+        Array(12).fill('ok'),
       )
     }, 60_000),
   )

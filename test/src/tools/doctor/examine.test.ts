@@ -28,7 +28,7 @@ test('a healthy cluster passes every check', async context => {
   expectFindings(report)
   assert.deepEqual(
     report.checks.map(({ status }) => status),
-    Array(11).fill('ok'),
+    Array(12).fill('ok'),
   )
 })
 

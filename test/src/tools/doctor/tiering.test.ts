@@ -33,7 +33,10 @@ test('a store that fails, a useless local retention and a metadata topic that fo
   await fillUntilRemote(address, 'events')
   const report = await diagnose(address)
   expectFindings(report)
-  assert.deepEqual(report.checks.at(-2), { name: 'tiering', status: 'ok', detail: '1 tiered topic' })
+  assert.deepEqual(
+    report.checks.find(({ name }) => name === 'tiering'),
+    { name: 'tiering', status: 'ok', detail: '1 tiered topic' },
+  )
 
   const mend = breakStore(store)
   await fillSegment(address, 'events')
