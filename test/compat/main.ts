@@ -1,45 +1,7 @@
 import { parseArgs } from 'node:util'
-import { installMain } from '../install/main.js'
-import { askMain } from './ask/main.js'
-import { assignorsMain } from './assignors/main.js'
-import { backupMain } from './backup/main.js'
 import { attachToBroker, type StartedBroker, startKafka, startOttla } from './broker.js'
 import { cacheDirectory } from './cache.js'
-import { chainsMain } from './chains/main.js'
-import { chartMain } from './chart/main.js'
-import { cliMain } from './cli/main.js'
-import { clusterMain } from './cluster/main.js'
-import { connectMain } from './connect/main.js'
-import { consoleMain } from './console/main.js'
-import { controlsMain } from './controls/main.js'
-import { costsMain } from './costs/main.js'
-import { diskMain } from './disk/main.js'
-import { dockerMain } from './docker/main.js'
-import { doctorMain } from './doctor/main.js'
-import { examplesMain } from './examples/main.js'
-import { groupsMain } from './groups/main.js'
-import { imageMain } from './image/main.js'
-import { kubernetesMain } from './kubernetes/main.js'
-import { lifecycleMain } from './lifecycle/main.js'
-import { manualMain } from './manual/main.js'
-import { memoryMain } from './memory/main.js'
-import { mirrorMain } from './mirror/main.js'
-import { mistakesMain } from './mistakes/main.js'
-import { mixedMain } from './mixed/main.js'
-import { monitoringMain } from './monitoring/main.js'
-import { objectStoreMain } from './object-store/main.js'
-import { operationsMain } from './operations/main.js'
-import { platformsMain } from './platforms/main.js'
 import { endAllProcesses } from './process.js'
-import { processorsMain } from './processors/main.js'
-import { readmeMain } from './readme/main.js'
-import { registryMain } from './registry/main.js'
-import { registryNodesMain } from './registry-nodes/main.js'
-import { securityMain } from './security/main.js'
-import { setupsMain } from './setups/main.js'
-import { slowMain } from './slow/main.js'
-import { spreadsheetsMain } from './spreadsheets/main.js'
-import { streamsMain } from './streams/main.js'
 import type { CheckResult, Suite } from './suite.js'
 import { confluentSuite } from './suites/confluent.js'
 import { franzGoSuite } from './suites/franz-go.js'
@@ -47,12 +9,6 @@ import { kafkaToolsSuite } from './suites/kafka-tools.js'
 import { kafkajsSuite } from './suites/kafkajs.js'
 import { kcatSuite } from './suites/kcat.js'
 import { platformaticSuite } from './suites/platformatic.js'
-import { telemetryMain } from './telemetry/main.js'
-import { tieredClusterMain } from './tiered/cluster/main.js'
-import { tieredMain } from './tiered/main.js'
-import { toolsMain } from './tools/main.js'
-import { tutorialsMain } from './tutorials/main.js'
-import { upstreamMain } from './upstream/main.js'
 
 const suites: readonly Suite[] = [
   // The longest suite first, because the others run at the same time.
@@ -225,57 +181,60 @@ function print(result: CheckResult): void {
   if (result.error !== undefined) process.stdout.write(`${result.error.replace(/^/gm, '       ')}\n`)
 }
 
-/** Commands with their own options: `npm run compat -- ask ...`. */
-const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number>>> = {
-  ask: askMain,
-  assignors: assignorsMain,
-  cli: cliMain,
-  cluster: clusterMain,
-  connect: connectMain,
-  console: consoleMain,
-  controls: controlsMain,
-  costs: costsMain,
-  disk: diskMain,
-  readme: readmeMain,
-  docker: dockerMain,
-  doctor: doctorMain,
-  chart: chartMain,
-  'object-store': objectStoreMain,
-  kubernetes: kubernetesMain,
-  lifecycle: lifecycleMain,
-  backup: backupMain,
-  mirror: mirrorMain,
-  manual: manualMain,
-  memory: memoryMain,
-  groups: groupsMain,
-  image: imageMain,
-  install: installMain,
-  chains: chainsMain,
-  mistakes: mistakesMain,
-  mixed: mixedMain,
-  telemetry: telemetryMain,
-  monitoring: monitoringMain,
-  operations: operationsMain,
-  platforms: platformsMain,
-  processors: processorsMain,
-  registry: registryMain,
-  'registry-nodes': registryNodesMain,
-  security: securityMain,
-  setups: setupsMain,
-  slow: slowMain,
-  spreadsheets: spreadsheetsMain,
-  streams: streamsMain,
-  tiered: tieredMain,
-  'tiered-cluster': tieredClusterMain,
-  tools: toolsMain,
-  tutorials: tutorialsMain,
-  examples: examplesMain,
-  upstream: upstreamMain,
+type AreaMain = (args: readonly string[]) => Promise<number>
+
+/** Commands with their own options: `npm run compat -- ask ...`. Loading all of them would take seconds. */
+const areas: Readonly<Record<string, () => Promise<AreaMain>>> = {
+  ask: async () => (await import('./ask/main.js')).askMain,
+  assignors: async () => (await import('./assignors/main.js')).assignorsMain,
+  cli: async () => (await import('./cli/main.js')).cliMain,
+  cluster: async () => (await import('./cluster/main.js')).clusterMain,
+  connect: async () => (await import('./connect/main.js')).connectMain,
+  console: async () => (await import('./console/main.js')).consoleMain,
+  controls: async () => (await import('./controls/main.js')).controlsMain,
+  costs: async () => (await import('./costs/main.js')).costsMain,
+  disk: async () => (await import('./disk/main.js')).diskMain,
+  readme: async () => (await import('./readme/main.js')).readmeMain,
+  docker: async () => (await import('./docker/main.js')).dockerMain,
+  doctor: async () => (await import('./doctor/main.js')).doctorMain,
+  chart: async () => (await import('./chart/main.js')).chartMain,
+  'object-store': async () => (await import('./object-store/main.js')).objectStoreMain,
+  kubernetes: async () => (await import('./kubernetes/main.js')).kubernetesMain,
+  lifecycle: async () => (await import('./lifecycle/main.js')).lifecycleMain,
+  backup: async () => (await import('./backup/main.js')).backupMain,
+  mirror: async () => (await import('./mirror/main.js')).mirrorMain,
+  manual: async () => (await import('./manual/main.js')).manualMain,
+  memory: async () => (await import('./memory/main.js')).memoryMain,
+  groups: async () => (await import('./groups/main.js')).groupsMain,
+  image: async () => (await import('./image/main.js')).imageMain,
+  install: async () => (await import('../install/main.js')).installMain,
+  chains: async () => (await import('./chains/main.js')).chainsMain,
+  mistakes: async () => (await import('./mistakes/main.js')).mistakesMain,
+  mixed: async () => (await import('./mixed/main.js')).mixedMain,
+  telemetry: async () => (await import('./telemetry/main.js')).telemetryMain,
+  monitoring: async () => (await import('./monitoring/main.js')).monitoringMain,
+  operations: async () => (await import('./operations/main.js')).operationsMain,
+  platforms: async () => (await import('./platforms/main.js')).platformsMain,
+  processors: async () => (await import('./processors/main.js')).processorsMain,
+  registry: async () => (await import('./registry/main.js')).registryMain,
+  'registry-nodes': async () => (await import('./registry-nodes/main.js')).registryNodesMain,
+  security: async () => (await import('./security/main.js')).securityMain,
+  setups: async () => (await import('./setups/main.js')).setupsMain,
+  slow: async () => (await import('./slow/main.js')).slowMain,
+  spreadsheets: async () => (await import('./spreadsheets/main.js')).spreadsheetsMain,
+  streams: async () => (await import('./streams/main.js')).streamsMain,
+  tiered: async () => (await import('./tiered/main.js')).tieredMain,
+  'tiered-cluster': async () => (await import('./tiered/cluster/main.js')).tieredClusterMain,
+  tools: async () => (await import('./tools/main.js')).toolsMain,
+  tutorials: async () => (await import('./tutorials/main.js')).tutorialsMain,
+  examples: async () => (await import('./examples/main.js')).examplesMain,
+  upstream: async () => (await import('./upstream/main.js')).upstreamMain,
 }
 
 try {
   const [area = '', ...rest] = process.argv.slice(2)
-  process.exitCode = await (areas[area]?.(rest) ?? main())
+  const areaMain = await areas[area]?.()
+  process.exitCode = await (areaMain?.(rest) ?? main())
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : error}\n`)
   process.exitCode = 2
