@@ -88,7 +88,7 @@ export async function startOttla(options: BrokerOptions): Promise<StartedBroker>
 }
 
 /** In a short run, the optimizing compiler and the concurrent collector cost more CPU time than they save. */
-const JAVA_OPTIONS = '-Xmx1G -XX:+UseSerialGC -XX:TieredStopAtLevel=1'
+export const JAVA_OPTIONS = '-Xmx1G -XX:+UseSerialGC -XX:TieredStopAtLevel=1'
 
 /** Starts Apache Kafka on a free port with a new data directory. */
 export async function startKafka(options: BrokerOptions): Promise<StartedBroker> {

@@ -3,13 +3,14 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { npmPackages } from '../compat/cache.js'
 import { describeEnd, run } from '../compat/process.js'
+import { matchesAny, requireMatches } from '../compat/selection.js'
 import { versions } from '../compat/versions.js'
 import { type NodeName, nodes, type Project, projects, tools } from './projects.js'
 import { runSteps, type Step } from './steps.js'
 
 /*
- * npm run compat -- install [TEXT]: installs the package as users do, without a lock file and outside of the working
- * tree, and writes and reads records with kafkajs. TEXT chooses steps by their name.
+ * npm run compat -- install [TEXT]...: installs the package as users do, without a lock file and outside of the
+ * working tree, and writes and reads records with kafkajs. Each TEXT chooses steps by their name.
  *
  *   the packed tarball   into an empty project on each Node.js, for the command, import and require
  *   the git URL          which npm clones and builds; without changes that are not committed
@@ -27,7 +28,7 @@ const COMMAND_MS_MAX = 300_000
 type RunCommand = (node: NodeName, folder: string, command: readonly string[]) => Promise<void>
 
 /** Returns the exit status. */
-export async function installMain([text = '']: readonly string[]): Promise<number> {
+export async function installMain(texts: readonly string[]): Promise<number> {
   const startedAt = Date.now()
   const runCommand = await commandRunner()
   const toolsFolder = await npmPackages('install-tools', tools)
@@ -41,8 +42,9 @@ export async function installMain([text = '']: readonly string[]): Promise<numbe
       installer.newerNativePackage(),
       ...installer.projects(toolsFolder),
     ]
+    requireMatches(steps, texts)
     const failed = await runSteps(
-      steps.filter(({ name }) => name.includes(text)),
+      steps.filter(({ name }) => matchesAny(name, texts)),
       JOBS,
     )
     process.stdout.write(`\n${failed} failed (${Math.round((Date.now() - startedAt) / 1000)} s)\n`)

@@ -1,13 +1,15 @@
 /**
  * npm run sim -- [--seed S] [--runs N] [--nodes N] [--faults A,B] [--fault-ms N] [--dirs N] [--transactions yes|no]
  *   [--groups KIND,KIND|no] [--io MODE|no] [--drill yes|no] [--balance yes|no] [--tiered yes|no] [--first] [--twice]
- *   [--mistake NAME|no] [--trace] [--debug] [--until TEXT] [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
+ *   [--mistake NAME|no] [--trace] [--debug] [--until TEXT] [--dump FOLDER] [--brief]
+ *   | --kept [--every N] | --mutants [--only NAME] [--every N]
  * Runs clusters with simulated clocks, networks and disks. Each seed is one deterministic run. See docs/internals/simulator.md.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { parseArgs } from 'node:util'
 import { loadCompression } from '#protocol/records/compression/compression.js'
+import { takeEvery } from '../compat/selection.js'
 import { Coverage } from './coverage.js'
 import { groupKindsOf } from './group-plan.js'
 import { ioChoiceOf } from './io-plan.js'
@@ -39,12 +41,13 @@ const { values: options } = parseArgs({
     'fault-ms': { type: 'string' },
     mutants: { type: 'boolean', default: false },
     only: { type: 'string' },
+    every: { type: 'string' },
     brief: { type: 'boolean', default: false },
   },
 })
 
 if (options.mutants) {
-  const survivors = runMutants(options.only, options.seed, options.runs)
+  const survivors = runMutants(options, options.every)
   console.log(survivors.length === 0 ? 'every mutant was found' : `not found: ${survivors.join(', ')}`)
   process.exit(survivors.length === 0 ? 0 : 1)
 }
@@ -100,7 +103,7 @@ const drawn = Array.from({ length: Number(options.runs ?? 1) }, (_, i) => ({
   tiered: options.tiered === undefined ? null : options.tiered === 'yes',
   mistake: options.mistake ?? null,
 }))
-const runs: readonly KeptRun[] = options.kept ? keptRuns() : drawn
+const runs: readonly KeptRun[] = takeEvery(options.kept ? keptRuns() : drawn, options.every)
 /** With this many runs, report expected events that never occurred. */
 const COVERING_RUNS = 50
 const PROGRESS_RUNS = 25

@@ -17,12 +17,16 @@ const OPTIONS = [
 /**
  * `npm run compat -- ask [--ottla HOST:PORT] [--kafka HOST:PORT] [--only PART,PART]`: sends the same requests to Ottla
  * and Apache Kafka and compares the responses. Returns the exit status. The secured parts have brokers of their own;
- * with a running broker, they run only if `--only` names them.
+ * with a running broker, they run only if `--only` names them. `--short` keeps every part, but sends fewer random
+ * requests of transactions, and tries a sample of the single permissions.
  */
 export async function askMain(args: readonly string[]): Promise<number> {
   const text = { type: 'string' } as const
-  const { values } = parseArgs({ args: [...args], options: { ottla: text, kafka: text, only: text } })
-  const { plain, secured } = script(values.only?.split(','))
+  const { values } = parseArgs({
+    args: [...args],
+    options: { ottla: text, kafka: text, only: text, short: { type: 'boolean', default: false } },
+  })
+  const { plain, secured } = script(values.only?.split(','), values.short)
   const skipsSecured = values.only === undefined && (values.ottla ?? values.kafka) !== undefined
   const runs = [
     { steps: plain, ottla: () => startOttla({ overrides: OPTIONS }), kafka: () => startKafka({ overrides: OPTIONS }) },

@@ -24,8 +24,10 @@ import { telemetrySteps } from './telemetry.js'
 import { deletionSteps, topicSteps } from './topics.js'
 import { transactionSteps } from './transactions/script.js'
 
+type Parts = Readonly<Record<string, (isShort: boolean) => Step[]>>
+
 /** The parts in their order. Some need topics of earlier parts. */
-const parts: Readonly<Record<string, () => Step[]>> = {
+const parts: Parts = {
   server: serverSteps,
   topics: topicSteps,
   records: recordSteps,
@@ -47,7 +49,7 @@ const parts: Readonly<Record<string, () => Step[]>> = {
 }
 
 /** The parts for brokers with SASL and an authorizer. Each can run alone, and leaves no ACLs behind. */
-const securedParts: Readonly<Record<string, () => Step[]>> = {
+const securedParts: Parts = {
   scram: scramSteps,
   tokens: tokenSteps,
   quotas: quotaSteps,
@@ -64,7 +66,10 @@ const securedParts: Readonly<Record<string, () => Step[]>> = {
  * The whole script or some parts: valid and invalid requests of every API at every version boundary. The name
  * 'secured' stands for all secured parts.
  */
-export function script(chosen: readonly string[] = [...Object.keys(parts), 'secured']): {
+export function script(
+  chosen: readonly string[] = [...Object.keys(parts), 'secured'],
+  isShort = false,
+): {
   plain: Step[]
   secured: Step[]
 } {
@@ -73,8 +78,8 @@ export function script(chosen: readonly string[] = [...Object.keys(parts), 'secu
   const unknown = names.find(name => !known.includes(name))
   if (unknown !== undefined) throw new Error(`unknown part ${unknown}; there are secured, ${known.join(', ')}`)
   return {
-    plain: withBarriers(names.flatMap(name => parts[name]?.() ?? [])),
-    secured: withBarriers(names.flatMap(name => securedParts[name]?.() ?? [])).map(step => ({
+    plain: withBarriers(names.flatMap(name => parts[name]?.(isShort) ?? [])),
+    secured: withBarriers(names.flatMap(name => securedParts[name]?.(isShort) ?? [])).map(step => ({
       user: 'admin',
       ...step,
     })),

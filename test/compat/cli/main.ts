@@ -2,12 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { parseArgs } from 'node:util'
 import { examples, prepareExamples, stable } from '../../src/cli/admin/manual.js'
 import { CASES } from '../../src/cli/admin/transactions/cases.js'
 import { UNVERIFIED } from '../../support/hanging-transaction.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
-import { oracleScript, stopKafka } from '../broker.js'
+import { JAVA_OPTIONS, oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { PrintedResults } from '../printed-results.js'
 import { runOrThrow } from '../process.js'
@@ -16,7 +17,9 @@ import { checkJavaClients } from './java-clients.js'
 import { checkShells } from './shells.js'
 import { checkElectionOnKafka } from './unclean-election.js'
 
-export async function cliMain(): Promise<number> {
+/** `--short` leaves out the unclean election, which needs a second cluster of Kafka. */
+export async function cliMain(args: readonly string[]): Promise<number> {
+  const { values } = parseArgs({ args: [...args], options: { short: { type: 'boolean' } } })
   await javaPackages()
   const port = await freePort(2)
   const place = prepareExamples(port, port + 1, await freePort())
@@ -29,6 +32,7 @@ export async function cliMain(): Promise<number> {
       option,
     ])
     await runOrThrow('bash', [oracleScript, 'start', '--port', String(port), '--dir', folder, ...options], {
+      env: { KAFKA_HEAP: JAVA_OPTIONS },
       timeoutMs: 900_000,
     })
     for (const { command, output } of examples) {
@@ -43,6 +47,6 @@ export async function cliMain(): Promise<number> {
     await stopKafka(folder, 'SIGKILL')
     place.remove()
   }
-  await checkElectionOnKafka(context)
+  if (!values.short) await checkElectionOnKafka(context)
   return results.end()
 }

@@ -1,9 +1,10 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { parseArgs } from 'node:util'
 import { setAsideName } from '#storage/set-aside/entry.js'
 import { freePort, type SpawnedBroker, spawnBroker } from '../../support/spawned-broker.js'
-import { oracleScript, stopKafka } from '../broker.js'
+import { JAVA_OPTIONS, oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { run, runOrThrow } from '../process.js'
 import { check, commit, connect, PARTITIONS, prepare, type Written, write } from './content.js'
@@ -30,13 +31,16 @@ const empty = (): Written[] => Array.from({ length: PARTITIONS }, () => new Map(
 
 /**
  * `npm run compat -- disk`: Kafka's tools read files of Ottla, Ottla opens files of Kafka, and Kafka reads them again.
+ * The directory changes hands after clean stops and after kills; with `--short`, only after clean stops.
  */
-export async function diskMain(): Promise<number> {
+export async function diskMain(args: readonly string[]): Promise<number> {
+  const { values } = parseArgs({ args: [...args], options: { short: { type: 'boolean' } } })
   await javaPackages()
   const folder = mkdtempSync(join(tmpdir(), 'ottla-disk-'))
   try {
     await ourFiles(join(folder, 'ours'))
-    for (const signal of ['SIGTERM', 'SIGKILL'] as const) await kafkasFiles(join(folder, `kafka-${signal}`), signal)
+    await kafkasFiles(join(folder, 'stopped'), 'SIGTERM')
+    if (!values.short) await kafkasFiles(join(folder, 'killed'), 'SIGKILL')
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
@@ -146,6 +150,7 @@ async function startKafka(home: string, port: number): Promise<void> {
   mkdirSync(home, { recursive: true })
   const overrides = Object.entries(OVERRIDES).flatMap(([name, value]) => ['--set', `${name}=${value}`])
   await runOrThrow('bash', [oracleScript, 'start', '--port', String(port), '--dir', home, ...overrides], {
+    env: { KAFKA_HEAP: JAVA_OPTIONS },
     timeoutMs: 300_000,
   })
 }

@@ -16,17 +16,21 @@ the end, the files of all replicas must be equal.
 ${scenarios.map(({ name, about }) => `  ${name.padEnd(5)}${about}`).join('\n')}
 
   --only A,B     only run these clusters ('c' is c1 and c2)
+  --short        under load, only kill the leader of the quorum, and empty the disk of one node
   --match TEXT   only run checks whose name contains TEXT
 ${clusterUsage}`
 
 /** `npm run compat -- mixed`. Returns the exit status. */
 export async function mixedMain(args: readonly string[]): Promise<number> {
-  const { values } = parseArgs({ args: [...args], options: { ...clusterOptions, only: { type: 'string' } } })
+  const { values } = parseArgs({
+    args: [...args],
+    options: { ...clusterOptions, only: { type: 'string' }, short: { type: 'boolean' } },
+  })
   if (values.help) {
     process.stdout.write(usage)
     return 0
   }
-  const chosen = choose(values.only)
+  const chosen = choose(values.only).map(scenario => (values.short ? shorten(scenario) : scenario))
   await installClients()
   const programs = await installPrograms()
   const results = new Results()
@@ -46,6 +50,11 @@ export async function mixedMain(args: readonly string[]): Promise<number> {
     server.end()
   }
   return results.summary()
+}
+
+/** The checks of divergence still kill a node of each kind. */
+function shorten(scenario: Scenario): Scenario {
+  return { ...scenario, losses: [], wiped: scenario.wiped.slice(0, 1) }
 }
 
 function choose(only: string | undefined): readonly Scenario[] {

@@ -4,6 +4,7 @@ import { basename, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { runSteps, type Step } from '../../install/steps.js'
 import { describeEnd } from '../process.js'
+import { matchesAny, requireMatches } from '../selection.js'
 import { bun } from './bun.js'
 import { bundlers } from './bundlers.js'
 import { decoders } from './decoders.js'
@@ -20,7 +21,7 @@ const usage = `npm run compat -- platforms [options]
 Installs the packed tarball into a project, and runs the same scenarios on each runtime. Build first.
 
   --only A,B     only these runtimes: ${runtimes.map(({ name }) => name).join(', ')}
-  --match TEXT   only checks whose name contains TEXT
+  --match TEXT   only checks whose name contains TEXT (repeatable)
   --jobs N       run N checks at a time (default 2)
   --keep         keep the project, to run a scenario by hand
 `
@@ -35,7 +36,7 @@ export async function platformsMain(args: readonly string[]): Promise<number> {
     args: [...args],
     options: {
       only: { type: 'string' },
-      match: { type: 'string', default: '' },
+      match: { type: 'string', multiple: true, default: [] },
       jobs: { type: 'string', default: '2' },
       keep: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
@@ -49,15 +50,15 @@ export async function platformsMain(args: readonly string[]): Promise<number> {
   const startedAt = Date.now()
   const root = mkdtempSync(join(tmpdir(), 'ottla-platforms-'))
   const projects = new Projects(root)
-  let total = 0
+  const ran: Step[] = []
   let failed = 0
   try {
     for (const runtime of chosen) {
       const installed = await runtime.install()
       try {
         const folder = await projects.folderFor(runtime.npmOptions)
-        const steps = stepsOf(runtime.name, installed, folder).filter(({ name }) => name.includes(values.match))
-        total += steps.length
+        const steps = stepsOf(runtime.name, installed, folder).filter(({ name }) => matchesAny(name, values.match))
+        ran.push(...steps)
         failed += await runSteps(steps, Math.max(1, Number(values.jobs)))
       } finally {
         await installed.stop?.()
@@ -67,10 +68,11 @@ export async function platformsMain(args: readonly string[]): Promise<number> {
     if (values.keep) process.stdout.write(`projects: ${root}\n`)
     else rmSync(root, { recursive: true, force: true })
   }
+  requireMatches(ran, values.match)
   process.stdout.write(
-    `\n${total - failed} passed, ${failed} failed (${Math.round((Date.now() - startedAt) / 1000)} s)\n`,
+    `\n${ran.length - failed} passed, ${failed} failed (${Math.round((Date.now() - startedAt) / 1000)} s)\n`,
   )
-  return failed === 0 && total > 0 ? 0 : 1
+  return failed === 0 && ran.length > 0 ? 0 : 1
 }
 
 function runtimeNamed(name: string): Runtime {

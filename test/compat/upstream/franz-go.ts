@@ -125,7 +125,7 @@ async function runTests(
       ...env,
       KGO_SEEDS: context.bootstrap.replaceAll('localhost', '127.0.0.1'),
       ...(context.nodes && { KGO_TEST_SCRAM: 'tester:secret', KGO_TEST_SCRAM_SEEDS: context.nodes.bootstrap('SASL') }),
-      KGO_TEST_RECORDS: String(records),
+      KGO_TEST_RECORDS: process.env.KGO_TEST_RECORDS ?? String(records),
       KGO_LOG_LEVEL: 'none',
     },
     timeoutMs: runMsMax,

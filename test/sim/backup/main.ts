@@ -1,6 +1,6 @@
 /**
  * npm run sim:backup -- [--seed S | --from S --runs N | --kept] [--episode NAME] [--trace] [--twice] [--until TEXT]
- *   | --mutants [--only NAME] [--from S] [--runs N]
+ *   | --mutants [--only NAME] [--every N] [--from S] [--runs N]
  * Backs up a model of a cluster, restores each backup, and compares it with the model. See docs/internals/simulator.md.
  */
 import { readFileSync } from 'node:fs'
@@ -14,7 +14,9 @@ import { runSeed } from './run.js'
 /** From this many seeds on, all that is counted must occur. */
 const COVERING_RUNS = 200
 
-const { values: options } = parseArgs({ options: { ...SEARCH_FLAGS, episode: { type: 'string' } } })
+const { values: options } = parseArgs({
+  options: { ...SEARCH_FLAGS, episode: { type: 'string' }, every: { type: 'string' } },
+})
 
 interface Run {
   readonly seed: number
@@ -45,5 +47,5 @@ function searchSeeds(runs: readonly Run[]): Promise<boolean> {
   })
 }
 
-const hasPassed = options.mutants ? runMutants(options) : await searchSeeds(chooseRuns())
+const hasPassed = options.mutants ? runMutants(options, options.every) : await searchSeeds(chooseRuns())
 process.exitCode = hasPassed ? 0 : 1

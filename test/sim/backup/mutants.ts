@@ -1,5 +1,6 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
 
+import { takeEvery } from '../../compat/selection.js'
 import { type Edit, findMutants, type MutableBuild } from '../mutants/mutable-build.js'
 import type { SearchFlags } from '../search.js'
 import type { Episode } from './operator.js'
@@ -245,8 +246,8 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
 ]
 
 /** Returns whether all were found. */
-export function runMutants(flags: SearchFlags): boolean {
-  return findMutants(MUTANTS, flags.only, (build, mutant) =>
+export function runMutants(flags: SearchFlags, every: string | undefined): boolean {
+  return findMutants(takeEvery(MUTANTS, every), flags.only, (build, mutant) =>
     'test' in mutant ? runTest(build, mutant) : runSeeds(build, mutant, flags),
   )
 }

@@ -4,8 +4,10 @@
  * replaces a piece of text in a compiled file.
  */
 
+import { requireMatches, takeEvery } from '../../compat/selection.js'
 import type { IoChoice } from '../io-plan.js'
 import { OPERATOR_MUTANTS } from '../operator/mutants.js'
+import type { SearchFlags } from '../search.js'
 import { BALANCE_MUTANTS } from './balance-mutants.js'
 import { GROUP_MUTANTS } from './group-mutants.js'
 import { IO_MUTANTS } from './io-mutants.js'
@@ -325,13 +327,14 @@ const WITHOUT_ASSERTIONS = {
 }
 
 /** Tries the mutants one by one. Returns the names of those that were not found. */
-export function runMutants(only: string | undefined, seed: string | undefined, runs: string | undefined): string[] {
+export function runMutants({ only = '', seed, runs }: SearchFlags, every: string | undefined): string[] {
+  requireMatches(MUTANTS, [only])
+  const named = MUTANTS.filter(({ name }) => name.includes(only))
   const survivors: string[] = []
   const build = new MutableBuild()
   try {
     for (const file of SILENCED) build.apply({ file, ...WITHOUT_ASSERTIONS })
-    for (const mutant of MUTANTS) {
-      if (only !== undefined && !mutant.name.includes(only)) continue
+    for (const mutant of takeEvery(named, every)) {
       const found = tryOne(build, mutant, seed ?? String(mutant.seed ?? 1), runs ?? RUNS)
       console.log(`${found === null ? 'NOT FOUND' : 'found    '}  ${mutant.name}${found === null ? '' : `: ${found}`}`)
       if (found === null) survivors.push(mutant.name)

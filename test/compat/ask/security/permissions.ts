@@ -6,6 +6,7 @@ import { SUPPORTED_OPERATIONS } from '#src/security/acl/authorizer.js'
 import { encodePrincipal, userPrincipal } from '#src/security/principal.js'
 import { allow, type Creation, deny } from '../../../support/acls.js'
 import { type GuardedRequest, guardedRequests, servedAs } from '../../../support/guarded-requests.js'
+import { takeEvery } from '../../selection.js'
 import { ask, type Step, untilLed } from '../step.js'
 import { setAcls, untilCoordinated } from './acls.js'
 
@@ -179,7 +180,7 @@ function envelopeSteps(): Step[] {
   ]
 }
 
-export function permissionSteps(): Step[] {
+export function permissionSteps(isShort: boolean): Step[] {
   const requests = guardedRequests(TOPICS).filter(({ api }) => api !== 'ApiVersions')
   // If they were allowed, these would register a controller or list the sizes of all logs.
   const comparable = requests.filter(
@@ -195,7 +196,7 @@ export function permissionSteps(): Step[] {
     ...setAcls([]),
     ...setUp(),
     ...requests.flatMap(each => stepsOf(each, { user: 'nobody', about: 'no permission' }, versions => versions)),
-    ...grants.flatMap(([about, acls]) => [
+    ...takeEvery(grants, isShort ? 5 : 1).flatMap(([about, acls]) => [
       ...setAcls(acls),
       ...comparable
         .filter(

@@ -6,6 +6,12 @@ import { recordSteps } from './records.js'
 import { versionSteps } from './versions.js'
 
 /** Transactions: the coordinator, records, offsets of groups, and every transaction.version. */
-export function transactionSteps(): Step[] {
-  return [...coordinatorSteps(), ...randomSteps(1, 1500), ...recordSteps(), ...offsetSteps(), ...versionSteps()]
+export function transactionSteps(isShort: boolean): Step[] {
+  return [
+    ...coordinatorSteps(),
+    ...randomSteps(1, isShort ? 300 : 1500),
+    ...recordSteps(),
+    ...offsetSteps(),
+    ...versionSteps(),
+  ]
 }

@@ -41,7 +41,6 @@ export async function checks(suite: ConsoleSuite): Promise<void> {
   suite.defer(() => rmSync(folder, { recursive: true }))
   for (const format of ['avro', 'protobuf', 'json', 'plain']) {
     const shop = new Shop(suite, python, folder, format)
-    await shop.fill()
     await suite.check(`${format}: an export and an import give the same records`, tab => copyAll(shop, tab))
     await suite.check(`${format}: a payment is found and corrected on the command line`, () => byCommands(shop))
     await suite.check(`${format}: a payment is found and corrected in the browser`, tab => inBrowser(shop, tab))
@@ -54,6 +53,7 @@ class Shop {
   readonly #suite: ConsoleSuite
   readonly #python: string
   readonly #folder: string
+  #filling: Promise<unknown> | null = null
 
   constructor(suite: ConsoleSuite, python: string, folder: string, format: string) {
     this.topic = `shop-${format}`
@@ -67,9 +67,10 @@ class Shop {
     return this.#suite.ottla(['topics', 'create', topic, '-p', '3'])
   }
 
+  /** Writes the payments at the first call, so that a format costs nothing if `--match` leaves out its checks. */
   async fill(): Promise<void> {
-    await this.create(this.topic)
-    await this.#run('write', [this.topic])
+    this.#filling ??= this.create(this.topic).then(() => this.#run('write', [this.topic]))
+    await this.#filling
   }
 
   /** The records of the shop's topic, then those of the others, by partition and offset. */
@@ -122,6 +123,7 @@ async function download(tab: Tab, format: string): Promise<string> {
 }
 
 async function copyAll(shop: Shop, tab: Tab): Promise<void> {
+  await shop.fill()
   await tab.open(`/messages?topic=${shop.topic}`)
   const files = {
     'command.jsonl': await shop.consume('--json'),
@@ -140,6 +142,7 @@ async function copyAll(shop: Shop, tab: Tab): Promise<void> {
 }
 
 async function byCommands(shop: Shop): Promise<void> {
+  await shop.fill()
   const before = (await shop.read())[0]!
   const wanted = before.filter(isWanted)
   assert.equal(wanted.length, 50)
@@ -156,6 +159,7 @@ async function byCommands(shop: Shop): Promise<void> {
 }
 
 async function inBrowser(shop: Shop, tab: Tab): Promise<void> {
+  await shop.fill()
   const before = (await shop.read())[0]!
   const wanted = before.filter(isWanted)
   const newest = wanted.toSorted((one, other) => other.timestamp - one.timestamp)[0]!

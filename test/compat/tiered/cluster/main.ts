@@ -49,7 +49,8 @@ export async function tieredClusterMain(args: readonly string[]): Promise<number
   } as const
   const { values } = parseArgs({ args: [...args], options: { ...clusterOptions, ...flags } })
   const name = S3_SERVERS.find(known => known === values.server)
-  if (values.help || name === undefined) {
+  const chosen = values.only.split(',')
+  if (values.help || name === undefined || chosen.some(part => !Object.hasOwn(PARTS, part))) {
     process.stdout.write(usage)
     return values.help ? 0 : 2
   }
@@ -67,7 +68,7 @@ export async function tieredClusterMain(args: readonly string[]): Promise<number
       await bucket.addForeign()
       await cluster.startAll()
       for (const [part, run] of Object.entries(PARTS)) {
-        if (values.only.split(',').includes(part)) await run(context, { cluster, bucket, proxy }, values.short)
+        if (chosen.includes(part)) await run(context, { cluster, bucket, proxy }, values.short)
       }
       await check(context, 'no node has logged an error', async () => {
         assert.deepEqual(cluster.nodes.flatMap(complaintsOf), [])
