@@ -7,7 +7,7 @@
  *   4. topics          a partition that has appeared meanwhile may have a part of a transaction, and spoils the attempt
  *   5. schemas         after the samples, so that each record has its schema
  */
-import { groupBy } from '../../base/lists.js'
+import { groupBy, sum } from '../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../controller/internal-topics.js'
 import { EARLIEST } from '../../kafka-client/leader-requests.js'
 import { nameOf } from '../../kafka-client/partitions.js'
@@ -26,6 +26,8 @@ import type { TopicFollower } from './topic-follower.js'
 /** The pause between checkpoints while batches are staged, and while none are. */
 const BUSY_PAUSE_MS = 100
 const IDLE_PAUSE_MS = 800
+/** Each checkpoint lists all partitions and all offsets of groups, so a large source is asked less often. */
+const PAUSE_MS_PER_ROW = 0.1
 /** The shortest time without a new record after which the source counts as quiet. */
 const QUIET_MS = 750
 /** How long the offset of a deleted group is remembered. By then it has expired in the target too. */
@@ -55,7 +57,7 @@ export class Checkpointer {
   /** Takes a checkpoint, releases its batches, and waits until the next one is due. */
   async step(): Promise<void> {
     const session = this.#session
-    const { staging } = session.target
+    const { staging, state } = session.target
     const logs = this.#chooseLogs()
     if (logs === null) return session.pause(BUSY_PAUSE_MS)
     const groups = new GroupReading(session.job.source.client)
@@ -64,7 +66,8 @@ export class Checkpointer {
     const takenAt = now()
     await session.vital(release(session.target, 'wait'))
     session.hasCheckpoint = true
-    await session.pause(takenAt + BUSY_PAUSE_MS - now())
+    const rows = sum([...this.#topics.listed.values()].map(({ partitions }) => partitions.length)) + state.offsets.size
+    await session.pause(takenAt + Math.max(BUSY_PAUSE_MS, rows * PAUSE_MS_PER_ROW) - now())
     const isIdle = () => staging.neededOffset === staging.endOffset && !session.signal.aborted
     while (isIdle() && now() - takenAt < IDLE_PAUSE_MS) await session.pause(BUSY_PAUSE_MS)
   }

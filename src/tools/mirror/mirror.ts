@@ -6,8 +6,8 @@ import type { CopyWriter } from '../../config/copy-writer.js'
 import { mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { claimCopies, createCopy, newCopyWriter, requireCopySupport } from '../../kafka-client/copies/copy-topics.js'
-import { Failure, fallback, hasCode, isOutage, Status, usage } from '../../kafka-client/failure.js'
-import { pause, wallTime } from '../../runtime/node/real-time.js'
+import { Failure, fallback, hasCode, isOutage, nullIfFailure, Status, usage } from '../../kafka-client/failure.js'
+import { now, pause, wallTime } from '../../runtime/node/real-time.js'
 import { isSelected } from '../backup/source/selection.js'
 import { describeTarget } from '../transfer/topic-options.js'
 import { Checkpointer } from './checkpoints.js'
@@ -201,6 +201,11 @@ class Mirror {
       session.problems.set('offsets', (await groups.write()).problems)
     })
     session.repeat('Old records are not deleted', 1000, () => target.followStartOffsets().then(() => target.trim()))
+    // The other tasks also wait for the target, so their silence says nothing about the source.
+    session.repeat('The source is not watched', 1000, async () => {
+      const answer = await job.source.client.metadata([]).catch(nullIfFailure)
+      if (answer?.clusterId === clusterId) session.sourceSeenAt = now()
+    })
     session.repeat('The target is not watched', 1000, () => session.vital(watch.check()))
     session.repeat('The status is not stored', 500, report)
     session.repeat('Metrics and the doctor do not know this mirror', 1000, () => commitMark(session))
