@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteRecords, type DeleteRecordsRequest } from '#protocol/messages/delete-records.js'
 import { entryOf } from '../base/lists.js'
+import { expectNoCopy } from '../controller/topics/copy-guard.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { findRegistryBroker } from '../metadata/registration/registry-topics.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
@@ -19,8 +20,8 @@ type PartitionRequest = DeleteRecordsRequest['topics'][number]['partitions'][num
  * DeleteRecords 0-2.
  * Behaviour: raises the log start offset to the given offset, or to the high watermark for -1. Responds with the low
  *            watermark when all live replicas have raised theirs too. Refused for internal topics, for the topic of a
- *            schema registry, and with cleanup.policy=compact. If the request names a partition twice, the last offset
- *            wins. Topics without partitions are not in the response.
+ *            schema registry, for copies, and with cleanup.policy=compact. If the request names a partition twice, the
+ *            last offset wins. Topics without partitions are not in the response.
  * Needs:     DELETE on the topic.
  * Versions:  1 throttling, 2 flexible.
  */
@@ -61,6 +62,7 @@ async function deleteFrom(
     if (findRegistryBroker(metadata.image.cluster, topic) !== null) {
       return { partitionIndex, lowWatermark: -1, errorCode: ErrorCode.POLICY_VIOLATION }
     }
+    expectNoCopy(metadata.image, topic)
     const partition = replicas.partitionOf(topic, partitionIndex)
     const lowWatermark = await replicas.deleteRecords(partition, offset, timeoutMs)
     return { partitionIndex, lowWatermark, errorCode: ErrorCode.NONE }

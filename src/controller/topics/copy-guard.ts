@@ -64,6 +64,12 @@ export function checkCopyChanges(
   return changes
 }
 
+/** Throws POLICY_VIOLATION if the topic is a copy. For changes that only its writer may make. */
+export function expectNoCopy({ configs }: MetadataImage, topic: string): void {
+  const writer = parseCopyWriter(configs.of(ResourceType.TOPIC, topic).get(COPY_WRITER_OPTION))
+  if (writer !== null) throw new ApiError(ErrorCode.POLICY_VIOLATION, explainReadOnly(topic, writer))
+}
+
 /** Says why a broker without the feature cannot register, or returns null. It would let producers write to copies. */
 export function olderBrokerProblem({ configs }: MetadataImage, brokerId: number): string | null {
   const isCopy = (name: string) => configs.of(ResourceType.TOPIC, name).has(COPY_WRITER_OPTION)

@@ -4,6 +4,7 @@ import { inHashOrder } from '../../config/java-text.js'
 import type { TopicImage } from '../../metadata/image.js'
 import { partitionRecord } from '../../metadata/image-to-records.js'
 import type { MetadataRecord } from '../../metadata/record.js'
+import { COPY_FENCE_TAG } from '../../request/copy-fence.js'
 import { ALL_PERMISSIONS, type Permissions, splitAllowed } from '../../security/acl/authorizer.js'
 import { type MutationQuota, NO_MUTATION_QUOTA } from '../../security/quota/mutation-quota.js'
 import {
@@ -17,6 +18,7 @@ import {
   USER_PARTITIONS_MAX,
   USER_RECORDS_MAX,
 } from '../command.js'
+import { expectNoCopy } from './copy-guard.js'
 import { allInactive } from './create-topics.js'
 import { checkRegistryPartitions } from './registry-guard.js'
 import { activeReplicas, checkManualAssignment, newPartition } from './replica-assignment.js'
@@ -50,7 +52,10 @@ export function createPartitions(
       ...itemError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'),
     }))
     for (const name of denied) results.push({ name, ...itemError(ErrorCode.TOPIC_AUTHORIZATION_FAILED) })
-    for (const topic of topics) results.push({ name: topic.name, ...addTo(context, topic, records, quota) })
+    const isFromCopyWriter = COPY_FENCE_TAG.isIn(request)
+    for (const topic of topics) {
+      results.push({ name: topic.name, ...addTo(context, topic, isFromCopyWriter, records, quota) })
+    }
     if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
     return { records: request.validateOnly ? [] : records, response: { throttleTimeMs: quota.throttleMs, results } }
   }
@@ -71,12 +76,14 @@ function checkCount({ image }: ControllerContext, topics: readonly RequestTopic[
 function addTo(
   context: ControllerContext,
   request: RequestTopic,
+  isFromCopyWriter: boolean,
   records: MetadataRecord[],
   quota: MutationQuota,
 ): ItemError {
   const topic = context.image.topics.byName(request.name)
   if (topic === undefined) return itemError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   try {
+    if (!isFromCopyWriter) expectNoCopy(context.image, topic.name)
     records.push(...newPartitions(context, topic, request, quota))
     return NO_ERROR
   } catch (error) {

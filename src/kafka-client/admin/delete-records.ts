@@ -1,8 +1,10 @@
 /** Deletes the oldest records of a topic, or all of them. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { allFinished } from '../../base/concurrency.js'
 import { sum } from '../../base/lists.js'
+import { COPY_WRITER_OPTION, explainReadOnly, parseCopyWriter } from '../../config/copy-writer.js'
 import type { Client } from '../client.js'
 import { checked, Failure, isTemporary } from '../failure.js'
 import { LATEST, listOffsets, listRanges } from '../offsets.js'
@@ -11,7 +13,8 @@ import { brokerTimeoutOf, type Transport } from '../transport.js'
 import { topicConfigs } from './configs.js'
 
 /** Our explanation for POLICY_VIOLATION, because a DeleteRecords response has no error message. */
-const NOT_TRUNCATABLE = 'The topic has cleanup.policy=compact, or it is internal to the schema registry.'
+const NOT_TRUNCATABLE =
+  'The topic is being mirrored or restored, or it has cleanup.policy=compact, or it is internal to the schema registry.'
 
 /** A partition and its new log start offset. */
 export interface NewStart {
@@ -45,9 +48,12 @@ export async function planEmptying(client: Client, topic: Topic): Promise<Trunca
   })
 }
 
-/** Rejects if cleanup.policy is 'compact' without 'delete'. Skips the check if the policy is unreadable. */
+/** Rejects for a copy, and if cleanup.policy is 'compact' without 'delete'. Passes if the options are unreadable. */
 async function expectDeletable(client: Client, topic: Topic): Promise<void> {
-  const [policy] = (await topicConfigs(client, [topic], ['cleanup.policy'])).get(topic.name) ?? []
+  const options = (await topicConfigs(client, [topic], ['cleanup.policy', COPY_WRITER_OPTION])).get(topic.name) ?? []
+  const writer = parseCopyWriter(options.find(({ name }) => name === COPY_WRITER_OPTION)?.value)
+  if (writer !== null) throw new Failure(explainReadOnly(topic.name, writer))
+  const policy = options.find(({ name }) => name === 'cleanup.policy')
   if (!policy?.value?.includes('compact') || policy.value.includes('delete')) return
   throw new Failure(
     `topic '${topic.name}' has cleanup.policy=compact, with which brokers refuse to delete records. To empty it, set ` +

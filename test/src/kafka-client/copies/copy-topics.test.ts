@@ -2,12 +2,14 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterConfigs } from '#protocol/messages/alter-configs.js'
+import { CreatePartitions } from '#protocol/messages/create-partitions.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { COPY_WRITER_OPTION } from '#src/config/copy-writer.js'
 import { configResource } from '#src/kafka-client/admin/configs.js'
+import { deleteRecords, planEmptying } from '#src/kafka-client/admin/delete-records.js'
 import type { Client } from '#src/kafka-client/client.js'
 import { CopyAppender } from '#src/kafka-client/copies/copy-appender.js'
 import {
@@ -140,6 +142,19 @@ test('tools that manage options do not release a copy by accident', async () => 
   const resources = [{ resourceType: 2, resourceName: 'managed', configs: [{ name: 'retention.ms', value: '5' }] }]
   assert.equal((await client.toAny(AlterConfigs, { resources, validateOnly: false })).responses[0]!.errorCode, 0)
   assert.deepEqual((await readCopyWriters(client, ['managed'])).get('managed'), copy.writer)
+})
+
+test('only its writer adds partitions to a copy or deletes its records', async () => {
+  const copy = await newCopy(client, 'fixed')
+  await copy.write({ records: sourceBatches([0, 1]) })
+  const topic = (await client.topics(['fixed']))[0]!
+  await assert.rejects(planEmptying(client, topic), /read-only, because mirror 'east'/)
+  await assert.rejects(deleteRecords(client, topic, [{ partition: 0, start: 1 }]), /POLICY_VIOLATION.*being mirrored/)
+  const request = { topics: [{ name: 'fixed', count: 2, assignments: null }], timeoutMs: 60_000, validateOnly: false }
+  const grow = (by: Client) => by.toController('fixed', CreatePartitions, request, ({ results }) => results)
+  await assert.rejects(grow(client), /POLICY_VIOLATION.*read-only, because mirror 'east'/)
+  await grow(fencedClient(client, 'fixed', copy.writer))
+  assert.equal((await copy.write({ partition: 1, records: sourceBatches([4]) })).endOffset, 5)
 })
 
 test('a replaced writer can neither commit offsets nor change topics', async () => {
