@@ -1,6 +1,7 @@
 /** The flags and the loop over seeds that the simulators of backups and of mirrors share. */
+import { readFileSync } from 'node:fs'
 import type { parseArgs } from 'node:util'
-import { Violation } from './checkers/history.js'
+import { isViolation } from './checkers/history.js'
 import type { Scheduler } from './scheduler.js'
 
 const PROGRESS_RUNS = 25
@@ -9,6 +10,7 @@ export const SEARCH_FLAGS = {
   seed: { type: 'string' },
   from: { type: 'string' },
   runs: { type: 'string' },
+  episode: { type: 'string' },
   kept: { type: 'boolean' },
   trace: { type: 'boolean' },
   twice: { type: 'boolean' },
@@ -35,10 +37,20 @@ interface Search<Run> {
   run(run: Run, echo: Scheduler['echo']): Promise<SeedResult>
 }
 
-export function chooseSeeds(flags: SearchFlags): number[] {
+/** Each line of `keptFile` has a seed, and an episode if the run had one. */
+export function chooseRuns<Episode>(flags: SearchFlags, keptFile: string, episodes: readonly Episode[]) {
+  const parseRun = (seed: number, name: string | undefined) => {
+    const episode = episodes.find(one => one === name)
+    if (episode !== name) throw new Error(`--episode takes one of ${episodes.join(', ')}`)
+    return { seed, episode }
+  }
+  if (flags.kept) {
+    const lines = readFileSync(keptFile, 'utf8').matchAll(/^(\d+) *([\w-]+)?/gm)
+    return [...lines].map(([, seed, episode]) => parseRun(Number(seed), episode))
+  }
   const [first, length] = [Number(flags.seed ?? flags.from ?? 1), Number(flags.runs ?? 1)]
   if (!Number.isInteger(first) || !(length >= 1)) throw new Error('--seed, --from and --runs take whole numbers')
-  return Array.from({ length }, (_, at) => first + at)
+  return Array.from({ length }, (_, at) => parseRun(first + at, flags.episode))
 }
 
 /** Prints the failures and a summary. Resolves with whether the search has passed. */
@@ -57,7 +69,7 @@ export async function search<Run extends { readonly seed: number; readonly episo
     if (failure === null) continue
     const { seed, episode } = one
     failed.push(episode === undefined ? `--seed ${seed}` : `--seed ${seed} --episode ${episode}`)
-    console.log(`seed ${seed} FAILED ${failure instanceof Violation ? failure.message : failure.stack}`)
+    console.log(`seed ${seed} FAILED ${isViolation(failure) ? failure.message : failure.stack}`)
     if (flags.until !== undefined && failure.message.includes(flags.until)) return false
   }
   if (runs.length > 1 && !flags.kept)

@@ -61,6 +61,8 @@ export class World {
   isOver = false
   /** Called when records of a partition may be lost. */
   onDisaster: (partition: string) => void = () => {}
+  /** Called when a node's process has ended, or its machine has lost power. */
+  onNodeDown: (node: SimNode) => void = () => {}
   /** Called for each committed batch of metadata. */
   onCommitted: (delta: MetadataDelta) => void = () => {}
   readonly #producerIds = new Set<number>()
@@ -238,6 +240,7 @@ export class World {
 
   onProcessGone(node: SimNode): void {
     if (this.isOver || node.isStandIn) return
+    this.onNodeDown(node)
     const random = this.randomOf(`restart ${node.id} ${node.incarnation}`)
     const delay: Millis = random.below(4) === 0 ? random.below(8000) : random.below(500)
     this.scheduler.after(Math.max(delay, node.restartAt - this.scheduler.now), null, 'restart', () => {

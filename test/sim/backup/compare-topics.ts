@@ -5,7 +5,7 @@
  * between that time and now, when its manifest has just appeared. Transactions and pipelines tie these moments together.
  * If a topic was made again or a log was truncated meanwhile, the restore may match either version.
  */
-import { Violation as BrokenPromise } from '../checkers/history.js'
+import { isViolation } from '../checkers/history.js'
 import { type Batch, findMarkers, isEmpty, isMarker, type Row, rowsFrom } from './batches.js'
 import { isExcused, isReportedUnread } from './excuses.js'
 import type { Restored, RestoredLog, RestoredTopic } from './restored.js'
@@ -152,12 +152,12 @@ export class TopicComparison {
 /** The results for the candidates that pass. Throws the violation of the first one if none does. */
 export function passing<T, R>(candidates: readonly T[], check: (candidate: T) => R): R[] {
   const results: R[] = []
-  let first: BrokenPromise | undefined
+  let first: unknown
   for (const candidate of candidates) {
     try {
       results.push(check(candidate))
     } catch (error) {
-      if (!(error instanceof BrokenPromise)) throw error
+      if (!isViolation(error)) throw error
       first ??= error
     }
   }

@@ -1,7 +1,6 @@
 import { syncBuiltinESMExports } from 'node:module'
 import zlib from 'node:zlib'
 import { SeededRandom } from '../../support/random.js'
-import { Violation as BrokenPromise } from '../checkers/history.js'
 import { simulateTimeAndRandomness } from '../operator/ambient.js'
 import { WALL_ZERO } from '../process.js'
 import { Scheduler } from '../scheduler.js'
@@ -31,7 +30,9 @@ export type Check =
   | 'continuation'
   | 'liveness'
 
-export class Violation extends BrokenPromise {
+export class Violation extends Error {
+  override readonly name = 'Violation'
+
   constructor(check: Check, text: string) {
     super(`${check}: ${text}`)
   }
@@ -88,7 +89,7 @@ export class BackupWorld {
 }
 
 /** The thread pool would finish at times that the seed does not decide. Returns a function that undoes the change. */
-function compressWithoutThreads(): () => void {
+export function compressWithoutThreads(): () => void {
   const { gzip, gunzip } = zlib
   const inline =
     (convert: typeof zlib.gzipSync) =>

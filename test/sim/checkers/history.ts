@@ -19,6 +19,11 @@ export class Violation extends Error {
   override readonly name = 'Violation'
 }
 
+/** Also recognizes the violations of the backup simulator, which has a class of its own. */
+export function isViolation(error: unknown): boolean {
+  return error instanceof Error && error.name === 'Violation'
+}
+
 export interface SentRecord {
   readonly value: string
   readonly writer: string

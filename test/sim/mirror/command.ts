@@ -26,17 +26,17 @@ export class Command {
   constructor(world: MirrorWorld, name: string, work: (command: Command) => Promise<void>) {
     this.#world = world
     this.process = new SimProcess(name, () => this.kill())
-    const network = world.network.port(world.randomOf(name).pick(COMMAND_HOSTS), this.process)
+    const network = world.target.network.port(world.target.randomOf(name).pick(COMMAND_HOSTS), this.process)
     const security = { tls: null, mechanism: null }
-    const settings = { bootstrap: world.bootstrap, security, clientId: name, timeoutMs: TIMEOUT_MS, network }
-    this.target = new Client(settings, reason => world.debug(name, 'retries', reason))
-    const { onSent } = world.network
-    world.network.onSent = (connection, bytes) => {
+    const settings = { bootstrap: world.target.bootstrap, security, clientId: name, timeoutMs: TIMEOUT_MS, network }
+    this.target = new Client(settings, reason => world.target.debug(name, 'retries', reason))
+    const { onSent } = world.target.network
+    world.target.network.onSent = (connection, bytes) => {
       onSent?.(connection, bytes)
       if (connection.process === this.process) this.#sending(connection, bytes)
     }
-    world.note(name, 'starts')
-    void world.spawn(this.process, async () => {
+    world.target.note(name, 'starts')
+    void world.target.spawn(this.process, async () => {
       try {
         await work(this)
         this.#end('done')
@@ -53,7 +53,7 @@ export class Command {
   }
 
   get isFrozen(): boolean {
-    return this.process.busyUntil > this.#world.scheduler.now
+    return this.process.busyUntil > this.#world.target.scheduler.now
   }
 
   get isActive(): boolean {
@@ -69,21 +69,21 @@ export class Command {
   /** SIGINT. */
   interrupt(): void {
     const abort = () => this.#interrupt.abort(new Failure('interrupted', Status.INTERRUPTED))
-    this.#world.scheduler.after(0, this.process, 'signal', abort)
+    this.#world.target.scheduler.after(0, this.process, 'signal', abort)
   }
 
   freeze(): void {
-    const { now } = this.#world.scheduler
-    this.#world.note(this.process.name, 'freezes')
+    const { now } = this.#world.target.scheduler
+    this.#world.target.note(this.process.name, 'freezes')
     this.freezesAt = null
     this.process.block(now, now + FOREVER_MS)
   }
 
   wake(): void {
-    const { scheduler } = this.#world
+    const { scheduler } = this.#world.target
     this.freezesAt = null
     if (!this.isFrozen) return
-    this.#world.note(this.process.name, 'wakes')
+    this.#world.target.note(this.process.name, 'wakes')
     const lane = this.#heldLane
     this.#heldLane = null
     if (lane !== null) {
@@ -107,7 +107,7 @@ export class Command {
     if (this.outcome !== null) return
     this.outcome = outcome
     this.process.isDead = true
-    this.#world.network.processDied(this.process)
-    this.#world.note(this.process.name, `ends: ${outcome}`)
+    this.#world.target.network.processDied(this.process)
+    this.#world.target.note(this.process.name, `ends: ${outcome}`)
   }
 }

@@ -1,13 +1,29 @@
 /** Compares the groups of the promoted target with the history of the source. */
 import type { SavedOffset } from '#src/tools/backup/format/manifest.js'
+import { readTargetOffsets } from '#src/tools/transfer/group-offsets.js'
 import { passing } from '../backup/compare-topics.js'
 import type { Commit, SourceGroup } from '../backup/source/cluster.js'
 import type { SourceBatch, SourceLog } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
+import { Command } from './command.js'
 import type { Match, TopicComparison } from './compare-topics.js'
 import type { Promises } from './promises.js'
+import type { Source } from './source.js'
+import type { MirrorWorld } from './world.js'
 
 export type TargetOffsets = ReadonlyMap<SourceGroup, readonly SavedOffset[]>
+
+export async function readOffsets(world: MirrorWorld, { cluster }: Source): Promise<TargetOffsets> {
+  const offsets = new Map<SourceGroup, SavedOffset[]>()
+  const command = new Command(world, 'groups', async ({ target }) => {
+    for (const group of cluster.userGroups) {
+      const { id, type } = group
+      if (type !== null) offsets.set(group, await readTargetOffsets(target, { id, type }))
+    }
+  })
+  await world.expectSoon(() => (command.outcome === 'done' ? null : `groups cannot be read: ${command.outcome}`))
+  return offsets
+}
 
 export class GroupComparison {
   readonly #offsets: TargetOffsets

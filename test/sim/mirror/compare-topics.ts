@@ -10,7 +10,7 @@ import { KAFKA_DEFAULTS, type SourceTopic } from '../backup/source/cluster.js'
 import type { SourceBatch, SourceLog, Transaction } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
 import type { Consumer, Reading } from './consumer.js'
-import { isLocal } from './producers.js'
+import { isLocal, LOCAL_KEY } from './producers.js'
 import type { Promises } from './promises.js'
 import type { Source } from './source.js'
 import type { MirrorWorld, TargetPartition } from './world.js'
@@ -60,8 +60,8 @@ export class TopicComparison {
     for (const one of world.partitions) {
       if (world.mirrorPlan.excluded.includes(one.topic))
         throw new Violation(`a copy equals its source: ${one.topic} is excluded`)
-      const copy = final.reading(one)
-      const seen = world.lostAtMs.has(one.name) ? copy : follower.reading(one)
+      const copy = withoutLocalRows(final.reading(one))
+      const seen = world.lostAtMs.has(one.name) ? copy : withoutLocalRows(follower.reading(one))
       const genuine = passing(this.#listCandidates(one, copy), match => {
         expectGenuine(match, copy)
         expectGenuine(match, seen)
@@ -111,7 +111,7 @@ export class TopicComparison {
   expectSameSettings(): void {
     for (const [match] of this.matches.values()) {
       const { log, copy } = match!
-      if (copy.start < log.start.value && !this.#world.hasLostWrites)
+      if (copy.start < log.start.value && !this.#world.mayHaveOldStarts)
         throw new Violation(`a copy equals its source: ${log.name} starts at ${copy.start}, not ${log.start.value}`)
       for (const name of FOLLOWED_OPTIONS) {
         const value = this.#world.readOptions(log.topic).get(name) ?? KAFKA_DEFAULTS[name]
@@ -163,7 +163,7 @@ export class TopicComparison {
 
   /** Whether the target's own cleaner may have removed the record. */
   #mayCompact({ topic, log, branch, copy }: Match, { key, offset }: Row): boolean {
-    if (!this.#world.logs.isCompacted(log.name)) return false
+    if (!this.#world.target.logs.isCompacted(log.name)) return false
     const dropsTombstones = this.#findExpiry(topic, 'delete.retention.ms') > log.createdMs
     const isReplaced =
       [...copy.rows.values()].some(row => row.key === key && row.offset > offset) ||
@@ -214,6 +214,10 @@ export class TopicComparison {
       throw new Violation(`promoted tables are right: ${text}`)
     }
   }
+}
+
+function withoutLocalRows(reading: Reading): Reading {
+  return { ...reading, rows: new Map([...reading.rows].filter(([, { key }]) => key !== LOCAL_KEY)) }
 }
 
 /** The target adds ABORT markers of its own, and its cleaner may empty them. */

@@ -31,7 +31,7 @@ export class Consumer {
 
   constructor(world: MirrorWorld, name: string) {
     this.#world = world
-    this.#client = world.client(name)
+    this.#client = world.target.client(name)
     this.#client.requestTimeoutMs = 1000
   }
 
@@ -45,7 +45,7 @@ export class Consumer {
   }
 
   async follow(isOver: () => boolean): Promise<void> {
-    const { losses, logs } = this.#world
+    const { losses, logs } = this.#world.target
     for (; !isOver(); await this.#client.pause(400)) {
       const hasNews = (one: TargetPartition) =>
         logs.isRecreated(one.name) || losses.committedLog(one.name).end > this.reading(one).end
@@ -58,7 +58,7 @@ export class Consumer {
   /** Reads all partitions to their ends. Nobody may have a transaction open. */
   async readAll(): Promise<void> {
     const world = this.#world
-    const findEnd = ({ leader, name }: TargetPartition) => world.logs.log(leader, name)?.end ?? Infinity
+    const findEnd = ({ leader, name }: TargetPartition) => world.target.logs.log(leader, name)?.end ?? Infinity
     const listUnread = () => world.partitions.filter(one => this.reading(one).end < findEnd(one))
     const deadline = this.#client.clock.now() + LIVENESS_MS
     await until(this.#client, deadline, 'mirrors make progress: the target cannot be read to its end', async () => {
@@ -87,7 +87,7 @@ export class Consumer {
         })),
       }))
       const request = { maxWaitMs: 0, minBytes: 0, maxBytes: BYTES_MAX, isolationLevel: READ_COMMITTED, topics }
-      const { responses } = await this.#client.askAt(this.#world.bootstrap[leader - 1]!, Fetch, 13, request)
+      const { responses } = await this.#client.askAt(this.#world.target.bootstrap[leader - 1]!, Fetch, 13, request)
       for (const one of led) {
         const data = responses
           .find(({ topicId }) => topicId === one.topicId)!
@@ -103,7 +103,7 @@ export class Consumer {
   /** Skips deleted records, and returns the next offset to read. */
   #seek(one: TargetPartition): number {
     const reading = this.reading(one)
-    const topic = this.#world.nodes[one.leader - 1]!.broker?.parts?.broker?.replicas.topics.byName(one.topic)
+    const topic = this.#world.target.nodes[one.leader - 1]!.broker?.parts?.broker?.replicas.topics.byName(one.topic)
     const start = topic?.id === one.topicId ? (topic.hosted[one.partition]?.log.logStartOffset ?? 0) : 0
     if (start > reading.end) Object.assign(reading, { start, end: start })
     return reading.end

@@ -26,7 +26,7 @@ export class Mirrors {
   constructor(world: MirrorWorld, source: Source) {
     this.#world = world
     this.#source = source
-    this.#random = world.randomOf('mirrors')
+    this.#random = world.target.randomOf('mirrors')
   }
 
   get active(): Command[] {
@@ -44,7 +44,7 @@ export class Mirrors {
       source: 'model:1',
       selection: { topics: [], exclude: world.mirrorPlan.excluded },
       copiesGroups: true,
-      copiesSchemas: world.seed % 8 === 0,
+      copiesSchemas: world.target.seed % 8 === 0,
       copiesAcls: false,
       replicationFactor: null,
     }
@@ -74,12 +74,12 @@ export class Mirrors {
         isDryRun: false,
         openSource: async () => this.#connect(command),
         confirm: async plan => {
-          world.note(command.process.name, `plans ${JSON.stringify(plan)}`)
+          world.target.note(command.process.name, `plans ${JSON.stringify(plan)}`)
           world.confirmedMs = Math.min(world.confirmedMs, world.nowMs)
           onConfirm(command)
         },
       })
-      world.note(command.process.name, `has promoted ${JSON.stringify(result)}`)
+      world.target.note(command.process.name, `has promoted ${JSON.stringify(result)}`)
       world.promotedMs = Math.min(world.promotedMs, world.nowMs)
       this.results.push(result)
     })
@@ -88,7 +88,7 @@ export class Mirrors {
   }
 
   #describeJob({ target, signal, process }: Command) {
-    const say = (kind: string, sentence: string) => this.#world.note(process.name, `${kind}: ${sentence}`)
+    const say = (kind: string, sentence: string) => this.#world.target.note(process.name, `${kind}: ${sentence}`)
     return { name: MIRROR_NAME, target, signal, say }
   }
 
@@ -105,7 +105,7 @@ export class Mirrors {
   #checkStatus(status: MirrorStatus): void {
     this.status = status
     const wrong = status.partitions.find(one => one.stopped !== null && !this.#source.mayStop(one))
-    if (wrong !== undefined) this.#world.fail(new Violation(`only divergence stops a copy: ${wrong.stopped}`))
+    if (wrong !== undefined) this.#world.target.fail(new Violation(`only divergence stops a copy: ${wrong.stopped}`))
   }
 
   /** A mirror may end only if another command has fenced it, or if a cluster is away at its start. */

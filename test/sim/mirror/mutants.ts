@@ -1,6 +1,9 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
+import { takeEvery } from '../../compat/selection.js'
 import { type Edit, findMutants } from '../mutants/mutable-build.js'
 import type { SearchFlags } from '../search.js'
+
+import type { Episode } from './plan.js'
 
 const RUNS = '300'
 
@@ -10,6 +13,7 @@ interface Mutant {
   readonly breaks: string
   /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
   readonly seed: number
+  readonly episode: Episode
   /** Further edits turn off other protections, which would hide the bug. */
   readonly edits: readonly Edit[]
 }
@@ -18,6 +22,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a copy takes producers',
     breaks: 'a copy refuses producers',
+    episode: 'failover',
     seed: 1,
     edits: [
       { file: 'src/replication/produce/produce-handler.js', find: 'partition.config.copyWriter == null', put: 'true' },
@@ -26,6 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a leader takes batches from any writer',
     breaks: 'nothing is written after a promotion',
+    episode: 'failover',
     seed: 1,
     edits: [
       {
@@ -38,18 +44,21 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'nodes ignore the fence of other requests',
     breaks: 'nothing is written after a promotion',
+    episode: 'failover',
     seed: 1,
     edits: [{ file: 'src/request/copy-fence.js', find: 'requireCopyWriter(topic,', put: 'void (topic,' }],
   },
   {
     name: 'a leader keeps foreign producer ids',
     breaks: 'promoted topics take producers',
+    episode: 'failover',
     seed: 1,
     edits: [{ file: 'src/replication/copies/copied-batches.js', find: 'stampForeignProducer(batches, at)', put: '' }],
   },
   {
     name: 'a leader that has lost records goes on after the gap',
     breaks: 'a promotion misses nothing',
+    episode: 'power',
     seed: 1,
     edits: [
       { file: 'src/replication/copies/copy-append.js', find: 'partition.log.logEndOffset < afterOffset', put: 'false' },
@@ -58,6 +67,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a leader answers a copy writer before the commit',
     breaks: 'groups stay within the records',
+    episode: 'elections',
     seed: 1,
     edits: [
       {
@@ -70,30 +80,35 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'the mirror stages no COMMIT marker',
     breaks: 'promoted transactions are whole',
+    episode: 'failover',
     seed: 1,
     edits: [{ file: 'src/tools/mirror/pumps.js', find: 'hasCommit && !isFirstCopy(log)', put: 'false' }],
   },
   {
     name: 'a checkpoint keeps all markers of its last sample',
     breaks: 'promoted transactions are whole',
+    episode: 'failover',
     seed: 1,
     edits: [{ file: 'src/tools/mirror/target/staging.js', find: 'cut.lateCommits.includes(offset)', put: 'false' }],
   },
   {
     name: 'a checkpoint does not wait for its records',
     breaks: 'a promotion misses nothing',
+    episode: 'catch-up',
     seed: 1,
     edits: [{ file: 'src/tools/mirror/source/cut-search.js', find: 'this.#logs.every(isStored)', put: 'true' }],
   },
   {
     name: 'the mirror ignores a diverged source',
     breaks: 'a copy equals its source',
+    episode: 'move',
     seed: 1,
     edits: [{ file: 'src/tools/mirror/pumps.js', find: "verdict === 'diverged'", put: 'false' }],
   },
   {
     name: 'the mirror takes a compacted batch for a divergence',
     breaks: 'only divergence stops a copy',
+    episode: 'move',
     seed: 1,
     edits: [
       { file: 'src/tools/mirror/source/history-check.js', find: 'epochEnd >= 0 && epochEnd < endOffset', put: 'true' },
@@ -102,6 +117,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'the mirror deletes the copy of a stopped partition',
     breaks: 'a mirror takes nothing back',
+    episode: 'move',
     seed: 1,
     edits: [
       {
@@ -114,6 +130,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'the mirror follows no start offsets',
     breaks: 'a copy equals its source',
+    episode: 'move',
     seed: 1,
     edits: [
       { file: 'src/tools/mirror/target/mirror-target.js', find: 'wanted(copy) > copy.startOffset', put: 'false' },
@@ -122,18 +139,21 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a promotion commits the staged transactions',
     breaks: 'pipelines continue',
+    episode: 'failover',
     seed: 1,
     edits: [{ file: 'src/tools/mirror/target/staging.js', find: 'withCommitsAborted(bytes, late)', put: 'bytes' }],
   },
   {
     name: 'a promotion aborts no open transaction',
     breaks: 'a promotion leaves no transaction open',
+    episode: 'failover',
     seed: 1,
     edits: [{ file: 'src/tools/mirror/promote.js', find: 'await target.abortOpenTransactions()', put: '' }],
   },
   {
     name: 'a promotion commits no offsets',
     breaks: 'groups continue',
+    episode: 'failover',
     seed: 1,
     edits: [
       {
@@ -146,6 +166,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a promotion does not wait for the lag',
     breaks: 'a promotion misses nothing',
+    episode: 'move',
     seed: 1,
     edits: [
       {
@@ -158,6 +179,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a promotion keeps quiet about stopped partitions',
     breaks: 'divergence is reported',
+    episode: 'move',
     seed: 1,
     edits: [
       { file: 'src/tools/mirror/promote.js', find: 'leftOutSinceMs !== null', put: 'false' },
@@ -167,15 +189,36 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'the mirror ends at an outage of the target',
     breaks: 'mirrors make progress',
+    episode: 'power',
     seed: 1,
     edits: [{ file: 'src/tools/mirror/mirror.js', find: ' && !isOutage(error)', put: '' }],
+  },
+  {
+    name: 'a topic can be read during its restore',
+    breaks: 'a restored topic is whole',
+    episode: 'restore',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/replication/partition/partition.js',
+        find: "this.config.copyWriter?.kind === 'restore'",
+        put: 'false',
+      },
+    ],
+  },
+  {
+    name: 'a repeated restore only releases its topics',
+    breaks: 'a restored topic is whole',
+    episode: 'restore',
+    seed: 1,
+    edits: [{ file: 'src/tools/restore/plan.js', find: 'areSealed(writers, ids)', put: 'true' }],
   },
 ]
 
 /** Returns whether all were found. */
-export function runMutants({ only, from, runs = RUNS }: SearchFlags): boolean {
-  return findMutants(MUTANTS, only, (build, { edits, seed, breaks }) => {
-    const search = ['--from', from ?? String(seed), '--runs', runs, '--until', `${breaks}: `]
+export function runMutants({ only, from, runs = RUNS }: SearchFlags, every: string | undefined): boolean {
+  return findMutants(takeEvery(MUTANTS, every), only, (build, { edits, seed, breaks, episode }) => {
+    const search = ['--episode', episode, '--from', from ?? String(seed), '--runs', runs, '--until', `${breaks}: `]
     // The optimizing compiler costs more than it saves in a few seeds.
     const output = build.run(edits, ['--no-opt', 'dist/test/sim/mirror/main.js', ...search])
     return output.split('\n').find(line => line.includes(`FAILED ${breaks}: `))

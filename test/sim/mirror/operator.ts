@@ -12,12 +12,11 @@ import type { SeededRandom } from '../../support/random.js'
 import { Violation } from '../checkers/history.js'
 import { SimMover } from '../client/mover.js'
 import { until } from '../client/until.js'
-import { FaultInjector } from '../faults.js'
-import { Operator } from '../operator/operator.js'
-import { COMMAND_HOSTS, type Command } from './command.js'
+import type { Command } from './command.js'
 import type { Mirrors } from './mirrors.js'
-import { MISHAPS } from './plan.js'
+import type { MISHAPS } from './plan.js'
 import type { Source } from './source.js'
+import { TargetFaults } from './target-faults.js'
 import { LIVENESS_MS, MIRROR_NAME, type MirrorWorld } from './world.js'
 
 const RARE_CHANGES = [CreateTopics, CreatePartitions, IncrementalAlterConfigs, AlterShareGroupOffsets].map(
@@ -32,17 +31,14 @@ export class MirrorOperator {
   readonly #source: Source
   readonly #mirrors: Mirrors
   readonly #random: SeededRandom
-  readonly #faults: FaultInjector
-  readonly #clusterOperator: Operator
+  readonly #faults: TargetFaults
 
   constructor(world: MirrorWorld, source: Source, mirrors: Mirrors) {
     this.#world = world
     this.#source = source
     this.#mirrors = mirrors
-    this.#random = world.randomOf('mirror operator')
-    for (const host of COMMAND_HOSTS) world.network.addHost(host)
-    this.#faults = new FaultInjector(world, COMMAND_HOSTS)
-    this.#clusterOperator = new Operator(world)
+    this.#random = world.target.randomOf('mirror operator')
+    this.#faults = new TargetFaults(world.target)
   }
 
   async run(): Promise<void> {
@@ -51,19 +47,20 @@ export class MirrorOperator {
     void mirrors.supervise()
     if (this.#random.below(5) > 0) await world.waitAtMost(2000, () => mirrors.status?.state === 'following')
     this.#faults.start()
-    if (world.plan.directories.length > 1) void this.#moveReplicas()
-    for (const endMs = world.nowMs + world.plan.safetyMs; world.nowMs < endMs; ) {
+    if (world.target.plan.directories.length > 1) void this.#moveReplicas()
+    for (const endMs = world.nowMs + world.target.plan.safetyMs; world.nowMs < endMs; ) {
       await this.#pause(200, 1000, 2000)
-      await this.#causeMishap(this.#random.pick(MISHAPS))
+      await this.#causeMishap(this.#random.pick(world.mirrorPlan.mishaps))
       await this.#deleteStoppedCopy()
     }
-    // A mirror that has never reached the target leaves nothing to promote.
-    if (mirrors.status === null || !world.truth.image.topics.byName(mirrorTopicOf(MIRROR_NAME))) await this.#recover()
+    // A mirror that has never reached the target leaves nothing to promote, and one without a checkpoint little to check.
+    const isMissing = mirrors.status === null || !world.target.truth.image.topics.byName(mirrorTopicOf(MIRROR_NAME))
+    if (isMissing || (mirrors.status!.checkpointMs === null && this.#random.below(3) > 0)) await this.#recover()
     await this.#prepareEnding()
     await this.#promote()
-    this.#healTarget()
+    this.#faults.heal()
     await this.#temptOldCommands()
-    await this.#clusterOperator.repair()
+    await this.#faults.repair()
   }
 
   #pause(...longestMs: number[]): Promise<void> {
@@ -72,9 +69,11 @@ export class MirrorOperator {
 
   async #moveReplicas(): Promise<void> {
     const world = this.#world
-    await world.expectSoon(() => (world.plan.topics.length > 0 ? null : 'the target has no topic'))
+    await world.expectSoon(() => (world.target.plan.topics.length > 0 ? null : 'the target has no topic'))
     const endMs = world.nowMs + 1500
-    await new SimMover(world, world.client('mover')).run(() => world.isHealed || world.nowMs > endMs)
+    await new SimMover(world.target, world.target.client('mover')).run(
+      () => world.target.isHealed || world.nowMs > endMs,
+    )
   }
 
   async #causeMishap(mishap: (typeof MISHAPS)[number]): Promise<void> {
@@ -101,11 +100,36 @@ export class MirrorOperator {
         await this.#pause(300, 1000, 5000)
         mirrors.isSupervised = true
         return mirror.wake()
+      case 'source in a rush':
+        return this.#source.rush()
+      case 'source forgets':
+        mirrors.isSupervised = false
+        if (random.below(2) === 0) mirror.kill()
+        else mirror.freeze()
+        await this.#source.forget()
+        mirrors.isSupervised = true
+        return mirror.wake()
+      case 'leader cut off':
+        return this.#cutOffLeader(mirror)
       case 'source away':
         this.#source.goAway()
         await this.#pause(300, 2000)
         this.#source.state = 'up'
     }
+  }
+
+  /** A leader takes batches that no follower gets. The next mirror may find a gap at their offsets in the source. */
+  async #cutOffLeader(mirror: Command): Promise<void> {
+    const { nodes, network, isHealed } = this.#world.target
+    if (nodes.length === 1 || isHealed) return
+    const leader = this.#random.pick(nodes)
+    const others = nodes.filter(node => node !== leader)
+    for (const { hostName } of others) network.cut(leader.hostName, hostName)
+    await this.#source.rush()
+    if (this.#random.below(2) === 0) mirror.kill()
+    await this.#pause(100, 4000)
+    if (this.#random.below(2) === 0) leader.kill()
+    for (const { hostName } of others) network.open(leader.hostName, hostName)
   }
 
   /** The command freezes while one of its changes is under way. */
@@ -118,46 +142,33 @@ export class MirrorOperator {
   async #deleteStoppedCopy(): Promise<void> {
     const world = this.#world
     const stopped = this.#mirrors.status?.partitions.find(one => one.stopped !== null)
-    const topic = world.truth.image.topics.byName(stopped?.topic ?? '')
+    const topic = world.target.truth.image.topics.byName(stopped?.topic ?? '')
     if (!world.mirrorPlan.copiesAnew || topic === undefined || world.deletedAtMs.has(topic.name)) return
     world.count('operator: stopped copy deleted', topic.name)
     world.deletedAtMs.set(topic.name, Infinity)
     world.forgetTopic(topic.name)
-    const client = world.client('admin')
+    const client = world.target.client('admin')
     const request = { topics: [{ name: null, topicId: topic.id }], timeoutMs: 1000 }
-    const limit = world.scheduler.after(3000, null, 'heal', () => this.#healTarget())
+    const limit = world.target.scheduler.after(3000, null, 'heal', () => this.#faults.heal())
     await until(
       client,
       client.clock.now() + LIVENESS_MS,
       'mirrors make progress: a copy cannot be deleted',
       async () => {
         await client.ask(-1, DeleteTopics, 6, request)
-        return world.truth.image.topics.byId(topic.id) === undefined || null
+        return world.target.truth.image.topics.byId(topic.id) === undefined || null
       },
     )
-    world.scheduler.cancel(limit)
+    world.target.scheduler.cancel(limit)
     world.deletedAtMs.set(topic.name, world.nowMs)
-  }
-
-  #healTarget(): void {
-    const world = this.#world
-    if (world.isHealed) return
-    world.note('sim', 'the faults have ended')
-    world.isHealed = true
-    this.#faults.heal()
-    for (const node of world.nodes) {
-      node.powerOn()
-      node.start()
-    }
-    void this.#clusterOperator.electMissingLeaders()
   }
 
   /** Ends all faults. The mirror must reach a new checkpoint, although the source stays busy. */
   async #recover(): Promise<void> {
     const world = this.#world
-    this.#healTarget()
+    this.#faults.heal()
     this.#source.heal()
-    await this.#clusterOperator.repair()
+    await this.#faults.repair()
     const { nowMs } = world
     await world.expectSoon(() => {
       const { status } = this.#mirrors
@@ -173,7 +184,7 @@ export class MirrorOperator {
     const source = this.#source
     const mirrors = this.#mirrors
     const { ending } = world.mirrorPlan
-    if (ending === 'planned' && (world.hasLostWrites || this.#random.below(2) === 0)) await this.#recover()
+    if (ending === 'planned' && (world.target.hasLostWrites || this.#random.below(2) === 0)) await this.#recover()
     mirrors.isSupervised = false
     if (ending === 'source dies during a catch-up') {
       for (const mirror of mirrors.active) mirror.kill()
@@ -187,7 +198,7 @@ export class MirrorOperator {
       if (fate === 'is killed') mirror.kill(1 + this.#random.below(20))
       if (fate === 'is frozen') this.#freezeSoon(mirror)
     }
-    await this.#pause(50, 500)
+    await (this.#random.below(2) === 0 ? source.rush() : this.#pause(50, 500))
     world.count(`ending: ${ending}`, `the mirror ${fate}`)
     if (ending === 'planned') {
       source.heal()
@@ -204,7 +215,7 @@ export class MirrorOperator {
     const { ending } = world.mirrorPlan
     const waits = ending === 'planned' || (ending !== 'source goes on' && random.below(5) === 0)
 
-    void this.#pause(0, 2000).then(() => this.#healTarget())
+    void this.#pause(0, 2000).then(() => this.#faults.heal())
     await world.sleep(2)
     this.promotingMs = world.nowMs
     for (let mishaps = random.pick([0, 0, 1, 2]); world.promotedMs === Infinity; await this.#pause(300)) {

@@ -12,9 +12,32 @@ export const MISHAPS = [
   'frozen',
   'frozen and replaced',
   'source away',
+  'source in a rush',
+  'source forgets',
+  'leader cut off',
 ] as const
 
+interface Choices extends Partial<Pick<MirrorPlan, 'ending' | 'mishaps'>> {
+  readonly nodes?: number
+  readonly faults?: readonly string[]
+}
+
+const CALM = { nodes: 1, faults: [] }
+
+/** An episode replaces some choices of the seed, so that a few seeds find a mutant. restore.ts has no mirror at all. */
+export const EPISODES = {
+  restore: {},
+  move: { ...CALM, ending: 'planned', mishaps: ['source forgets'] },
+  failover: { ...CALM, ending: 'source goes on', mishaps: ['source in a rush'] },
+  'catch-up': { ...CALM, ending: 'source dies during a catch-up', mishaps: ['killed'] },
+  power: { nodes: 1, faults: ['power'], ending: 'planned', mishaps: ['frozen'] },
+  elections: { nodes: 3, faults: [], mishaps: ['leader cut off'] },
+} satisfies Record<string, Choices>
+
+export type Episode = keyof typeof EPISODES
+
 export interface MirrorPlan {
+  readonly mishaps: readonly (typeof MISHAPS)[number][]
   readonly target: Plan
   readonly ending: (typeof ENDINGS)[number]
   /** Whether the target compacts within seconds. */
@@ -26,28 +49,31 @@ export interface MirrorPlan {
   readonly excluded: readonly string[]
 }
 
-export function drawMirrorPlan(seed: number): MirrorPlan {
+export function drawMirrorPlan(seed: number, episode?: Episode): MirrorPlan {
+  const choices: Choices = episode === undefined ? {} : EPISODES[episode]
   const random = new SeededRandom(Math.imul(seed + 41, 0x85ebca6b) >>> 0)
   const compacts = random.below(3) === 0
   return {
     compacts,
-    ending: random.pick(ENDINGS),
+    mishaps: choices.mishaps ?? MISHAPS,
+    ending: choices.ending ?? random.pick(ENDINGS),
     copiesAnew: random.below(3) === 0,
     pastSteps: random.pick([1, 40, 150]),
     excluded: random.pick([[], ['archive'], ['archive', 'jobs'], ['archive', 'jobs', 'scratch']]),
-    target: drawTarget(seed, random, compacts),
+    target: drawTarget(seed, random, compacts, choices),
   }
 }
 
 /** A cluster without the usual clients. Its timeouts are short, because an idle second costs CPU time too. */
-function drawTarget(seed: number, random: SeededRandom, compacts: boolean): Plan {
-  const nodes = random.pick([1, 1, 3])
+function drawTarget(seed: number, random: SeededRandom, compacts: boolean, choices: Choices): Plan {
+  const nodes = choices.nodes ?? random.pick([1, 1, 3])
   const isFlushed = random.below(3) === 0
   const directories = random.below(10) === 0 ? ['/data', '/data2'] : ['/data']
   const io = drawIo(seed, nodes, random.below(6) === 0 ? 'mixed' : 'no', false)
   const possible = [...SINGLE_FAULTS, ...(nodes > 1 ? CLUSTER_FAULTS : []), ...(io?.faults.keys() ?? [])]
   // The checks of retention and tombstones assume that the clocks differ by little.
-  const faults = possible.filter(fault => fault !== 'clock jump' && (fault === 'kill' || random.below(2) === 0))
+  const faults =
+    choices.faults ?? possible.filter(fault => fault !== 'clock jump' && (fault === 'kill' || random.below(2) === 0))
   const minIsr = Math.min(2, nodes)
   const options = {
     'offsets.topic.replication.factor': nodes,

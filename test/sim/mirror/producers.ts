@@ -13,7 +13,7 @@ import { until } from '../client/until.js'
 import type { Consumer } from './consumer.js'
 import { LIVENESS_MS, type MirrorWorld, type TargetPartition } from './world.js'
 
-const LOCAL_KEY = 'local'
+export const LOCAL_KEY = 'local'
 /** The source's producer 1 writes to this topic, and the target's second producer gets the same id. */
 const TRANSACTION_TOPIC = 'app-repartition'
 
@@ -28,7 +28,7 @@ export class Producers {
 
   constructor(world: MirrorWorld) {
     this.#world = world
-    this.#client = world.client('producer')
+    this.#client = world.target.client('producer')
   }
 
   /** Keeps trying to write, like a producer that was moved too early. */
@@ -81,7 +81,7 @@ export class Producers {
       timeoutMs: 60_000,
       crashOneIn: Infinity,
     }
-    const { history, coverage, fencing } = this.#world
+    const { history, coverage, fencing } = this.#world.target
     const checkers = { history, coverage, fencing, transactions: { isVoid: true, add() {} } }
     const producer = new TransactionalProducer(
       { ...checkers, logsDebug: false, note() {}, client: () => client },
@@ -117,7 +117,7 @@ export class Producers {
     const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }]
     const request = { transactionalId: null, acks: -1, timeoutMs: 1000, topicData }
     try {
-      const { responses } = await this.#client.askAt(this.#world.bootstrap[leader - 1]!, Produce, 9, request)
+      const { responses } = await this.#client.askAt(this.#world.target.bootstrap[leader - 1]!, Produce, 9, request)
       const { errorCode } = responses[0]!.partitionResponses[0]!
       return isPassing(errorCode) ? null : errorCode
     } catch (error) {

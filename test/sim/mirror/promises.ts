@@ -96,7 +96,7 @@ export class Promises {
   }
 
   #excuse(excuse: (typeof EXCUSES)[number], applies: boolean): boolean {
-    if (applies && !this.#world.coverage.counts.has(excuse)) this.#world.coverage.count(excuse)
+    if (applies && !this.#world.target.coverage.counts.has(excuse)) this.#world.target.coverage.count(excuse)
     return applies
   }
 }

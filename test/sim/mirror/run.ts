@@ -1,35 +1,39 @@
 import { loadCompression } from '#protocol/records/compression/compression.js'
-import type { SavedOffset } from '#src/tools/backup/format/manifest.js'
-import { readTargetOffsets } from '#src/tools/transfer/group-offsets.js'
-import type { SourceGroup } from '../backup/source/cluster.js'
+import { compressWithoutThreads } from '../backup/world.js'
 import { Violation } from '../checkers/history.js'
-import { runWorld, startNodes } from '../life-cycle.js'
-import { Command } from './command.js'
-import { GroupComparison, type TargetOffsets } from './compare-groups.js'
+import { runWorld } from '../life-cycle.js'
+import type { World } from '../world.js'
+import { GroupComparison, readOffsets, type TargetOffsets } from './compare-groups.js'
 import { TopicComparison } from './compare-topics.js'
 import { Consumer } from './consumer.js'
 import { Mirrors } from './mirrors.js'
 import { MirrorOperator } from './operator.js'
+import type { Episode } from './plan.js'
 import { Producers } from './producers.js'
 import { Promises } from './promises.js'
+import { runRestore } from './restore.js'
 import { Source } from './source.js'
 import { MirrorWorld } from './world.js'
 import { WriteChecker } from './writes.js'
 
 interface RunOptions {
+  readonly episode?: Episode | undefined
   /** Gets the lines of the trace. */
   readonly echo?: ((line: string) => void) | null
   readonly debug?: boolean | undefined
 }
 
 /** Only one seed may run at a time, because it replaces the clock of the process. */
-export async function runSeed(seed: number, { echo = null, debug = false }: RunOptions = {}): Promise<MirrorWorld> {
+export async function runSeed(seed: number, { episode, echo = null, debug = false }: RunOptions = {}): Promise<World> {
   // A mirror loads this codec, which takes real time only once.
   await loadCompression('zstd').catch(() => {})
-  const world = new MirrorWorld(seed, debug)
-  world.scheduler.echo = echo
-  await runWorld(world, () => ({ run: () => runPhases(world) }), { timerOwner: () => world.scheduler.current })
-  return world
+  const world = new MirrorWorld(seed, debug, episode)
+  world.target.scheduler.echo = echo
+  const run = () => (episode === 'restore' ? runRestore(world) : runPhases(world))
+  const undo = compressWithoutThreads()
+  await runWorld(world.target, () => ({ run }), { timerOwner: () => world.target.scheduler.current })
+  undo()
+  return world.target
 }
 
 async function runPhases(world: MirrorWorld): Promise<void> {
@@ -38,17 +42,16 @@ async function runPhases(world: MirrorWorld): Promise<void> {
   const mirrors = new Mirrors(world, source)
   const operator = new MirrorOperator(world, source, mirrors)
   await source.activity.pass(5000, world.mirrorPlan.pastSteps)
-  startNodes(world, false)
+  await world.startTarget()
   const producers = new Producers(world)
   const follower = new Consumer(world, 'follower')
   const final = new Consumer(world, 'final')
 
-  await world.expectSoon(() => (world.nodes.every(({ state }) => state === 'up') ? null : 'the target has not started'))
   void source.run()
   await Promise.all([operator.run(), producers.tryEarly(), follower.follow(() => world.promotedMs < Infinity)])
 
-  world.note('sim', 'final checks')
-  await world.expectSoon(() => world.replicas.expectSameLogs())
+  world.target.note('sim', 'final checks')
+  await world.expectSoon(() => world.target.replicas.expectSameLogs())
   writes.expectNoneAfterPromotion()
   await final.readAll()
   const offsets = await readOffsets(world, source)
@@ -64,22 +67,10 @@ async function runPhases(world: MirrorWorld): Promise<void> {
     if (world.mirrorPlan.ending === 'planned') topics.expectSameSettings()
   }
 
-  world.note('sim', 'the producers move to the target')
+  world.target.note('sim', 'the producers move to the target')
   await producers.expectAccepted(final)
-  await world.expectSoon(() => world.replicas.expectSameLogs())
-  for (const [what, times] of source.cluster.world.counts) world.coverage.count(what, times)
-}
-
-async function readOffsets(world: MirrorWorld, { cluster }: Source): Promise<TargetOffsets> {
-  const offsets = new Map<SourceGroup, SavedOffset[]>()
-  const command = new Command(world, 'groups', async ({ target }) => {
-    for (const group of cluster.userGroups) {
-      const { id, type } = group
-      if (type !== null) offsets.set(group, await readTargetOffsets(target, { id, type }))
-    }
-  })
-  await world.expectSoon(() => (command.outcome === 'done' ? null : `groups cannot be read: ${command.outcome}`))
-  return offsets
+  await world.expectSoon(() => world.target.replicas.expectSameLogs())
+  for (const [what, times] of source.cluster.world.counts) world.target.coverage.count(what, times)
 }
 
 function expectWithinRecords(world: MirrorWorld, offsets: TargetOffsets, final: Consumer): void {

@@ -19,8 +19,8 @@ import type { Source } from './source.js'
 import type { MirrorWorld } from './world.js'
 
 export function connectSource(world: MirrorWorld, source: Source, process: SimProcess, link: Link): Client {
-  const { scheduler } = world
-  const random = world.randomOf(`link of ${process.name}`)
+  const { scheduler } = world.target
+  const random = world.target.randomOf(`link of ${process.name}`)
   const brokers = new Map(BROKERS.map(id => [id, new SourceBroker(source.cluster, id, link.fetchBytesMax)]))
   // A few messages are slow, so that the source changes between the answers of two brokers.
   const delayMs = () => random.next() * link.latencyMs * (random.below(20) === 0 ? 10 : 1)
@@ -49,7 +49,7 @@ export function connectSource(world: MirrorWorld, source: Source, process: SimPr
           next = scheduler.at(waitsUntil, null, 'fetch', serve)
           return
         }
-        world.debug(process.name, `${api.name} at source ${id}`, [sent, response])
+        world.target.debug(process.name, `${api.name} at source ${id}`, [sent, response])
         const received = transmit(responseCodec(api, version), response)
         scheduler.after(delayMs(), process, 'network', () => resolve(received))
       }

@@ -1,6 +1,7 @@
 /** The source of the mirror: the backup simulator's model of Kafka, with a pace, outages and a death. */
 import type { TopicPartition } from '#src/kafka-client/partitions.js'
 import type { SeededRandom } from '../../support/random.js'
+import { rowsFrom } from '../backup/batches.js'
 import { Activity } from '../backup/source/activity.js'
 import { SourceCluster, type SourceTopic } from '../backup/source/cluster.js'
 import type { SourceBatch, SourceLog } from '../backup/source/log.js'
@@ -29,13 +30,13 @@ export class Source {
   #startedMs = 0
 
   constructor(world: MirrorWorld) {
-    const random = world.randomOf('source')
+    const random = world.target.randomOf('source')
     this.#world = world
     this.#random = random
-    this.cluster = new SourceCluster(new BackupWorld(world.seed, world.scheduler), 'source')
+    this.cluster = new SourceCluster(new BackupWorld(world.target.seed, world.target.scheduler), 'source')
     this.activity = new Activity(this.cluster)
     this.activity.isDisturbed = random.below(4) > 0
-    if (random.below(4) === 0) this.setOption('table', 'delete.retention.ms', SHORT_TOMBSTONE_MS)
+    if (random.below(3) === 0) this.setOption('table', 'delete.retention.ms', SHORT_TOMBSTONE_MS)
     if (random.below(4) === 0) this.setOption('scratch', 'retention.ms', '3000')
   }
 
@@ -54,7 +55,33 @@ export class Source {
   step(): void {
     this.#steps++
     this.activity.step()
+    this.#answerFetches()
+  }
+
+  #answerFetches(): void {
     for (const retry of [...this.waiting]) retry()
+  }
+
+  /** The clients commit faster than a mirror can take its samples. */
+  async rush(): Promise<void> {
+    for (let left = 100 + this.#random.below(200); left > 0; left--) {
+      this.activity.workload.step()
+      this.#answerFetches()
+      await this.#world.sleep(this.#random.next() * 2)
+    }
+  }
+
+  /** Compaction hides a lost tail, or removes new tombstones and markers if the topic keeps them only briefly. */
+  async forget(): Promise<void> {
+    const { activity, cluster } = this
+    if (activity.isDisturbed && this.#random.below(3) === 0) return activity.replaceTail()
+    const log = this.#random.pick(cluster.topic('table')!.logs)
+    for (const { key } of log.isOnline ? rowsFrom(log.batches, 0).slice(-6) : []) log.write([{ key, value: null }])
+    for (const waitMs of [300, 0, Number(SHORT_TOMBSTONE_MS) + 1]) {
+      await this.#world.sleep(waitMs)
+      for (let count = 0; count < 3; count++) activity.workload.produce(log)
+      if (log.isOnline) activity.compact(log)
+    }
   }
 
   setOption(topic: string, name: string, value: string): void {
@@ -76,12 +103,12 @@ export class Source {
   stopClients(): void {
     while ([...this.cluster.transactionStates.values()].some(state => state.startsWith('Prepare'))) this.step()
     this.isBusy = false
-    this.#world.note('source', 'the clients have stopped')
+    this.#world.target.note('source', 'the clients have stopped')
   }
 
   goAway(): void {
     this.state = this.#random.pick(['refusing', 'refusing', 'silent'])
-    this.#world.note('source', `is ${this.state}`)
+    this.#world.target.note('source', `is ${this.state}`)
   }
 
   die(): void {
@@ -102,7 +129,7 @@ export class Source {
       const commit = { offset: 0, metadata: 'news', transaction: null, inputs: [], outputs: [] }
       cluster.commit(cluster.groups.get('readers')!, log, commit)
     }
-    for (const retry of [...this.waiting]) retry()
+    this.#answerFetches()
   }
 
   /** All topics that have had this name, the newest first. */

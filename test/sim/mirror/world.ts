@@ -1,10 +1,12 @@
 import { ResourceType } from '#src/metadata/image.js'
 import { Violation } from '../checkers/history.js'
+import { startNodes } from '../life-cycle.js'
+import type { SimNode } from '../node.js'
 import type { TopicPlan } from '../plan.js'
 import { WALL_ZERO } from '../process.js'
 import { World } from '../world.js'
 import type { Occurrence } from './coverage.js'
-import { drawMirrorPlan, type MirrorPlan } from './plan.js'
+import { drawMirrorPlan, type Episode, type MirrorPlan } from './plan.js'
 
 export const MIRROR_NAME = 'standby'
 /** The time limit of each step after the faults have ended. */
@@ -18,8 +20,9 @@ export interface TargetPartition {
   readonly leader: number
 }
 
-/** The target cluster, with the time, the randomness and the trace of one seed. */
-export class MirrorWorld extends World {
+/** The target cluster, and what the parts of one run know about it. */
+export class MirrorWorld {
+  readonly target: World
   readonly mirrorPlan: MirrorPlan
   /** When the operator first said yes to a promotion. */
   confirmedMs = Infinity
@@ -33,38 +36,48 @@ export class MirrorWorld extends World {
   repairedMs = 0
   /** By topic: when the operator deleted its copy. It is Infinity while the request is under way. */
   readonly deletedAtMs = new Map<string, number>()
+  /** As in Kafka, a node stores start offsets only now and then. So its crash may undo the last command's. */
+  mayHaveOldStarts = false
   readonly #topicPlans: TopicPlan[]
 
-  constructor(seed: number, logsDebug: boolean) {
-    const plan = drawMirrorPlan(seed)
+  constructor(seed: number, logsDebug: boolean, episode?: Episode) {
+    const plan = drawMirrorPlan(seed, episode)
     const topics: TopicPlan[] = []
-    super(seed, { ...plan.target, topics }, logsDebug)
+    this.target = new World(seed, { ...plan.target, topics }, logsDebug)
     this.mirrorPlan = plan
     this.#topicPlans = topics
-    this.onDisaster = partition => this.lostAtMs.set(partition, this.nowMs)
+    this.target.onDisaster = partition => this.lostAtMs.set(partition, this.nowMs)
+    this.target.onNodeDown = node => this.#mindNodeDown(node)
+  }
+
+  async startTarget(): Promise<void> {
+    startNodes(this.target, false)
+    await this.expectSoon(() =>
+      this.target.nodes.every(({ state }) => state === 'up') ? null : 'the target has not started',
+    )
   }
 
   /** The partitions of all topics but the internal ones and that of the mirror's state. */
   get partitions(): TargetPartition[] {
-    const topics = [...this.truth.image.topics.all()].filter(({ name }) => !name.startsWith('__'))
+    const topics = [...this.target.truth.image.topics.all()].filter(({ name }) => !name.startsWith('__'))
     return topics.flatMap(({ name: topic, id: topicId, partitions }) =>
       partitions.map(({ leader }, partition) => ({ name: `${topic}-${partition}`, topic, topicId, partition, leader })),
     )
   }
 
   readOptions(topic: string): ReadonlyMap<string, string> {
-    return this.truth.image.configs.of(ResourceType.TOPIC, topic)
+    return this.target.truth.image.configs.of(ResourceType.TOPIC, topic)
   }
 
   /** Tells the checkers of logs what the options of the topics allow. Call after each change of the metadata. */
   adoptTopics(): void {
-    for (const { name, partitions } of this.truth.image.topics.all()) {
+    for (const { name, partitions } of this.target.truth.image.topics.all()) {
       const options = this.readOptions(name)
       if (this.mirrorPlan.compacts && options.get('cleanup.policy')?.includes('compact'))
-        this.logs.compactedTopics.add(name)
-      for (const at of partitions.keys()) this.history.partition(name, at).willDelete(Infinity)
+        this.target.logs.compactedTopics.add(name)
+      for (const at of partitions.keys()) this.target.history.partition(name, at).willDelete(Infinity)
       // The option of a topic replaces that of the nodes.
-      if (Number(options.get('flush.messages')) > 1) Object.assign(this.plan, { isFlushed: false })
+      if (Number(options.get('flush.messages')) > 1) Object.assign(this.target.plan, { isFlushed: false })
       const allowsUnclean = options.get('unclean.leader.election.enable') === 'true'
       if (this.#topicPlans.some(one => one.name === name && one.allowsUnclean === allowsUnclean)) continue
       const size = { partitions: partitions.length, replicationFactor: partitions[0]!.replicas.length }
@@ -74,14 +87,15 @@ export class MirrorWorld extends World {
 
   /** The checkers of logs know partitions by their names, so they must leave out a topic that is made again. */
   forgetTopic(topic: string): void {
-    this.logs.recreatedTopics.add(topic)
-    for (const one of this.partitions) if (one.topic === topic) this.losses.committedLog(one.name).giveUp(0, -1)
+    this.target.logs.recreatedTopics.add(topic)
+    for (const one of this.partitions) if (one.topic === topic) this.target.losses.committedLog(one.name).giveUp(0, -1)
   }
 
-  /** Nobody knows what a forgotten topic loses, so each power failure counts as its disaster. */
-  override onDiskFault(...fault: Parameters<World['onDiskFault']>): void {
-    super.onDiskFault(...fault)
-    for (const { name } of this.partitions) if (this.logs.isRecreated(name)) this.onDisaster(name)
+  #mindNodeDown({ isPowered }: SimNode): void {
+    this.mayHaveOldStarts ||= this.nowMs >= this.confirmedMs
+    if (isPowered) return
+    // Nobody knows what a forgotten topic loses, so each power failure counts as its disaster.
+    for (const { name } of this.partitions) if (this.target.logs.isRecreated(name)) this.target.onDisaster(name)
   }
 
   /** Whether a partition has lost records that no mirror could copy again. */
@@ -91,16 +105,16 @@ export class MirrorWorld extends World {
 
   /** Milliseconds since 1970, by the clock of the source and of all commands. */
   get nowMs(): number {
-    return WALL_ZERO + this.scheduler.now
+    return WALL_ZERO + this.target.scheduler.now
   }
 
   count(what: Occurrence, detail = ''): void {
-    if (detail !== '') this.note('sim', `${what}: ${detail}`)
-    this.coverage.count(what)
+    if (detail !== '') this.target.note('sim', `${what}: ${detail}`)
+    this.target.coverage.count(what)
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise(resolve => this.scheduler.after(ms, null, 'sleep', resolve))
+    return new Promise(resolve => this.target.scheduler.after(ms, null, 'sleep', resolve))
   }
 
   /** Resolves with whether `isDone` has become true in time. */

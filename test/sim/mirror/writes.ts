@@ -18,13 +18,13 @@ export class WriteChecker {
 
   constructor(world: MirrorWorld) {
     this.#world = world
-    const { written } = world.logs.events
-    world.logs.events.written = (nodeId, partition, batch, bytes, position) => {
+    const { written } = world.target.logs.events
+    world.target.logs.events.written = (nodeId, partition, batch, bytes, position) => {
       written(nodeId, partition, batch, bytes, position)
       if (partition !== METADATA_PARTITION)
         this.#written(partition, batch, bytes.subarray(position, position + batch.size))
     }
-    world.onCommitted = delta => this.#committed(delta)
+    world.target.onCommitted = delta => this.#committed(delta)
   }
 
   #written(partition: string, batch: LoggedBatch, bytes: Buffer): void {
@@ -32,14 +32,14 @@ export class WriteChecker {
     const key = `${partition} ${batch.baseOffset} ${batch.leaderEpoch}`
     if (this.#known.has(key)) return
     this.#known.add(key)
-    if (world.scheduler.echo !== null) this.#trace(partition, bytes)
+    if (world.target.scheduler.echo !== null) this.#trace(partition, bytes)
     if (world.nowMs > world.promotedMs && !decodeBatches(bytes).every(isLocal))
       this.#afterPromotion.push({ partition, batch })
     if (partition.startsWith(OFFSETS_TOPIC)) this.#expectWithinRecords(bytes)
   }
 
   #trace(partition: string, bytes: Buffer): void {
-    const { scheduler } = this.#world
+    const { scheduler } = this.#world.target
     const { baseOffset, endOffset, kind } = decodeBatches(bytes)[0]!
     scheduler.echo!(
       `${scheduler.now.toFixed(3).padStart(11)} target   ${partition}@${baseOffset} ${kind} until ${endOffset}`,
@@ -47,13 +47,13 @@ export class WriteChecker {
   }
 
   #expectWithinRecords(bytes: Buffer): void {
-    const { losses, logs, lostAtMs } = this.#world
+    const { losses, logs } = this.#world.target
     for (const { key, value } of decodeBatches(bytes)[0]!.rows) {
       const content = decodeGroupRecord(toBytes(key), toBytes(value))?.content
       if (content?.type !== 'offset' || content.value === null || mirrorOfGroup(content.groupId) !== null) continue
       const name = `${content.topic}-${content.partition}`
       const { end } = losses.committedLog(name)
-      if (content.value.offset <= end || logs.isRecreated(name) || lostAtMs.has(name)) continue
+      if (content.value.offset <= end || logs.isRecreated(name) || this.#world.lostAtMs.has(name)) continue
       const text = `${content.groupId} commits ${content.value.offset} for ${name}, which ends at ${end}`
       throw new Violation(`groups stay within the records: ${text}`)
     }
@@ -76,7 +76,7 @@ export class WriteChecker {
 
   /** Call when all replicas are equal. */
   expectNoneAfterPromotion(): void {
-    const { nodes, logs } = this.#world
+    const { nodes, logs } = this.#world.target
     for (const { partition, batch } of this.#afterPromotion) {
       if (nodes.some(({ id }) => logs.log(id, partition)?.find(batch.baseOffset)?.leaderEpoch === batch.leaderEpoch))
         throw new Violation(`nothing is written after a promotion: ${partition} has got offset ${batch.baseOffset}`)
