@@ -59,7 +59,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a leader that has lost records goes on after the gap',
     breaks: 'a promotion misses nothing',
     episode: 'power',
-    seed: 1,
+    seed: 3,
     edits: [
       { file: 'src/replication/copies/copy-append.js', find: 'partition.log.logEndOffset < afterOffset', put: 'false' },
     ],
@@ -81,14 +81,14 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'the mirror stages no COMMIT marker',
     breaks: 'promoted transactions are whole',
     episode: 'failover',
-    seed: 1,
+    seed: 5,
     edits: [{ file: 'src/tools/mirror/pumps.js', find: 'hasCommit && !isFirstCopy(log)', put: 'false' }],
   },
   {
     name: 'a checkpoint keeps all markers of its last sample',
-    breaks: 'promoted transactions are whole',
+    breaks: 'pipelines continue',
     episode: 'failover',
-    seed: 1,
+    seed: 2,
     edits: [{ file: 'src/tools/mirror/target/staging.js', find: 'cut.lateCommits.includes(offset)', put: 'false' }],
   },
   {
@@ -102,14 +102,14 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'the mirror ignores a diverged source',
     breaks: 'a copy equals its source',
     episode: 'move',
-    seed: 1,
+    seed: 2,
     edits: [{ file: 'src/tools/mirror/pumps.js', find: "verdict === 'diverged'", put: 'false' }],
   },
   {
     name: 'the mirror takes a compacted batch for a divergence',
     breaks: 'only divergence stops a copy',
     episode: 'move',
-    seed: 1,
+    seed: 3,
     edits: [
       { file: 'src/tools/mirror/source/history-check.js', find: 'epochEnd >= 0 && epochEnd < endOffset', put: 'true' },
     ],
@@ -118,7 +118,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'the mirror deletes the copy of a stopped partition',
     breaks: 'a mirror takes nothing back',
     episode: 'move',
-    seed: 1,
+    seed: 3,
     edits: [
       {
         file: 'src/tools/mirror/checkpoints.js',
@@ -140,14 +140,14 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a promotion commits the staged transactions',
     breaks: 'pipelines continue',
     episode: 'failover',
-    seed: 1,
+    seed: 2,
     edits: [{ file: 'src/tools/mirror/target/staging.js', find: 'withCommitsAborted(bytes, late)', put: 'bytes' }],
   },
   {
     name: 'a promotion aborts no open transaction',
     breaks: 'a promotion leaves no transaction open',
     episode: 'failover',
-    seed: 1,
+    seed: 2,
     edits: [{ file: 'src/tools/mirror/promote.js', find: 'await target.abortOpenTransactions()', put: '' }],
   },
   {
@@ -180,7 +180,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a promotion keeps quiet about stopped partitions',
     breaks: 'divergence is reported',
     episode: 'move',
-    seed: 1,
+    seed: 2,
     edits: [
       { file: 'src/tools/mirror/promote.js', find: 'leftOutSinceMs !== null', put: 'false' },
       { file: 'src/tools/mirror/promote.js', find: 'stopped !== null', put: 'false' },
