@@ -46,6 +46,7 @@ export class Checkpointer {
   readonly #schemas: SchemaSync
   /** The monotonic time at which a checkpoint last had new records. */
   #changedAt = now()
+  #takenAt = -Infinity
 
   constructor(session: MirrorSession, topics: TopicFollower, settings: SettingsFollower, schemas: SchemaSync) {
     this.#session = session
@@ -54,18 +55,24 @@ export class Checkpointer {
     this.#schemas = schemas
   }
 
-  /** Takes a checkpoint, releases its batches, and waits until the next one is due. */
+  /** Takes a checkpoint, and releases its batches. */
   async step(): Promise<void> {
     const session = this.#session
-    const { staging, state } = session.target
     const logs = this.#chooseLogs()
     if (logs === null) return session.pause(BUSY_PAUSE_MS)
     const groups = new GroupReading(session.job.source.client)
     const search = new CutSearch(session, logs, groups)
     await this.#take(logs, search, groups).finally(() => search.close())
-    const takenAt = now()
+    this.#takenAt = now()
     await session.vital(release(session.target, 'wait'))
     session.hasCheckpoint = true
+  }
+
+  /** Waits until the next checkpoint is due. */
+  async rest(): Promise<void> {
+    const session = this.#session
+    const { staging, state } = session.target
+    const takenAt = this.#takenAt
     const rows = sum([...this.#topics.listed.values()].map(({ partitions }) => partitions.length)) + state.offsets.size
     await session.pause(takenAt + Math.max(BUSY_PAUSE_MS, rows * PAUSE_MS_PER_ROW) - now())
     const isIdle = () => staging.neededOffset === staging.endOffset && !session.signal.aborted

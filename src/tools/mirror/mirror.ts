@@ -211,7 +211,11 @@ class Mirror {
     session.repeat('Metrics and the doctor do not know this mirror', 1000, () => commitMark(session))
     await session.until(() => topics.hasSynced)
     session.repeat('Records are not copied', 100, async () => pumps.tend())
-    session.repeat('Transactions and groups wait for a checkpoint', 0, () => checkpointer.step())
+    session.repeat(
+      'Transactions and groups wait for a checkpoint',
+      () => checkpointer.rest(),
+      () => checkpointer.step(),
+    )
     session.repeat('Options and ACLs are not followed', 500, () => settings.syncIfDue())
     session.repeat('Schemas are not followed', 1000, syncSchemas)
     session.repeat('Compacted topics are not checked for missed tombstones', 500, () => tombstones.step())

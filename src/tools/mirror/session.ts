@@ -66,23 +66,26 @@ export class MirrorSession {
     )
   }
 
-  /** Repeats `step` until the session ends. If it keeps failing, that is a problem that begins with `consequence`. */
-  repeat(consequence: string, pauseMs: number, step: () => Promise<unknown>): void {
+  /**
+   * Repeats `step` until the session ends. If it keeps failing, that is a problem that begins with `consequence`.
+   * `rest` is the pause between two steps in ms, or a function that waits after a success.
+   */
+  repeat(consequence: string, rest: number | (() => Promise<void>), step: () => Promise<unknown>): void {
     const loop = async () => {
       for (let failingSince: number | null = null; !this.signal.aborted; ) {
-        const startedAt = now()
         try {
           await step()
           failingSince = null
           this.problems.delete(consequence)
+          if (typeof rest !== 'number') await rest()
         } catch (error) {
           if (!(error instanceof Failure) || hasCode(error, ErrorCode.PRODUCER_FENCED)) throw error
-          failingSince ??= startedAt
+          failingSince ??= now()
           const isProblem = !isOutage(error) || now() - failingSince > PATIENCE_MS
           if (isProblem) this.problems.set(consequence, [`${consequence}: ${error.message}`])
           await this.pause(Math.min(1000, 50 + (now() - failingSince) / 10))
         }
-        await this.pause(pauseMs)
+        if (typeof rest === 'number') await this.pause(rest)
       }
     }
     void this.spawn(loop())
