@@ -9,6 +9,7 @@ export const OCCURRENCES = [
   'source: repartition topic purged',
   'source: tombstone or marker cleaned',
   ...CHANGE_NAMES.map(name => `source: ${name}` as const),
+  'source: dead at a checkpoint',
   'fault: kill',
   'fault: power',
   'fault: partition',

@@ -32,7 +32,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a leader takes batches from any writer',
     breaks: 'nothing is written after a promotion',
     episode: 'failover',
-    seed: 1,
+    seed: 2,
     edits: [
       {
         file: 'src/replication/copies/copy-append.js',
@@ -45,7 +45,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'nodes ignore the fence of other requests',
     breaks: 'nothing is written after a promotion',
     episode: 'failover',
-    seed: 1,
+    seed: 10,
     edits: [{ file: 'src/request/copy-fence.js', find: 'requireCopyWriter(topic,', put: 'void (topic,' }],
   },
   {
@@ -94,8 +94,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a checkpoint does not wait for its records',
     breaks: 'a promotion misses nothing',
-    episode: 'catch-up',
-    seed: 1,
+    episode: 'checkpoint',
+    seed: 6,
     edits: [{ file: 'src/tools/mirror/source/cut-search.js', find: 'this.#logs.every(isStored)', put: 'true' }],
   },
   {
@@ -154,7 +154,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a promotion commits no offsets',
     breaks: 'groups continue',
     episode: 'failover',
-    seed: 1,
+    seed: 3,
     edits: [
       {
         file: 'src/tools/mirror/promote.js',
@@ -210,8 +210,15 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a repeated restore only releases its topics',
     breaks: 'a restored topic is whole',
     episode: 'restore',
-    seed: 1,
+    seed: 5,
     edits: [{ file: 'src/tools/restore/plan.js', find: 'areSealed(writers, ids)', put: 'true' }],
+  },
+  {
+    name: 'a promotion keeps quiet about missed tombstones',
+    breaks: 'promoted tables are right',
+    episode: 'move',
+    seed: 14,
+    edits: [{ file: 'src/tools/mirror/promote.js', find: 'if (mayLackTombstones)', put: 'if (false)' }],
   },
 ]
 

@@ -193,12 +193,13 @@ export class MirrorOperator {
       mirrors.start()
       await world.waitAtMost(3000, () => source.servedBatches > servedBatches)
     }
+    if (ending === 'source dies at a checkpoint') await this.#dieAtCheckpoint()
     const fate = this.#random.pick(['runs', 'runs', 'is killed', 'is frozen'] as const)
     for (const mirror of mirrors.active) {
       if (fate === 'is killed') mirror.kill(1 + this.#random.below(20))
       if (fate === 'is frozen') this.#freezeSoon(mirror)
     }
-    await (this.#random.below(2) === 0 ? source.rush() : this.#pause(50, 500))
+    await (this.#random.below(2) === 0 && source.isBusy ? source.rush() : this.#pause(50, 500))
     world.count(`ending: ${ending}`, `the mirror ${fate}`)
     if (ending === 'planned') {
       source.heal()
@@ -206,6 +207,25 @@ export class MirrorOperator {
     } else if (ending !== 'source goes on') source.die()
     // A service manager may go on restarting the mirror during the promotion.
     if (this.#random.below(6) === 0) void this.#pause(100, 2000).then(() => mirrors.start())
+  }
+
+  /** The mirror stores a checkpoint of a busy source, and can fetch nothing more to make up for a flaw in it. */
+  async #dieAtCheckpoint(): Promise<void> {
+    const source = this.#source
+    const { events } = this.#world.target.logs
+    const { written } = events
+    if (this.#mirrors.active.length === 0) this.#mirrors.start()
+    await source.rush()
+    events.written = (nodeId, partition, batch, bytes, position) => {
+      written(nodeId, partition, batch, bytes, position)
+      if (source.isBusy && bytes.includes('"isSnapshot":false,"change":{"checkpoint"')) {
+        this.#world.count('source: dead at a checkpoint')
+        source.die()
+      }
+    }
+    await source.rush()
+    await this.#world.waitAtMost(2000, () => !source.isBusy)
+    events.written = written
   }
 
   /** Repeats the command until it succeeds. The first attempts may be killed or frozen. */

@@ -3,7 +3,13 @@ import { drawIo } from '../io-plan.js'
 import { CLUSTER_FAULTS, type Plan, SINGLE_FAULTS } from '../plan.js'
 
 /** The ways in which a run comes to its promotion. */
-export const ENDINGS = ['planned', 'source dies', 'source dies during a catch-up', 'source goes on'] as const
+export const ENDINGS = [
+  'planned',
+  'source dies',
+  'source dies during a catch-up',
+  'source dies at a checkpoint',
+  'source goes on',
+] as const
 /** What may happen to a mirror before that. */
 export const MISHAPS = [
   'killed',
@@ -29,7 +35,7 @@ export const EPISODES = {
   restore: {},
   move: { ...CALM, ending: 'planned', mishaps: ['source forgets'] },
   failover: { ...CALM, ending: 'source goes on', mishaps: ['source in a rush'] },
-  'catch-up': { ...CALM, ending: 'source dies during a catch-up', mishaps: ['killed'] },
+  checkpoint: { ...CALM, ending: 'source dies at a checkpoint', mishaps: ['killed'] },
   power: { nodes: 1, faults: ['power'], ending: 'planned', mishaps: ['frozen'] },
   elections: { nodes: 3, faults: [], mishaps: ['leader cut off'] },
 } satisfies Record<string, Choices>

@@ -64,7 +64,7 @@ export class Source {
 
   /** The clients commit faster than a mirror can take its samples. */
   async rush(): Promise<void> {
-    for (let left = 100 + this.#random.below(200); left > 0; left--) {
+    for (let left = 100 + this.#random.below(200); left > 0 && this.isBusy; left--) {
       this.activity.workload.step()
       this.#answerFetches()
       await this.#world.sleep(this.#random.next() * 2)
