@@ -1,6 +1,7 @@
 /** Compares the groups of the promoted target with the history of the source. */
 import type { SavedOffset } from '#src/tools/backup/format/manifest.js'
 import { readTargetOffsets } from '#src/tools/transfer/group-offsets.js'
+import { findMarkers } from '../backup/batches.js'
 import { passing } from '../backup/compare-topics.js'
 import type { Commit, SourceGroup } from '../backup/source/cluster.js'
 import type { SourceBatch, SourceLog } from '../backup/source/log.js'
@@ -117,7 +118,12 @@ export class GroupComparison {
     // What was deleted before the commit, the pipeline of the source could not have repeated either.
     const isPurged = ({ offset }: { offset: number }) =>
       !copy.rows.has(offset) && offset >= log.start.at(appliedMs) && offset < log.start.value
-    const lost = inputs.find(batch => this.#isInPast(batch) && branch.includes(batch) && batch.rows.some(isPurged))
+    const purged = inputs.filter(batch => branch.includes(batch) && batch.rows.some(isPurged))
+    // If the source has lost a marker, the next one of that producer decides the batch.
+    const lost = purged.find(batch => {
+      const marker = findMarkers(branch).get(batch)
+      return marker?.kind === 'COMMIT' ? this.#isInPast(marker) : batch.kind === 'plain' && this.#isInPast(batch)
+    })
     if (lost !== undefined)
       throw new Violation(`pipelines continue: ${subject}, but its input at ${lost.baseOffset} is missing`)
   }
