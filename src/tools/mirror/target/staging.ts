@@ -17,7 +17,6 @@ import { nameOf } from '../../../kafka-client/partitions.js'
 import { withCommitsAborted } from '../../backup/format/read-batches.js'
 import { describeBatch } from '../../backup/same-history.js'
 import type { Copy, MirrorTarget } from './mirror-target.js'
-import { readLog } from './read-log.js'
 import type { CutRow } from './state.js'
 import type { CopyId } from './state-log.js'
 
@@ -48,7 +47,7 @@ export async function stage(target: MirrorTarget, chunks: readonly Chunk[]): Pro
 
 /** Yields the staged chunks that their copies lack, in order. `stagedAt` is the offset in the state topic. */
 export async function* readStaged({ client, staging, copies, signal }: MirrorTarget, to = staging.endOffset) {
-  for await (const records of readLog(client, staging.id, staging.neededOffset, to, signal)) {
+  for await (const records of staging.read(client, to, signal)) {
     yield records.flatMap(({ key, value, offset: stagedAt }) => {
       const { afterOffset, endOffset, ...id }: ChunkKey = JSON.parse(Buffer.from(key!).toString())
       const copy = copies.get(nameOf(id))

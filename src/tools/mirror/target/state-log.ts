@@ -1,5 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { baseOffset, lastOffset } from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
+import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { sum } from '../../../base/lists.js'
 import { mirrorTopicOf } from '../../../kafka-client/admin/mirror-marks.js'
 import type { Client } from '../../../kafka-client/client.js'
 import type { CopyAppender, CopyEnd } from '../../../kafka-client/copies/copy-appender.js'
@@ -15,6 +18,11 @@ export const STAGING_PARTITION = 1
 /** A snapshot replaces the changes when they are twice as large as the last snapshot, plus this margin. */
 const CHANGES_BYTES_MIN = 256 * 1024
 
+const RECENT_BYTES_MAX = 12 * 1024 * 1024
+const RECENT_BATCHES_MAX = 256
+
+type JournalEntry = Pick<NewRecord, 'key' | 'value'>
+
 export interface CopyId extends TopicPartition {
   readonly topicId: string
 }
@@ -27,6 +35,9 @@ export class Journal {
   endOffset: number
   readonly #appender: CopyAppender
   #startOffset: number
+  #queued: JournalEntry[] = []
+  /** The last batches of the log. Most staged batches are released from here, without a fetch. */
+  #recent: readonly Buffer[] = []
   /** After a failure all later appends fail too, because the failed one may still arrive and take their offsets. */
   #last: Promise<void> = Promise.resolve()
 
@@ -38,14 +49,20 @@ export class Journal {
     this.#startOffset = startOffset
   }
 
-  append(entries: readonly Pick<NewRecord, 'key' | 'value'>[]): Promise<void> {
-    this.#last = this.#last.then(async () => {
-      const timestamp = wallTime()
-      const records = buildBatch({ baseOffset: this.endOffset, records: entries.map(one => ({ ...one, timestamp })) })
-      await this.#appender.append([{ ...this.id, afterOffset: this.endOffset, records }])
-      this.endOffset += entries.length
-    })
+  /** Entries that arrive while a write is under way share the next one, because each write waits for a sync. */
+  append(entries: readonly JournalEntry[]): Promise<void> {
+    const isQueued = this.#queued.length > 0
+    this.#queued = this.#queued.concat(entries)
+    if (!isQueued) this.#last = this.#last.then(() => this.#write(this.#queued.splice(0)))
     return this.#last
+  }
+
+  /** Yields the records from `neededOffset` up to `to`. They are valid only until the next step. */
+  async *read(client: Client, to: number, signal: AbortSignal): AsyncGenerator<StoredRecord[]> {
+    const from = this.neededOffset
+    const recent = this.#recent
+    yield* readLog(client, this.id, from, Math.min(to, recent.length === 0 ? to : baseOffset(recent[0]!, 0)), signal)
+    yield recent.flatMap(batch => [...readRecords(batch, 0)]).filter(({ offset }) => offset >= from && offset < to)
   }
 
   /** Deletes the records that are no longer needed. */
@@ -54,6 +71,17 @@ export class Journal {
     if (startOffset <= this.#startOffset) return
     await this.#appender.append([{ ...this.id, afterOffset: this.endOffset, startOffset }])
     this.#startOffset = startOffset
+  }
+
+  async #write(entries: readonly JournalEntry[]): Promise<void> {
+    const timestamp = wallTime()
+    const records = buildBatch({ baseOffset: this.endOffset, records: entries.map(one => ({ ...one, timestamp })) })
+    await this.#appender.append([{ ...this.id, afterOffset: this.endOffset, records }])
+    this.endOffset += entries.length
+    if (this.id.partition !== STAGING_PARTITION) return
+    const recent = [...this.#recent.filter(batch => lastOffset(batch, 0) >= this.neededOffset), records]
+    const fits = recent.length <= RECENT_BATCHES_MAX && sum(recent.map(({ length }) => length)) <= RECENT_BYTES_MAX
+    this.#recent = fits ? recent : []
   }
 }
 
