@@ -14,6 +14,7 @@
  * npm run bench -- auto-balance [options] measures the heartbeats of a controller while it balances
  * npm run bench -- tiered [options]      measures remote reads, and producers beside them
  * npm run bench -- backup [options]      compares backup and restore with a plain consumer and a file copy
+ * npm run bench -- mirror [options]      compares the mirror with MirrorMaker 2, and measures its lag and a move
  * npm run bench -- remote-segments [options] measures the start of a node with many remote segments
  * npm run bench -- --against REV         compares this version with an older commit
  *
@@ -26,6 +27,7 @@ import { backupBench } from './backup.js'
 import { clusterBench } from './cluster/main.js'
 import { filterBench } from './filter/main.js'
 import { groupsBench } from './groups/main.js'
+import { mirrorBench } from './mirror/main.js'
 import { brokerBench } from './one-broker.js'
 import { plannerBench } from './planner.js'
 import { productionBench } from './production/main.js'
@@ -57,5 +59,6 @@ else if (args[0] === 'planner') plannerBench(args.slice(1))
 else if (args[0] === 'auto-balance') await autoBalanceBench(args.slice(1))
 else if (args[0] === 'tiered') await tieredBench(args.slice(1))
 else if (args[0] === 'backup') await backupBench(args.slice(1))
+else if (args[0] === 'mirror') await mirrorBench(args.slice(1))
 else if (args[0] === 'remote-segments') await remoteSegmentsBench(args.slice(1))
 else await brokerBench(args)

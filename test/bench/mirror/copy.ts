@@ -1,0 +1,127 @@
+/**
+ * The mirror and MirrorMaker 2 each follow their own topic, and keep running, so neither pays for its start. They take
+ * turns: a producer writes a round at full speed, and the copier's CPU time counts until the target has all of it.
+ */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { kafkaClasspath } from '../../compat/java.js'
+import { turns } from '../alternate.js'
+import { writeBatches } from '../events.js'
+import { describeRounds, publish } from '../page.js'
+import { Figures, formatTable, printRows, type Row, row } from '../table.js'
+import { runLoad } from '../works.js'
+import { type Child, readPeakMib, Setup } from './setup.js'
+
+const [OURS, THEIRS] = ['Ottla', 'MirrorMaker 2']
+const PER_CPU = { name: 'per CPU second', unit: 'MiB' }
+const MEMORY = { name: 'peak memory', unit: 'MiB' }
+const TRANSACTIONS = ['transactions', '--producers', '4', '--batches', '32']
+/** The load generator fits 15 records into a batch. */
+const TRANSACTION_RECORDS = 32 * 15
+
+interface CopyPlan {
+  readonly load: string
+  readonly mib: number
+  readonly rounds: number
+  readonly warmSeconds: number
+}
+
+interface CopyWork {
+  readonly name: string
+  readonly codec: string
+  /** The number of JSON events in a batch. Without it, records have 1 KiB. */
+  readonly events?: number
+  readonly isTransactional?: boolean
+}
+
+interface Copier {
+  readonly name: string
+  readonly topic: string
+  readonly copy: string
+  readonly child: Child
+}
+
+const WORKS: readonly CopyWork[] = [
+  { name: 'records of 1 KiB', codec: 'none' },
+  { name: 'records of 1 KiB in transactions', codec: 'none', isTransactional: true },
+  { name: 'JSON events with lz4', codec: 'lz4', events: 60 },
+]
+
+export async function measureCopies(plan: CopyPlan): Promise<void> {
+  const rows: Row[] = []
+  for (const work of WORKS) rows.push(...printRows(await compare(plan, work), OURS, THEIRS))
+  const method = `${describeRounds(plan.rounds)} of ${plan.mib} MiB, after ${plan.warmSeconds} s of warm-up for MirrorMaker`
+  publish('mirror-copy', formatTable(rows, OURS, THEIRS), method)
+}
+
+async function compare(plan: CopyPlan, work: CopyWork): Promise<Row[]> {
+  await using setup = await Setup.start(plan.load, 1, ['ours', 'theirs'])
+  const copiers: Copier[] = [
+    { name: OURS, topic: 'ours', copy: 'ours', child: setup.startMirror('ours') },
+    {
+      name: THEIRS,
+      topic: 'theirs',
+      copy: 'source.theirs',
+      child: await startMirrorMaker(setup, 'theirs', work.codec),
+    },
+  ]
+  for (const copier of copiers) {
+    await copyRound(setup, plan, work, copier)
+    const warmAt = performance.now() + (copier.name === THEIRS ? plan.warmSeconds * 1000 : 0)
+    while (performance.now() < warmAt) await copyRound(setup, plan, work, copier)
+  }
+  const figures = new Figures()
+  for (const copier of turns(copiers, plan.rounds)) {
+    figures.add(PER_CPU.name, copier.name, plan.mib / (await copyRound(setup, plan, work, copier)))
+  }
+  for (const { name, child } of copiers) figures.add(MEMORY.name, name, readPeakMib(child))
+  return [PER_CPU, MEMORY].map(figure => row(work.name, figure, figures.of(figure.name)))
+}
+
+/** Returns the CPU seconds of the copier. */
+async function copyRound(setup: Setup, { load, mib }: CopyPlan, work: CopyWork, copier: Copier): Promise<number> {
+  const { topic, copy, child } = copier
+  const file = work.events === undefined ? null : `${work.codec}-${work.events}`
+  if (file !== null) writeBatches(load, file)
+  const copied = await setup.countOffsets('target', copy)
+  const cpuBefore = child.cpuSeconds()
+  const args = work.isTransactional ? TRANSACTIONS : ['produce', ...(file ? ['--file', file] : [])]
+  const { req_s, seconds } = await runLoad(load, setup.source, topic, [...args, '--mib', `${mib}`], 600)
+  // MirrorMaker does not copy markers.
+  const end =
+    work.isTransactional && copier.name === THEIRS
+      ? copied + Math.round(req_s * seconds) * TRANSACTION_RECORDS
+      : await setup.countOffsets('source', topic)
+  await setup.untilOffsets('target', copy, end, child)
+  return child.cpuSeconds() - cpuBefore
+}
+
+/** Has the heap of Kafka's script. Large batches and the lack of exactly-once delivery save CPU time. */
+async function startMirrorMaker(setup: Setup, topic: string, codec: string): Promise<Child> {
+  const internal = [
+    'checkpoints.topic',
+    'heartbeats.topic',
+    'offset-syncs.topic',
+    'offset.storage',
+    'status.storage',
+    'config.storage',
+  ]
+  const lines = [
+    'clusters=source,target',
+    ...Object.entries(setup.addresses).map(([side, address]) => `${side}.bootstrap.servers=${address}`),
+    'source->target.enabled=true',
+    `topics=${topic}`,
+    'sync.topic.acls.enabled=false',
+    'source.consumer.isolation.level=read_committed',
+    'target.producer.batch.size=262144',
+    'target.producer.linger.ms=20',
+    `target.producer.compression.type=${codec}`,
+    ...['', 'source.', 'target.'].map(prefix => `${prefix}plugin.discovery=service_load`),
+    'replication.factor=1',
+    ...internal.map(name => `${name}.replication.factor=1`),
+  ]
+  const file = join(setup.folder, 'mm2.properties')
+  writeFileSync(file, lines.join('\n'))
+  const main = ['org.apache.kafka.connect.mirror.MirrorMaker', file, '--clusters', 'target']
+  return setup.spawn('java', ['-Xms256M', '-Xmx2G', '-cp', await kafkaClasspath(), ...main])
+}

@@ -1,0 +1,71 @@
+/**
+ * Measures the lag without asking the mirror. A sample is the last stable offsets of the source, and its lag is the time
+ * until all partitions of the target have reached them.
+ */
+import { setTimeout } from 'node:timers/promises'
+import { ascending } from '#src/base/lists.js'
+import { type Cells, formatCells, publish } from '../page.js'
+import {
+  assertRunning,
+  type Child,
+  RECORDS_PER_MIB,
+  readOutput,
+  readPeakMib,
+  Setup,
+  STEADY_MIB_PER_SECOND,
+} from './setup.js'
+
+const TOPIC = 'events'
+/** Gives the steady rate, with the commit interval of Kafka Streams. */
+const TRANSACTIONS = `transactions --producers 4 --txn-rate 10 --batches 17 --seconds 86400 --topic ${TOPIC}`
+const INTERVAL_MS = 20
+const WARM_SECONDS = 15
+const DRAIN_MS_MAX = 60_000
+
+export async function measureLag(load: string, seconds: number): Promise<void> {
+  const rows: Cells[] = []
+  for (const isTransactional of [false, true]) {
+    await using setup = await Setup.start(load, 3, [TOPIC])
+    const mirror = setup.startMirror(TOPIC)
+    const producer = isTransactional
+      ? setup.spawn(load, `${TRANSACTIONS} --port ${setup.source.kind.port}`.split(' '))
+      : await setup.startProducer(TOPIC)
+    await setup.untilOffsets('source', TOPIC, WARM_SECONDS * STEADY_MIB_PER_SECOND * RECORDS_PER_MIB, producer)
+    const [offsets, cpu, begun] = [await setup.countOffsets('source', TOPIC), mirror.cpuSeconds(), performance.now()]
+    const lags = ascending(await sampleLags(setup, mirror, seconds))
+    const elapsed = (performance.now() - begun) / 1000
+    rows.push([
+      isTransactional ? '40 transactions per second' : 'no transactions',
+      (((await setup.countOffsets('source', TOPIC)) - offsets) / RECORDS_PER_MIB / elapsed).toFixed(1),
+      ...[0.5, 0.99, 1].map(share => `${lags[Math.ceil(lags.length * share) - 1]!.toFixed(0)} ms`),
+      `${((100 * (mirror.cpuSeconds() - cpu)) / elapsed).toFixed(0)} %`,
+      `${readPeakMib(mirror).toFixed(0)} MiB`,
+    ])
+  }
+  const header = ['Load', 'MiB/s', 'Lag, p50', 'p99', 'Highest', 'Share of a core', 'Peak memory']
+  publish('mirror-lag', formatCells(header, rows), `A sample every ${INTERVAL_MS} ms for ${seconds} s`)
+}
+
+/** Each side has its own loop, so that a target that stalls does not reduce the number of samples. */
+async function sampleLags(setup: Setup, mirror: Child, seconds: number): Promise<number[]> {
+  const waiting: { readonly timeMs: number; readonly ends: readonly number[] }[] = []
+  const lags: number[] = []
+  const endMs = performance.now() + seconds * 1000
+  const sampleSource = async () => {
+    for (; performance.now() < endMs; await setTimeout(INTERVAL_MS)) {
+      waiting.push({ timeMs: performance.now(), ends: await setup.readEnds('source', TOPIC) })
+    }
+  }
+  const watchTarget = async () => {
+    for (; performance.now() < endMs || waiting.length > 0; await setTimeout(INTERVAL_MS)) {
+      assertRunning(mirror)
+      if (performance.now() > endMs + DRAIN_MS_MAX)
+        throw new Error(`the mirror does not keep up:\n${readOutput(mirror)}`)
+      const reached = await setup.readEnds('target', TOPIC)
+      while (waiting[0]?.ends.every((end, at) => end <= reached[at]!))
+        lags.push(performance.now() - waiting.shift()!.timeMs)
+    }
+  }
+  await Promise.all([sampleSource(), watchTarget()])
+  return lags
+}
