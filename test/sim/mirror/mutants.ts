@@ -45,7 +45,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'nodes ignore the fence of other requests',
     breaks: 'nothing is written after a promotion',
     episode: 'failover',
-    seed: 10,
+    seed: 13,
     edits: [{ file: 'src/request/copy-fence.js', find: 'requireCopyWriter(topic,', put: 'void (topic,' }],
   },
   {
@@ -59,7 +59,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a leader that has lost records goes on after the gap',
     breaks: 'a promotion misses nothing',
     episode: 'power',
-    seed: 3,
+    seed: 13,
     edits: [
       { file: 'src/replication/copies/copy-append.js', find: 'partition.log.logEndOffset < afterOffset', put: 'false' },
     ],
@@ -81,7 +81,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'the mirror stages no COMMIT marker',
     breaks: 'promoted transactions are whole',
     episode: 'failover',
-    seed: 5,
+    seed: 34,
     edits: [{ file: 'src/tools/mirror/pumps.js', find: 'hasCommit && !isFirstCopy(log)', put: 'false' }],
   },
   {
@@ -154,7 +154,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a promotion commits no offsets',
     breaks: 'groups continue',
     episode: 'failover',
-    seed: 3,
+    seed: 4,
     edits: [
       {
         file: 'src/tools/mirror/promote.js',
