@@ -4,6 +4,7 @@
  */
 import { setTimeout } from 'node:timers/promises'
 import { ascending } from '#src/base/lists.js'
+import { kafka, OTTLA_MAIN, ottlaOf } from '../brokers.js'
 import { type Cells, formatCells, publish } from '../page.js'
 import {
   assertRunning,
@@ -19,18 +20,21 @@ const TOPIC = 'events'
 /** Gives the steady rate, with the commit interval of Kafka Streams. */
 const TRANSACTIONS = `transactions --producers 4 --txn-rate 10 --batches 17 --seconds 86400 --topic ${TOPIC}`
 const INTERVAL_MS = 20
-const WARM_SECONDS = 15
+const WARM_SECONDS = 30
 const DRAIN_MS_MAX = 60_000
 
-export async function measureLag(load: string, seconds: number): Promise<void> {
+/** `isLight` takes one node of Ottla for each side, which leaves a small machine some idle time. */
+export async function measureLag(load: string, seconds: number, isLight: boolean): Promise<void> {
   const rows: Cells[] = []
+  const source = isLight ? ottlaOf('Ottla', OTTLA_MAIN, kafka.port) : kafka
   for (const isTransactional of [false, true]) {
-    await using setup = await Setup.start(load, 3, [TOPIC])
+    await using setup = await Setup.start(load, isLight ? 1 : 3, [TOPIC], source)
     const mirror = setup.startMirror(TOPIC)
     const producer = isTransactional
       ? setup.spawn(load, `${TRANSACTIONS} --port ${setup.source.kind.port}`.split(' '))
       : await setup.startProducer(TOPIC)
     await setup.untilOffsets('source', TOPIC, WARM_SECONDS * STEADY_MIB_PER_SECOND * RECORDS_PER_MIB, producer)
+    assertRunning(mirror)
     const [offsets, cpu, begun] = [await setup.countOffsets('source', TOPIC), mirror.cpuSeconds(), performance.now()]
     const lags = ascending(await sampleLags(setup, mirror, seconds))
     const elapsed = (performance.now() - begun) / 1000
@@ -43,7 +47,11 @@ export async function measureLag(load: string, seconds: number): Promise<void> {
     ])
   }
   const header = ['Load', 'MiB/s', 'Lag, p50', 'p99', 'Highest', 'Share of a core', 'Peak memory']
-  publish('mirror-lag', formatCells(header, rows), `A sample every ${INTERVAL_MS} ms for ${seconds} s`)
+  publish(
+    isLight ? 'mirror-light-lag' : 'mirror-lag',
+    formatCells(header, rows),
+    `A sample every ${INTERVAL_MS} ms for ${seconds} s`,
+  )
 }
 
 /** Each side has its own loop, so that a target that stalls does not reduce the number of samples. */

@@ -11,27 +11,29 @@ Measures 'ottla mirror' from one broker of Apache Kafka into Ottla. The parts:
 
   copy   bytes per CPU second and peak memory, beside MirrorMaker 2
   lag    the lag at 10 MiB/s, without and with transactions
+  light  the same between two single nodes of Ottla
   move   how long producers pause in a planned move
 
   --only PARTS   only these parts, separated by commas
   --mib N        copy: the size of a round, default 256
   --rounds N     copy: default 5
   --warm N       copy: seconds of load before MirrorMaker is measured, default 30
-  --seconds N    lag: default 60
-  --gib N        move: the size of the topic, default 10. The disk needs four times as much
+  --seconds N    lag, light: default 60
+  --gib N        move: the size of the topic, default 10. The disk needs twice as much
 `
 
 export async function mirrorBench(args: readonly string[]): Promise<void> {
   const text = (value: string) => ({ type: 'string', default: value }) as const
   const sizes = { mib: text('256'), rounds: text('5'), warm: text('30'), seconds: text('60'), gib: text('10') }
-  const options = { ...sizes, only: text('copy,lag,move'), help: { type: 'boolean' } } as const
+  const options = { ...sizes, only: text('copy,lag,light,move'), help: { type: 'boolean' } } as const
   const { help, only, ...values } = parseArgs({ args: [...args], options }).values
   if (help) return console.log(usage)
   const load = compileLoad(temporaryFolder())
   const parts: Record<string, () => Promise<void>> = {
     copy: () =>
       measureCopies({ load, mib: Number(values.mib), rounds: Number(values.rounds), warmSeconds: Number(values.warm) }),
-    lag: () => measureLag(load, Number(values.seconds)),
+    lag: () => measureLag(load, Number(values.seconds), false),
+    light: () => measureLag(load, Number(values.seconds), true),
     move: () => measureMove(load, Number(values.gib)),
   }
   const names = only.split(',')

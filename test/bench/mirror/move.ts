@@ -14,7 +14,7 @@ export async function measureMove(load: string, gib: number): Promise<void> {
   await using setup = await Setup.start(load, 3, [TOPIC])
   await runLoad(load, setup.source, TOPIC, ['produce', '--mib', `${gib * 1024}`], 3600)
   const filled = await setup.countOffsets('source', TOPIC)
-  const mirror = setup.startMirror(TOPIC)
+  const mirror = setup.startMirror(TOPIC, '--replication-factor', '1')
   const firstCopy = await time(() => setup.untilOffsets('target', TOPIC, filled, mirror))
   const cpu = `${mirror.cpuSeconds().toFixed(1)} s`
   const producer = await setup.startProducer(TOPIC)

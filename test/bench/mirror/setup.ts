@@ -20,7 +20,7 @@ const COPY_MS_MAX = 1_800_000
 export type Child = ReturnType<typeof spawnBroker>
 type Side = 'source' | 'target'
 
-/** A broker of Apache Kafka, a new Ottla, and the programs that run between them. */
+/** A source with one broker, a new target, and the programs that run between them. */
 export class Setup {
   readonly folder: string
   readonly source: Running
@@ -39,12 +39,12 @@ export class Setup {
   }
 
   /** Both sides have default options. The source gets the topics. */
-  static async start(load: string, targetNodes: 1 | 3, topics: readonly string[]): Promise<Setup> {
+  static async start(load: string, targetNodes: 1 | 3, topics: readonly string[], source = kafka): Promise<Setup> {
     const folder = temporaryFolder()
     const home = join(folder, 'target')
     const target = targetNodes === 1 ? await start(ottla, home, {}) : startNodesWith('Ottla', home, () => ({}))
-    const setup = new Setup(folder, await start(kafka, join(folder, 'source'), {}), target)
-    await createTopics(kafka.port, topics, PARTITIONS.length)
+    const setup = new Setup(folder, await start(source, join(folder, 'source'), {}), target)
+    await createTopics(source.port, topics, PARTITIONS.length)
     for (const topic of topics) await runLoad(load, setup.source, topic, ['ready'], 60)
     const client = setup.#clients.target
     await client.until('all nodes', 60_000, async () => (await client.refresh()).brokers.length === targetNodes || null)
@@ -63,9 +63,9 @@ export class Setup {
     return child
   }
 
-  startMirror(topic: string): Child {
+  startMirror(topic: string, ...flags: string[]): Child {
     const { source, target } = this.addresses
-    return this.spawn(OTTLA_NODE, [OTTLA_MAIN, 'mirror', source, '-b', target, '--topics', topic])
+    return this.spawn(OTTLA_NODE, [OTTLA_MAIN, 'mirror', source, '-b', target, '--topics', topic, ...flags])
   }
 
   /** Starts the Java producer, which writes records of 1 KiB at the steady rate. */
