@@ -6,7 +6,6 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { kafkaClasspath } from '../../compat/java.js'
 import { turns } from '../alternate.js'
-import { writeBatches } from '../events.js'
 import { describeRounds, publish } from '../page.js'
 import { Figures, formatTable, printRows, type Row, row } from '../table.js'
 import { runLoad } from '../works.js'
@@ -28,9 +27,6 @@ interface CopyPlan {
 
 interface CopyWork {
   readonly name: string
-  readonly codec: string
-  /** The number of JSON events in a batch. Without it, records have 1 KiB. */
-  readonly events?: number
   readonly isTransactional?: boolean
 }
 
@@ -42,9 +38,8 @@ interface Copier {
 }
 
 const WORKS: readonly CopyWork[] = [
-  { name: 'records of 1 KiB', codec: 'none' },
-  { name: 'records of 1 KiB in transactions', codec: 'none', isTransactional: true },
-  { name: 'JSON events with lz4', codec: 'lz4', events: 60 },
+  { name: 'records of 1 KiB' },
+  { name: 'records of 1 KiB in transactions', isTransactional: true },
 ]
 
 export async function measureCopies(plan: CopyPlan): Promise<void> {
@@ -62,7 +57,7 @@ async function compare(plan: CopyPlan, work: CopyWork): Promise<Row[]> {
       name: THEIRS,
       topic: 'theirs',
       copy: 'source.theirs',
-      child: await startMirrorMaker(setup, 'theirs', work.codec),
+      child: await startMirrorMaker(setup, 'theirs'),
     },
   ]
   for (const copier of copiers) {
@@ -81,11 +76,9 @@ async function compare(plan: CopyPlan, work: CopyWork): Promise<Row[]> {
 /** Returns the CPU seconds of the copier. */
 async function copyRound(setup: Setup, { load, mib }: CopyPlan, work: CopyWork, copier: Copier): Promise<number> {
   const { topic, copy, child } = copier
-  const file = work.events === undefined ? null : `${work.codec}-${work.events}`
-  if (file !== null) writeBatches(load, file)
   const copied = await setup.countOffsets('target', copy)
   const cpuBefore = child.cpuSeconds()
-  const args = work.isTransactional ? TRANSACTIONS : ['produce', ...(file ? ['--file', file] : [])]
+  const args = work.isTransactional ? TRANSACTIONS : ['produce']
   const { req_s, seconds } = await runLoad(load, setup.source, topic, [...args, '--mib', `${mib}`], 600)
   // MirrorMaker does not copy markers.
   const end =
@@ -97,7 +90,7 @@ async function copyRound(setup: Setup, { load, mib }: CopyPlan, work: CopyWork, 
 }
 
 /** Has the heap of Kafka's script. Large batches and the lack of exactly-once delivery save CPU time. */
-async function startMirrorMaker(setup: Setup, topic: string, codec: string): Promise<Child> {
+async function startMirrorMaker(setup: Setup, topic: string): Promise<Child> {
   const internal = [
     'checkpoints.topic',
     'heartbeats.topic',
@@ -115,7 +108,6 @@ async function startMirrorMaker(setup: Setup, topic: string, codec: string): Pro
     'source.consumer.isolation.level=read_committed',
     'target.producer.batch.size=262144',
     'target.producer.linger.ms=20',
-    `target.producer.compression.type=${codec}`,
     ...['', 'source.', 'target.'].map(prefix => `${prefix}plugin.discovery=service_load`),
     'replication.factor=1',
     ...internal.map(name => `${name}.replication.factor=1`),

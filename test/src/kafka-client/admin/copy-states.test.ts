@@ -21,9 +21,10 @@ test('commands show the state of copies, and neither wait for a half-restored to
   assert.match(await ok('topics describe mirrored'), /ottla mirror promote --name east$/m)
   assert.match(await ok('topics describe half'), /^Topic half \(half-restored\)\n {2}It cannot be read/)
   await ok('consume mirrored')
-  for (const line of ['consume orders half', 'consume half --follow', 'topics empty half --yes']) {
+  for (const line of ['consume orders half', 'consume half --follow']) {
     await fails(line, 1, /cannot read half. The restore is unfinished/)
   }
+  await fails('topics empty half --yes', 1, /'half' is read-only, because it is being restored/)
   await commit(broker.bootstrapServers, 'billing', 'half', [0])
   for (const line of ['topics describe half', 'groups describe billing', 'topics delete half --yes']) {
     const { status, stderr } = await run(line)

@@ -218,6 +218,24 @@ describe('a mirror', { concurrency: 4 }, () => {
     assert.deepEqual([await readRecords(target, 't'), await readRecords(target, 'other')], [['0:a', '1:b'], ['0:a']])
   })
 
+  test('releases a backlog of transactions that is larger than its buffers', async context => {
+    const { source, target, blocked, start } = await startPair(context, { topics: { a: 2, b: 1 } })
+    const mirror = await start()
+    await mirror.settled()
+    blocked.add('b')
+    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
+    await producer.init()
+    for (let count = 0; count < 50; count++) {
+      if (count === 35) blocked.clear()
+      for (const at of [0, 1]) await producer.send('a', at, [`${count}.${at}`.repeat(count % 3 === 0 ? 1 : 100_000)])
+      await producer.end(count % 7 > 0)
+    }
+    await producer.init()
+    await mirror.settled()
+    const [copied, original] = [await readRecords(target, 'a'), await readRecords(source, 'a')]
+    assert.deepEqual([copied.length, copied.findIndex((record, at) => record !== original[at])], [84, -1])
+  })
+
   test('gives way to a second process', async context => {
     const { source, target, start } = await startPair(context, { records: { t: ['a'] } })
     const first = await start()
