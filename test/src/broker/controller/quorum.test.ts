@@ -10,7 +10,7 @@ test('internal.metadata.log.segment.bytes sets the size of a segment of the meta
   context.after(() => rmSync(dataDirectory, { recursive: true, force: true }))
   await using _broker = await startBroker({
     dataDirectory,
-    options: { 'internal.metadata.log.segment.bytes': '600' },
+    options: { 'internal.metadata.log.segment.bytes': '700' },
   })
   const segments = readdirSync(join(dataDirectory, '__cluster_metadata-0')).filter(name => name.endsWith('.log'))
   assert.ok(segments.length > 1, `segments: ${segments.join(', ')}`)
