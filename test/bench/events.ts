@@ -19,7 +19,7 @@ const recordsPerCpuSecond: Figure = {
 }
 
 /** Writes the batches of `name`, such as `lz4-1000`, next to the load generator, unless they are there. */
-export function writeBatches(load: string, name: string): void {
+function writeBatches(load: string, name: string): void {
   const folder = dirname(load)
   if (existsSync(join(folder, name))) return
   execFileSync('java', ['-cp', kafkaClasspath(), 'test/bench/EventBatches.java', folder, name], { stdio: 'pipe' })
