@@ -45,7 +45,7 @@ const WORKS: readonly CopyWork[] = [
 export async function measureCopies(plan: CopyPlan): Promise<void> {
   const rows: Row[] = []
   for (const work of WORKS) rows.push(...printRows(await compare(plan, work), OURS, THEIRS))
-  const method = `${describeRounds(plan.rounds)} of ${plan.mib} MiB, after ${plan.warmSeconds} s of warm-up for MirrorMaker`
+  const method = `${describeRounds(plan.rounds)} of ${plan.mib} MiB, after ${plan.warmSeconds} s of warm-up for each`
   publish('mirror-copy', formatTable(rows, OURS, THEIRS), method)
 }
 
@@ -62,7 +62,7 @@ async function compare(plan: CopyPlan, work: CopyWork): Promise<Row[]> {
   ]
   for (const copier of copiers) {
     await copyRound(setup, plan, work, copier)
-    const warmAt = performance.now() + (copier.name === THEIRS ? plan.warmSeconds * 1000 : 0)
+    const warmAt = performance.now() + plan.warmSeconds * 1000
     while (performance.now() < warmAt) await copyRound(setup, plan, work, copier)
   }
   const figures = new Figures()

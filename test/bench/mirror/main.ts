@@ -17,14 +17,14 @@ Measures 'ottla mirror' from one broker of Apache Kafka into Ottla. The parts:
   --only PARTS   only these parts, separated by commas
   --mib N        copy: the size of a round, default 256
   --rounds N     copy: default 5
-  --warm N       copy: seconds of load before MirrorMaker is measured, default 30
+  --warm N       copy: seconds of load before each program is measured, default 60
   --seconds N    lag, light: default 60
   --gib N        move: the size of the topic, default 10. The disk needs twice as much
 `
 
 export async function mirrorBench(args: readonly string[]): Promise<void> {
   const text = (value: string) => ({ type: 'string', default: value }) as const
-  const sizes = { mib: text('256'), rounds: text('5'), warm: text('30'), seconds: text('60'), gib: text('10') }
+  const sizes = { mib: text('256'), rounds: text('5'), warm: text('60'), seconds: text('60'), gib: text('10') }
   const options = { ...sizes, only: text('copy,lag,light,move'), help: { type: 'boolean' } } as const
   const { help, only, ...values } = parseArgs({ args: [...args], options }).values
   if (help) return console.log(usage)
