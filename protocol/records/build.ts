@@ -108,6 +108,8 @@ function writePrefix(
 
 export interface BatchOptions extends BatchHeaderOptions {
   readonly records: readonly NewRecord[]
+  /** Supplies a buffer of exactly this size, for callers that reuse their buffers. */
+  readonly allocate?: (bytes: number) => Buffer
 }
 
 interface Layout {
@@ -196,7 +198,7 @@ function deflated(buffer: Buffer, options: BatchHeaderOptions, compressed?: Uint
 export function buildBatch(options: BatchOptions): Buffer {
   const { records } = options
   const layout = layOut(options)
-  const buffer = Buffer.allocUnsafe(batch.BATCH_HEADER_BYTES + layout.bytes)
+  const buffer = (options.allocate ?? Buffer.allocUnsafe)(batch.BATCH_HEADER_BYTES + layout.bytes)
   let at = batch.BATCH_HEADER_BYTES
   let offset = layout.baseOffset - 1
   for (const [index, record] of records.entries()) {

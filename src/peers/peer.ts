@@ -6,6 +6,8 @@ import { frameBuffer } from './spare-frames.js'
 
 /** The largest response that is accepted from a peer. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024
+/** If a frame lacks this much, the socket reads straight into it, which saves a copy. */
+const DIRECT_BYTES_MIN = 256 * 1024
 
 /** The peer could not be reached, closed the connection, or sent no valid response in time. */
 export class PeerError extends Error {
@@ -45,6 +47,8 @@ export class Peer {
   /** The bytes of an incomplete frame received so far, including its size prefix. */
   #partial: Buffer | null = null
   #partialBytes = 0
+  /** The unfilled rest of `#partial`, if it was offered for the next read. */
+  #direct: Buffer | null = null
 
   private constructor(connection: Connection, clock: Clock, options: PeerOptions) {
     this.#connection = connection
@@ -52,6 +56,7 @@ export class Peer {
     this.#options = options
     this.#handler = {
       onData: (buffer, start, end) => this.#receive(buffer, start, end),
+      nextBuffer: () => this.#offerRest(),
       onDrain: () => {},
       onClose: error => this.#fail(new PeerError(`${this.address} closed the connection`, { cause: error })),
     }
@@ -123,6 +128,11 @@ export class Peer {
     })
   }
 
+  #offerRest(): Buffer | null {
+    const isLarge = this.#partial !== null && this.#partial.length - this.#partialBytes >= DIRECT_BYTES_MIN
+    return (this.#direct = isLarge ? this.#partial!.subarray(this.#partialBytes) : null)
+  }
+
   #receive(buffer: Buffer, start: number, end: number): boolean {
     let at = start
     while (at < end && this.#closed === null) {
@@ -131,7 +141,7 @@ export class Peer {
         this.#partialBytes = 0
       }
       const taken = Math.min(end - at, this.#partial.length - this.#partialBytes)
-      buffer.copy(this.#partial, this.#partialBytes, at, at + taken)
+      if (buffer !== this.#direct) buffer.copy(this.#partial, this.#partialBytes, at, at + taken)
       this.#partialBytes += taken
       at += taken
       if (this.#partialBytes === this.#partial.length) this.#advance(this.#partial)

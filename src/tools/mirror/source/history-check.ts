@@ -12,7 +12,7 @@ import type { Client } from '../../../kafka-client/client.js'
 import { checked, fallback, refusal } from '../../../kafka-client/failure.js'
 import { EARLIEST, LATEST } from '../../../kafka-client/leader-requests.js'
 import type { MirrorTarget } from '../target/mirror-target.js'
-import { fetchBatches } from '../target/read-log.js'
+import { batchFetcher } from '../target/read-log.js'
 import { fetchOne, findEpochEnd, listAll, positionAt } from './requests.js'
 import { identifyBatch, type SourceLog } from './source-log.js'
 
@@ -42,7 +42,7 @@ export async function checkHistory(source: Client, target: MirrorTarget, log: So
 async function readLastBatch({ client, signal }: MirrorTarget, log: SourceLog): Promise<void> {
   const { copy } = log
   if (copy.startOffset >= copy.endOffset) return
-  const reading = fetchBatches(client, copy, copy.endOffset - 1, 1, signal)
+  const reading = batchFetcher(client, copy, 1, signal)(copy.endOffset - 1)
   const bytes = await reading.catch(fallback(null, ErrorCode.OFFSET_OUT_OF_RANGE))
   if (bytes !== null) log.setLastBatch(bytes, 0)
 }

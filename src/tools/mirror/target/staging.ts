@@ -14,6 +14,7 @@ import * as batch from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { entryOf, sum } from '../../../base/lists.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
+import { frameBuffer, recycleFrame } from '../../../peers/spare-frames.js'
 import { withCommitsAborted } from '../../backup/format/read-batches.js'
 import { describeBatch } from '../../backup/same-history.js'
 import type { Copy, MirrorTarget } from './mirror-target.js'
@@ -83,7 +84,7 @@ export async function release(target: MirrorTarget, atLateCommit: 'wait' | 'abor
         neededOffset = Math.min(neededOffset, chunk.stagedAt)
       }
     }
-    await target.append([...ready.values()].map(join))
+    await appendJoined(target, [...ready.values()])
   }
   target.staging.neededOffset = neededOffset
   target.stagedBytes -= releasedBytes
@@ -108,7 +109,20 @@ function divide({ copy, records }: Chunk, afterOffset: number, cut: CutRow | und
   return { copy, afterOffset, endOffset, records: atLate === 'wait' ? bytes : withCommitsAborted(bytes, late), late }
 }
 
-function join(chunks: readonly Chunk[]): Chunk {
-  if (chunks.length === 1) return chunks[0]!
-  return { ...chunks[0]!, endOffset: chunks.at(-1)!.endOffset, records: Buffer.concat(chunks.map(one => one.records)) }
+/** Appends each list of consecutive chunks in one write. */
+async function appendJoined(target: MirrorTarget, lists: readonly (readonly Chunk[])[]): Promise<void> {
+  const toJoin = lists.filter(chunks => chunks.length > 1).flat()
+  const buffer = frameBuffer(sum(toJoin.map(({ records }) => records.length)))
+  let end = 0
+  const joined = lists.map(chunks => {
+    if (chunks.length === 1) return chunks[0]!
+    const start = end
+    for (const { records } of chunks) {
+      buffer.set(records, end)
+      end += records.length
+    }
+    return { ...chunks[0]!, endOffset: chunks.at(-1)!.endOffset, records: buffer.subarray(start, end) }
+  })
+  await target.append(joined)
+  recycleFrame(buffer)
 }

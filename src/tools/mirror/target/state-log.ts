@@ -9,6 +9,7 @@ import type { CopyAppender, CopyEnd } from '../../../kafka-client/copies/copy-ap
 import { hasCode } from '../../../kafka-client/failure.js'
 import { listRanges } from '../../../kafka-client/offsets.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
+import { frameBuffer, recycleFrame } from '../../../peers/spare-frames.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import { readLog } from './read-log.js'
 import { MirrorState, type StateChange } from './state.js'
@@ -18,8 +19,10 @@ export const STAGING_PARTITION = 1
 /** A snapshot replaces the changes when they are twice as large as the last snapshot, plus this margin. */
 const CHANGES_BYTES_MIN = 256 * 1024
 
-const RECENT_BYTES_MAX = 12 * 1024 * 1024
-const RECENT_BATCHES_MAX = 256
+/** How much of the kept batches a step of `read` yields. */
+const STEP_BYTES = 4 * 1024 * 1024
+const KEPT_BYTES_MAX = 8 * 1024 * 1024
+const KEPT_BATCHES_MAX = 256
 
 type JournalEntry = Pick<NewRecord, 'key' | 'value'>
 
@@ -36,8 +39,8 @@ export class Journal {
   readonly #appender: CopyAppender
   #startOffset: number
   #queued: JournalEntry[] = []
-  /** The last batches of the log. Most staged batches are released from here, without a fetch. */
-  #recent: readonly Buffer[] = []
+  /** The needed batches that have fitted into memory, in order. They are read without a fetch. */
+  readonly #kept: Buffer[] = []
   /** After a failure all later appends fail too, because the failed one may still arrive and take their offsets. */
   #last: Promise<void> = Promise.resolve()
 
@@ -57,12 +60,26 @@ export class Journal {
     return this.#last
   }
 
-  /** Yields the records from `neededOffset` up to `to`. They are valid only until the next step. */
+  /**
+   * Yields the records from `neededOffset` up to `to`. They are valid only until the next step. `neededOffset` must not
+   * rise meanwhile, because that frees their buffers.
+   */
   async *read(client: Client, to: number, signal: AbortSignal): AsyncGenerator<StoredRecord[]> {
-    const from = this.neededOffset
-    const recent = this.#recent
-    yield* readLog(client, this.id, from, Math.min(to, recent.length === 0 ? to : baseOffset(recent[0]!, 0)), signal)
-    yield recent.flatMap(batch => [...readRecords(batch, 0)]).filter(({ offset }) => offset >= from && offset < to)
+    for (let from = this.neededOffset; from < to; ) {
+      const kept = this.#kept.filter(batch => lastOffset(batch, 0) >= from)
+      const gapEnd = kept.length === 0 ? to : Math.min(to, baseOffset(kept[0]!, 0))
+      yield* readLog(client, this.id, from, gapEnd, signal)
+      from = Math.max(from, gapEnd)
+      const records: StoredRecord[] = []
+      let bytes = 0
+      for (const batch of kept) {
+        if (baseOffset(batch, 0) > from || (bytes > 0 && bytes + batch.length > STEP_BYTES)) break
+        for (const one of readRecords(batch, 0)) if (one.offset >= from && one.offset < to) records.push(one)
+        from = lastOffset(batch, 0) + 1
+        bytes += batch.length
+      }
+      if (records.length > 0) yield records
+    }
   }
 
   /** Deletes the records that are no longer needed. */
@@ -74,14 +91,16 @@ export class Journal {
   }
 
   async #write(entries: readonly JournalEntry[]): Promise<void> {
+    const kept = this.#kept
+    while (kept.length > 0 && lastOffset(kept[0]!, 0) < this.neededOffset) recycleFrame(kept.shift()!)
     const timestamp = wallTime()
-    const records = buildBatch({ baseOffset: this.endOffset, records: entries.map(one => ({ ...one, timestamp })) })
+    const stamped = entries.map(one => ({ ...one, timestamp }))
+    const records = buildBatch({ baseOffset: this.endOffset, records: stamped, allocate: frameBuffer })
     await this.#appender.append([{ ...this.id, afterOffset: this.endOffset, records }])
     this.endOffset += entries.length
-    if (this.id.partition !== STAGING_PARTITION) return
-    const recent = [...this.#recent.filter(batch => lastOffset(batch, 0) >= this.neededOffset), records]
-    const fits = recent.length <= RECENT_BATCHES_MAX && sum(recent.map(({ length }) => length)) <= RECENT_BYTES_MAX
-    this.#recent = fits ? recent : []
+    const fits = kept.length < KEPT_BATCHES_MAX && sum(kept.map(({ length }) => length)) < KEPT_BYTES_MAX
+    if (fits && this.id.partition === STAGING_PARTITION) kept.push(records)
+    else recycleFrame(records)
   }
 }
 
