@@ -143,9 +143,15 @@ export async function fetchFromLeader(
   })
   const results = new Map<string, LeaderFetch>()
   for (const { topic, topicId, partitions } of response.responses) {
-    for (const { partitionIndex, records, divergingEpoch, ...rest } of partitions) {
-      const fetched = { ...rest, records: records ?? new Uint8Array(), hasDiverged: divergingEpoch.endOffset >= 0 }
-      results.set(ids.partitionName(topic, topicId, partitionIndex), fetched)
+    for (const one of partitions) {
+      results.set(ids.partitionName(topic, topicId, one.partitionIndex), {
+        errorCode: one.errorCode,
+        records: one.records ?? new Uint8Array(),
+        abortedTransactions: one.abortedTransactions,
+        highWatermark: one.highWatermark,
+        lastStableOffset: one.lastStableOffset,
+        hasDiverged: one.divergingEpoch.endOffset >= 0,
+      })
     }
   }
   const errorCode = response.errorCode || ErrorCode.THROTTLING_QUOTA_EXCEEDED

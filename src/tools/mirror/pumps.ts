@@ -21,6 +21,10 @@ const WAIT_MS = 500
 /** The pause after a fetch that has got everything. It makes the next one larger, and so cheaper for each byte. */
 const LINGER_MS = 20
 const LINGER_MS_PER_PARTITION = 0.05
+/** A partition that has got nothing for this long is idle. A fetch costs as much for it as for a small batch. */
+const IDLE_AFTER_MS = 2000
+/** The time between two fetches that include the idle partitions. */
+const SWEEP_MS_PER_PARTITION = 0.1
 const EMPTY_FETCHES_MAX = 3
 
 /** Moves batches from the source to the target, with one loop for each leader of the source. */
@@ -28,8 +32,6 @@ export class Pumps {
   readonly #session: MirrorSession
   readonly #pumping = new Set<number>()
   readonly #checking = new Set<number>()
-  /** When each partition last got batches. The others go first, because the first partitions fill a response. */
-  readonly #servedAt = new WeakMap<SourceLog, number>()
   readonly #emptyFetches = new WeakMap<SourceLog, number>()
   readonly #storedHistories = new WeakSet<HistoryRow>()
   /** The time until which the fetched bytes have used up the throttle. */
@@ -77,13 +79,23 @@ export class Pumps {
   async #pump(leader: number): Promise<void> {
     const session = this.#session
     const { source, bytesPerSecond } = session.job
-    const waitMs = Math.min(WAIT_MS, Math.floor(source.client.timeoutMs / 3))
+    const waitMsMax = Math.min(WAIT_MS, Math.floor(source.client.timeoutMs / 3))
     let storing = Promise.resolve()
+    let sweepAt = -Infinity
     while (!session.signal.aborted) {
       const ready = session.logs.filter(log => log.leader === leader && isReady(log) && !this.#lacksRoom(log))
       if (ready.length === 0) break
-      const logs = sortedBy(ready, log => this.#servedAt.get(log) ?? 0)
-      const positions = logs.map(log => ({ ...positionAt(log, log.fetchOffset), disturbances: log.disturbances }))
+      const untilSweepMs = Math.floor(sweepAt - now())
+      const logs = sortedBy(untilSweepMs > 0 ? busyOf(ready) : ready, log => log.servedAt)
+      if (logs.length === 0) {
+        // A checkpoint may find new records before the sweep does.
+        await session.pause(Math.min(untilSweepMs, 5 * LINGER_MS))
+        continue
+      }
+      const isSweep = logs.length === ready.length
+      const waitMs = isSweep ? waitMsMax : Math.min(waitMsMax, untilSweepMs)
+      const positions = logs.map(log => positionAt(log, log.fetchOffset))
+      const disturbances = logs.map(log => log.disturbances)
       const share = Math.max(MIB, Math.min(4 * MIB, RESPONSES_BYTES / this.#pumping.size))
       const limits = { isCommitted: false, waitMs, partitionBytes: Math.ceil(Math.min(share, bytesPerSecond / 4)) }
       const sentMs = wallTime()
@@ -94,7 +106,7 @@ export class Pumps {
       if (results.some(({ errorCode }) => errorCode === ErrorCode.NONE)) session.sourceSeenAt = now()
       await storing
       const bytes = sum(results.map(({ records }) => records.length))
-      const isCurrent = (at: number) => logs[at]!.disturbances === positions[at]!.disturbances
+      const isCurrent = (at: number) => logs[at]!.disturbances === disturbances[at]
       for (const [at, result] of results.entries()) {
         const log = logs[at]!
         if (result.errorCode === ErrorCode.NONE && (result.records.length === 0 || log.tombstoneMs === null)) continue
@@ -109,17 +121,19 @@ export class Pumps {
       storing = session.spawn(this.#store(chunks).then(() => frame && recycleFrame(frame)))
       this.#throttledUntil = Math.max(this.#throttledUntil, now() - WAIT_MS) + (1000 * bytes) / bytesPerSecond
       const hasMore = chunks.length > 0 && logs.some(log => log.endOffset < log.sourceEndOffset)
-      const lingerMs = hasMore ? 0 : LINGER_MS + logs.length * LINGER_MS_PER_PARTITION
+      const lingerMs = hasMore ? 0 : LINGER_MS + busyOf(logs).length * LINGER_MS_PER_PARTITION
+      if (isSweep) sweepAt = now() + logs.length * SWEEP_MS_PER_PARTITION
       await session.pause(Math.max(lingerMs, this.#throttledUntil - now()))
     }
     await storing
   }
 
   #lacksRoom(log: SourceLog): boolean {
+    if (log.storedOffset <= log.copy.endOffset) return false
     const { stagingFill } = this.#session
     // The second half of the room is kept for the checkpoint that will empty it.
     const isNeeded = log.endOffset < log.neededOffset && stagingFill < 1
-    return log.storedOffset > log.copy.endOffset && stagingFill >= 0.5 && !isNeeded
+    return stagingFill >= 0.5 && !isNeeded
   }
 
   /** Handles what needs further requests: errors, and transactions whose marker may be gone. */
@@ -167,7 +181,7 @@ export class Pumps {
     if (chunk === null && highWatermark > log.endOffset && (highWatermark === log.fetchOffset || isCleaned)) {
       chunk = log.fillUpTo(highWatermark, wallTime())
     }
-    if (chunk !== null) this.#servedAt.set(log, now())
+    if (chunk !== null) log.servedAt = now()
     log.seeEnd(highWatermark, sentMs)
     log.trouble = null
     log.isForbidden = false
@@ -221,6 +235,11 @@ export class Pumps {
     log.distrust()
     this.#session.wake()
   }
+}
+
+function busyOf(logs: readonly SourceLog[]): SourceLog[] {
+  const since = now() - IDLE_AFTER_MS
+  return logs.filter(log => log.servedAt > since || log.endOffset < log.sourceEndOffset)
 }
 
 function needsCheck(log: SourceLog): boolean {

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { entryOf } from '../../base/lists.js'
 import { Failure, hasCode, isOutage } from '../../kafka-client/failure.js'
 import { now, pause } from '../../runtime/node/real-time.js'
 import type { SourceLog } from './source/source-log.js'
@@ -26,6 +27,7 @@ export class MirrorSession {
   hasCheckpoint = false
   readonly #ending: AbortController
   readonly #waiters = new Set<() => void>()
+  #logs: readonly SourceLog[] | null = null
 
   constructor(job: MirrorJob, target: MirrorTarget, ending: AbortController) {
     this.job = job
@@ -35,8 +37,14 @@ export class MirrorSession {
     this.signal.addEventListener('abort', () => this.wake())
   }
 
-  get logs(): SourceLog[] {
-    return [...this.topics.values()].flat()
+  /** All partitions. A later `add` does not change the returned list. */
+  get logs(): readonly SourceLog[] {
+    return (this.#logs ??= [...this.topics.values()].flat())
+  }
+
+  add(log: SourceLog): void {
+    entryOf(this.topics, log.topic, () => []).push(log)
+    this.#logs = null
   }
 
   /** The size of the staged batches, as a share of their limit. */

@@ -53,10 +53,14 @@ export function describeStatus(
   const state = classify(stored, writer, nowMs)
   // The clock of the reader may differ from that of the mirror, so it counts only if the mirror is silent.
   const asOfMs = state === 'not running' ? nowMs : reportedMs
-  const partitions = inOrder(state === 'promoted' ? [] : stored.progress.values()).map(({ currentMs, ...row }) => ({
-    ...row,
+  const partitions = inOrder(state === 'promoted' ? [] : stored.progress.values()).map(row => ({
+    topic: row.topic,
+    partition: row.partition,
+    endOffset: row.endOffset,
+    sourceEndOffset: row.sourceEndOffset,
+    stopped: row.stopped,
     lagRecords: Math.max(0, row.sourceEndOffset - row.endOffset),
-    lagMs: Math.max(0, asOfMs - (currentMs ?? reportedMs)),
+    lagMs: Math.max(0, asOfMs - (row.currentMs ?? reportedMs)),
   }))
   const running = partitions.filter(({ stopped }) => stopped === null)
   return {

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { mapConcurrently } from '../../base/concurrency.js'
-import { entryOf, groupBy } from '../../base/lists.js'
+import { groupBy } from '../../base/lists.js'
 import { sharedRuns } from '../../base/waits.js'
 import { createPartitions, SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { ClusterMetadata } from '../../kafka-client/client.js'
@@ -261,7 +261,7 @@ export class TopicFollower {
       const { sourceId, leftOutSinceMs, isUnfinished } = state.topics.get(copy.topic)!
       const sinceMs = leftOutSinceMs ?? state.values.checkpoint!.timeMs
       const log = new SourceLog(copy, sourceId ?? ZERO_UUID, state.histories.get(copy.name), sinceMs, !isUnfinished)
-      entryOf(this.#session.topics, copy.topic, () => []).push(log)
+      this.#session.add(log)
     }
   }
 }

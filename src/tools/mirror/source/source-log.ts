@@ -57,6 +57,8 @@ export class SourceLog implements TopicPartition {
   sourceEndOffset: number
   /** The offset that the last attempt at a checkpoint has waited for. */
   neededOffset = 0
+  /** When it last got batches. Others go first in a fetch, because the first partitions fill a response. */
+  servedAt = -Infinity
   /** Why the source does not offer the partition now, or null. */
   absence: string | null = null
   isForbidden = false

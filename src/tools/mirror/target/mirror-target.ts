@@ -77,7 +77,10 @@ export class MirrorTarget {
   /** Reads the ends of the partitions, and adds them to `copies`. */
   async adopt(ids: readonly CopyId[]): Promise<Copy[]> {
     const ends = await this.#appender.append(ids.map(id => ({ ...id, afterOffset: 0 })))
-    const copies = ids.map((id, at) => ({ ...id, ...ends[at]!, name: nameOf(id) }))
+    const copies = ids.map(({ topic, topicId, partition }, at) => {
+      const { startOffset, endOffset, open } = ends[at]!
+      return { topic, topicId, partition, startOffset, endOffset, open, name: nameOf({ topic, partition }) }
+    })
     for (const copy of copies) this.copies.set(copy.name, copy)
     return copies
   }

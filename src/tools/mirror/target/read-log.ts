@@ -11,7 +11,7 @@ import { recycleFrame } from '../../../peers/spare-frames.js'
 /** A larger batch still arrives whole. With a higher limit, a useless part of the next one would come with it. */
 const FETCH_BYTES = 1024 * 1024
 
-/** Returns a function that fetches the batches from an offset below the committed end. It retries until there is one. */
+/** Returns a function that fetches batches from an offset below the committed end. It retries until there is one. */
 export function batchFetcher(client: Client, id: TopicPartition, bytes: number, signal?: AbortSignal) {
   const { topic, partition } = id
   const limits = { isCommitted: false, waitMs: 0, partitionBytes: bytes }

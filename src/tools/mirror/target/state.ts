@@ -136,7 +136,6 @@ export class MirrorState {
 
   /** Encodes the part of `change` that differs from the state. Returns null if nothing does. */
   encodeChange(change: StateChange): Buffer | null {
-    const differs = (a: unknown, b: unknown) => a !== b && JSON.stringify(a ?? null) !== JSON.stringify(b ?? null)
     const news = Object.entries(change).flatMap(([name, value]): [string, unknown][] => {
       const table = TABLES.find(one => one === name)
       if (table === undefined) return differs(value, this.values[name as keyof Singles]) ? [[name, value]] : []
@@ -164,6 +163,15 @@ export class MirrorState {
     const values = Object.entries(change).filter(([name]) => !TABLES.some(table => table === name))
     this.values = { ...(isSnapshot ? {} : this.values), ...Object.fromEntries(values) }
   }
+}
+
+/** Compares JSON values without encoding them, because it runs for every row several times a second. */
+function differs(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return (a ?? null) !== (b ?? null)
+  const [one, other] = [a as Record<string, unknown>, b as Record<string, unknown>]
+  for (const key in one) if (differs(one[key], other[key])) return true
+  for (const key in other) if (!Object.hasOwn(one, key)) return true
+  return false
 }
 
 function encode(change: StateChange, isSnapshot: boolean): Buffer {

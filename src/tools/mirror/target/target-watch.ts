@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { refusal } from '../../../kafka-client/failure.js'
-import { nameOf } from '../../../kafka-client/partitions.js'
 import type { Copy, MirrorTarget } from './mirror-target.js'
 
 /** Notices if a copy is deleted, or loses records in an election, while the mirror has nothing to write to it. */
@@ -17,12 +16,11 @@ export class TargetWatch {
   /** Rejects if the mirror must read the target again. */
   async check(): Promise<void> {
     const copies = [...this.#target.copies.values()]
-    const listed = new Map<string, number>()
+    const listed = new Map<string, ReadonlyMap<number, number>>()
     for (const { topicId, partitions } of (await this.#target.client.metadata(null)).topics) {
-      for (const one of partitions)
-        listed.set(nameOf({ topic: topicId, partition: one.partitionIndex }), one.leaderEpoch)
+      listed.set(topicId, new Map(partitions.map(one => [one.partitionIndex, one.leaderEpoch])))
     }
-    const epochOf = ({ topicId, partition }: Copy) => listed.get(nameOf({ topic: topicId, partition }))
+    const epochOf = ({ topicId, partition }: Copy) => listed.get(topicId)?.get(partition)
     const unlisted = copies.filter(copy => epochOf(copy) === undefined)
     const deleted = unlisted.find(copy => this.#unlisted.has(copy))
     if (deleted !== undefined) throw refusal({ errorCode: ErrorCode.UNKNOWN_TOPIC_ID }, `topic '${deleted.topic}'`)

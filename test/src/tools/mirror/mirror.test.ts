@@ -236,6 +236,17 @@ describe('a mirror', { concurrency: 4 }, () => {
     assert.deepEqual([copied.length, copied.findIndex((record, at) => record !== original[at])], [84, -1])
   })
 
+  test('fetches a busy partition without the idle ones, and notices when one of those gets a record', async context => {
+    const { source, target, fetches, start } = await startPair(context, { topics: { busy: 1, idle: 400 } })
+    await (await start()).settled()
+    fetches.clear()
+    const whileBusy = (isDone: () => boolean | Promise<boolean>) =>
+      until(() => source.produce('busy', 'a').then(isDone), Boolean, { what: String(isDone), pause: 5 })
+    await whileBusy(() => fetches.has('busy'))
+    await source.produce('idle', 'b')
+    await whileBusy(async () => String(await readRecords(target, 'idle')) === '0:b')
+  })
+
   test('gives way to a second process', async context => {
     const { source, target, start } = await startPair(context, { records: { t: ['a'] } })
     const first = await start()

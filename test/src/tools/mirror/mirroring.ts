@@ -33,6 +33,8 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
   }
   /** The mirror gets nothing of these topics, and so cannot take a checkpoint. */
   const blocked = new Set<string>()
+  /** The topics of each fetch of the mirror, joined by commas. */
+  const fetches = new Set<string>()
 
   async function start(changes: Partial<MirrorSettings> = {}) {
     const client = await connect(source.bootstrapServers)
@@ -41,6 +43,7 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       async toLeader(led: never, api: Api, request: { topics: { topic?: string; name?: string }[] }) {
         const isBlocked = ({ topic, name }: (typeof request.topics)[number]) => blocked.has(topic ?? name!)
         const topics = api.name === 'MirrorFetch' ? request.topics.filter(one => !isBlocked(one)) : request.topics
+        if (api.name === 'MirrorFetch') fetches.add(String(topics.map(one => one.topic)))
         const response = await toLeader(led, api, { ...request, topics } as never)
         if (topics.some(isBlocked)) throw new Failure('blocked', Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION)
         return response
@@ -97,5 +100,5 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       ...changes,
     })
   }
-  return { source, target, blocked, connect, start, promote }
+  return { source, target, blocked, fetches, connect, start, promote }
 }
