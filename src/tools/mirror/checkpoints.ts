@@ -105,7 +105,7 @@ export class Checkpointer {
     search.expectUndisturbed()
     const hasNewOffsets = offsetsTopic === undefined && this.#topics.listed.has(OFFSETS_TOPIC)
     if (hasNewOffsets || session.logs.length > logs.length + leftOut.length) throw spoiled('partitions were added')
-    const absentTopics = [...this.#topics.refused.keys()]
+    const absentTopics = this.#topics.listAbsent()
     await this.#schemas.sync()
 
     const late = groupBy(cut.late, ({ partition }) => partition)

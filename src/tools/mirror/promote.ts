@@ -160,14 +160,14 @@ function describePlan(
     )
   }
   const topics = [...state.topics].filter(([, { id }]) => id !== null)
+  const effect = 'Transactions that wrote to it may be there in part.'
   for (const [topic, { isUnfinished, leftOutSinceMs }] of topics) {
-    const effect = 'Transactions that wrote to it may be there in part.'
     if (isUnfinished) report.problem(`The first copy of topic '${topic}' is unfinished. ${effect}`)
     else if (leftOutSinceMs !== null)
       report.problem(`Topic '${topic}' may lack records since ${time(leftOutSinceMs)}. ${effect}`)
   }
   for (const topic of checkpoint?.absentTopics ?? [])
-    report.problem(`Topic '${topic}' was not mirrored, or not completely.`)
+    report.problem(`Topic '${topic}' was not mirrored, or not completely. ${effect}`)
   for (const [key, { endOffset }] of state.cuts) {
     const end = ends === undefined ? endOffset : (ends.get(key) ?? 0)
     if (end < endOffset) report.problem(`${key}: the target has lost offsets ${end} to ${endOffset - 1}, which it had.`)

@@ -109,7 +109,8 @@ export class Pumps {
       const isCurrent = (at: number) => logs[at]!.disturbances === disturbances[at]
       for (const [at, result] of results.entries()) {
         const log = logs[at]!
-        if (result.errorCode === ErrorCode.NONE && (result.records.length === 0 || log.tombstoneMs === null)) continue
+        const mayHaveHoles = result.records.length > 0 && (log.tombstoneMs !== null || log.readsUnwatched)
+        if (result.errorCode === ErrorCode.NONE && !mayHaveHoles) continue
         if (isCurrent(at)) await this.#inspect(log, result).catch(error => this.#fail(log, error))
       }
       // No await may come between taking a chunk and `#store`, or the loop of a new leader could overtake this one.

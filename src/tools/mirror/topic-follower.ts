@@ -22,13 +22,23 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 
 /** How long a topic that could not be created waits for the next attempt. */
 const REFUSAL_MS = 2000
+/** How long checkpoints wait for partitions for which the target lacks nodes, as during a restart. */
+const NODES_WAIT_MS = 5 * 60_000
+
+interface Refusal {
+  readonly reason: string
+  /** The monotonic times of the first refusal and of the last one. */
+  readonly since: number
+  readonly at: number
+  readonly lacksNodes: boolean
+}
 
 /** Keeps the copies in step with the topics, partitions, leaders and topic options of the source. */
 export class TopicFollower {
   /** The topics of the source at the last `sync`. */
   listed = new Map<string, TopicMetadata>()
-  /** The selected topics that have no copy, or lack partitions, with the reason and when it was found. */
-  readonly refused = new Map<string, { readonly reason: string; readonly at: number }>()
+  /** The selected topics that have no copy, or lack partitions. */
+  readonly #refused = new Map<string, Refusal>()
   /** Reads the metadata of the source, and creates the topics and partitions that the target lacks. */
   readonly sync = sharedRuns(() => this.#sync())
   hasSynced = false
@@ -57,6 +67,14 @@ export class TopicFollower {
   async syncIfDue(): Promise<void> {
     const isLost = (log: SourceLog) => log.stopped === null && (log.leader === null || log.trouble !== null)
     if (now() - this.#listedAt >= (this.#session.logs.some(isLost) ? 250 : 1000)) await this.sync()
+  }
+
+  /** The topics that a checkpoint must do without. Throws if one may soon be there, so as not to split transactions. */
+  listAbsent(): string[] {
+    for (const [name, { lacksNodes, since, at }] of this.#refused) {
+      if (lacksNodes && at - since < NODES_WAIT_MS) throw new Failure(`the target lacks nodes for topic '${name}'`)
+    }
+    return [...this.#refused.keys()]
   }
 
   /** Applies the options that have changed at the source. */
@@ -97,8 +115,8 @@ export class TopicFollower {
     await this.#learnTopicIds()
     this.#setLeaders()
     const lacking = names.filter(name => this.#lacksPartitions(name))
-    for (const name of this.refused.keys()) if (!lacking.includes(name)) this.refused.delete(name)
-    const due = lacking.filter(name => now() - (this.refused.get(name)?.at ?? -Infinity) > REFUSAL_MS)
+    for (const name of this.#refused.keys()) if (!lacking.includes(name)) this.#refused.delete(name)
+    const due = lacking.filter(name => now() - (this.#refused.get(name)?.at ?? -Infinity) > REFUSAL_MS)
     if (due.length > 0) await this.#create(due)
     this.hasSynced = true
     session.wake()
@@ -106,7 +124,7 @@ export class TopicFollower {
       one => ![...names, ...session.topics.keys()].some(name => matches(one, name)),
     )
     session.problems.set('topics', [
-      ...[...this.refused].map(([name, { reason }]) => `Topic '${name}' is not mirrored: ${reason}`),
+      ...[...this.#refused].map(([name, { reason }]) => `Topic '${name}' is not mirrored: ${reason}`),
       ...unmatched.map(pattern => `The source shows no topic that matches '${pattern}'.`),
     ])
   }
@@ -206,13 +224,15 @@ export class TopicFollower {
         else if (refusals.has(name)) throw new Failure(refusals.get(name)!)
         else if (taken.has(name)) throw new Failure('the target has a topic of that name. Delete it, or use --exclude.')
         else if (found.has(name)) await this.#createTopic(name)
-        this.refused.delete(name)
+        this.#refused.delete(name)
       } catch (error) {
         // After an outage the topic may or may not exist. The next session finds out.
         if (!(error instanceof Failure) || isOutage(error) || hasCode(error, ErrorCode.PRODUCER_FENCED))
           session.end(error)
         session.signal.throwIfAborted()
-        this.refused.set(name, { reason: (error as Failure).message, at: now() })
+        const lacksNodes = hasCode(error, ErrorCode.INVALID_REPLICATION_FACTOR)
+        const since = this.#refused.get(name)?.since ?? now()
+        this.#refused.set(name, { reason: (error as Failure).message, since, at: now(), lacksNodes })
       }
     })
     this.#setLeaders()
@@ -220,7 +240,7 @@ export class TopicFollower {
       const risk = 'a promotion without the source may show its transactions in part'
       session.job.say('note', `Topic '${name}' is itself mirrored into the source. Until that ends, ${risk}.`)
     }
-    const unknown = fresh.find(name => !session.topics.has(name) && !this.refused.has(name))
+    const unknown = fresh.find(name => !session.topics.has(name) && !this.#refused.has(name))
     if (unknown !== undefined) throw refusal({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }, `topic '${unknown}'`)
   }
 

@@ -83,6 +83,7 @@ export class SourceLog implements TopicPartition {
   /** When a fetch last reached the high watermark, or else when the copy began. */
   #completeMs: number
   readonly #wasComplete: boolean
+  #isResumed: boolean
 
   constructor(copy: Copy, topicId: string, history: HistoryRow | undefined, sinceMs: number, wasComplete: boolean) {
     const { topic, partition } = copy
@@ -104,6 +105,7 @@ export class SourceLog implements TopicPartition {
     this.storedOffset = this.endOffset = this.sourceEndOffset = copy.endOffset
     this.#completeMs = sinceMs
     this.#wasComplete = wasComplete
+    this.#isResumed = copy.endOffset > 0
     for (const one of copy.open) {
       this.transactions.begin(sourceProducerId(one.producerId), one.producerEpoch, one.firstOffset)
     }
@@ -114,6 +116,11 @@ export class SourceLog implements TopicPartition {
     return (
       this.absence ?? this.history.stopped ?? (this.isForbidden ? 'the source does not let this user read it' : null)
     )
+  }
+
+  /** Whether it reads what the source got while no mirror ran. The topic may have had other options then. */
+  get readsUnwatched(): boolean {
+    return this.#isResumed && !this.hasCaughtUp && this.endOffset > this.#startOffset
   }
 
   get fetchOffset(): number {
@@ -162,6 +169,7 @@ export class SourceLog implements TopicPartition {
       if (batch.baseOffset(records, at) >= this.endOffset) this.#advance(records, at)
     }
     this.storedOffset = this.sourceEndOffset = this.endOffset
+    this.#isResumed = true
   }
 
   /** Remembers the batch that ends the log. It may come from the copy, which has other leader epochs. */
@@ -225,14 +233,15 @@ export class SourceLog implements TopicPartition {
 
   /** Whether a tombstone or a marker may be gone whose earlier records the copy has. See backup/holes.ts. */
   #mayMissRemovals(nowMs: number): boolean {
-    if (this.tombstoneMs === null || this.endOffset <= this.#startOffset) return false
+    if (this.tombstoneMs === null) return this.readsUnwatched
+    if (this.endOffset <= this.#startOffset) return false
     const isOtherReplica = !this.#wasComplete && !this.hasCaughtUp && this.leader !== this.history.firstLeader
     return isOtherReplica || Math.abs(nowMs - this.#completeMs) >= this.tombstoneMs / 2
   }
 
   #addHole(nowMs: number): void {
     this.disturbances++
-    if (!this.#mayMissRemovals(nowMs)) return
+    if (!this.readsUnwatched && !this.#mayMissRemovals(nowMs)) return
     this.doubts++
     if (!this.history.mayLackTombstones) this.history = { ...this.history, mayLackTombstones: true }
   }

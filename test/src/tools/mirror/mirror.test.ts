@@ -156,8 +156,15 @@ describe('a mirror', { concurrency: 4 }, () => {
     assert.deepEqual(await readRecords(target, 't'), ['2:later'])
   })
 
-  for (const value of ['2', null]) {
-    test(`reports ${value === null ? 'a tombstone' : 'no value'} that compaction has removed during a pause`, async context => {
+  for (const [value, config] of [
+    ['2', {}],
+    [null, {}],
+    ['2', { 'cleanup.policy': 'delete' }],
+    [null, { 'cleanup.policy': 'delete' }],
+    [null, { 'delete.retention.ms': '86400000' }],
+  ] as const) {
+    const subject = value === null ? 'a tombstone' : 'no value'
+    test(`reports ${subject} that was compacted in a pause that ends with ${JSON.stringify(config)}`, async context => {
       const { source, start, promote } = await startPair(context, { topics: { t: TABLE }, clock: 'virtual' })
       await source.produce('t', { key: 'k', value: '1' })
       const first = await start()
@@ -165,26 +172,60 @@ describe('a mirror', { concurrency: 4 }, () => {
       await first.stop()
       await source.produce('t', { key: 'k', value })
       await compact(source)
+      await source.createTopics({ t: { partitions: 1, config } })
       assert.match(String((await promote()).missing), value === null ? /t-0 may lack tombstones/ : /^$/)
     })
   }
 
-  test('stops instead of committing aborted records whose marker compaction has removed', async context => {
-    const { source, target, start } = await startPair(context, { topics: ['t'], clock: 'virtual' })
-    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
-    await producer.init()
-    await producer.send('t', 0, ['aborted'])
-    const first = await start()
-    await first.settled()
-    await first.stop()
-    await producer.end(false)
-    await producer.send('t', 0, ['committed'])
-    await producer.end(true)
-    await source.createTopics({ t: TABLE })
-    await compact(source)
-    assert.match(String((await (await start()).settled()).problems), /removed the end of the transaction at offset 0/)
-    assert.deepEqual(await readRecords(target, 't'), [])
-  })
+  for (const policy of ['compact', 'delete']) {
+    test(`does not commit aborted records whose marker was compacted, if the policy is now ${policy}`, async context => {
+      const { source, target, start } = await startPair(context, { topics: ['t'], clock: 'virtual' })
+      const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
+      await producer.init()
+      await producer.send('t', 0, ['aborted'])
+      const first = await start()
+      await first.settled()
+      await first.stop()
+      await producer.end(false)
+      await producer.send('t', 0, ['committed'])
+      await producer.end(true)
+      await source.createTopics({ t: TABLE })
+      await compact(source)
+      await source.createTopics({ t: { partitions: 1, config: { 'cleanup.policy': policy } } })
+      const { problems } = await (await start()).settled()
+      assert.match(String(problems), /removed the end of the transaction at offset 0/)
+      assert.deepEqual(await readRecords(target, 't'), [])
+    })
+  }
+
+  for (const [topic, partition] of [
+    ['a', 1],
+    ['b', 0],
+  ] as const) {
+    test(`holds a transaction back while the target has no node for the new ${topic}-${partition}`, async context => {
+      const { source, target, connect, start } = await startPair(context, { topics: { a: 1 } })
+      const mirror = await start()
+      await mirror.settled()
+      const client = await connect(target.bootstrapServers)
+      const node = configResource(client, 'broker', String((await client.metadata([])).brokers[0]!.nodeId))
+      await node.change([{ name: 'cordoned.log.dirs', value: '*' }], false)
+      let probes = 0
+      const probe = () => target.createTopics([`probe${probes++}`]).then(() => '', String)
+      await until(probe, text => /cordoned/.test(text), { pause: 100 })
+      await source.createTopics({ [topic]: partition + 1 })
+      const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
+      await producer.init()
+      await producer.send('a', 0, ['old'])
+      await producer.send(topic, partition, ['new'])
+      await producer.end(true)
+      const endedMs = Date.now()
+      await mirror.reaches(one => one.checkpointMs! > endedMs || /wait for a checkpoint/.test(String(one.problems)))
+      assert.deepEqual(await readRecords(target, 'a'), [])
+      await node.change([{ name: 'cordoned.log.dirs', value: '' }], false)
+      await mirror.settled()
+      assert.ok((await readRecords(target, topic)).includes('0:new'))
+    })
+  }
 
   test('waits at its staging limit, and goes on when a checkpoint is possible', async context => {
     const { source, target, blocked, start } = await startPair(context, { topics: ['a', 'b'] })
