@@ -109,7 +109,7 @@ export class Pumps {
       const isCurrent = (at: number) => logs[at]!.disturbances === disturbances[at]
       for (const [at, result] of results.entries()) {
         const log = logs[at]!
-        const mayHaveHoles = result.records.length > 0 && (log.tombstoneMs !== null || log.readsUnwatched)
+        const mayHaveHoles = result.records.length > 0 && (log.isCompacted || log.readsUnwatched)
         if (result.errorCode === ErrorCode.NONE && !mayHaveHoles) continue
         if (isCurrent(at)) await this.#inspect(log, result).catch(error => this.#fail(log, error))
       }
@@ -178,7 +178,7 @@ export class Pumps {
     if (chunk !== null || highWatermark <= log.endOffset) this.#emptyFetches.delete(log)
     else if (isAllEmpty) this.#emptyFetches.set(log, (this.#emptyFetches.get(log) ?? 0) + 1)
     // An empty response may come from slow tiered storage. A compacted topic has none, so its last records are removed.
-    const isCleaned = log.tombstoneMs !== null && (this.#emptyFetches.get(log) ?? 0) >= EMPTY_FETCHES_MAX
+    const isCleaned = log.isCompacted && (this.#emptyFetches.get(log) ?? 0) >= EMPTY_FETCHES_MAX
     if (chunk === null && highWatermark > log.endOffset && (highWatermark === log.fetchOffset || isCleaned)) {
       chunk = log.fillUpTo(highWatermark, wallTime())
     }

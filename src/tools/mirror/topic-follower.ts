@@ -176,7 +176,9 @@ export class TopicFollower {
         log.absence = this.#findAbsence(log, found)
         log.setLeader(leaderId < 0 || log.absence !== null ? null : leaderId, log.absence === null ? leaderEpoch : -1)
         // A topic that was compacted once may have gaps for ever.
-        if (options !== undefined && mayBeCompacted(options)) log.tombstoneMs = tombstoneMsOf(options)
+        if (options === undefined || (log.isCompacted && !mayBeCompacted(options))) continue
+        log.isCompacted = mayBeCompacted(options)
+        log.tombstoneMs = tombstoneMsOf(options)
       }
     }
     this.#session.wake()

@@ -57,6 +57,6 @@ async function readSourceBatch(source: Client, log: SourceLog, led: ReturnType<t
     const found = identifyBatch(records, at)
     if (found.endOffset > led.offset) return found
   }
-  if (log.tombstoneMs === null) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
+  if (!log.isCompacted) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
   return null
 }

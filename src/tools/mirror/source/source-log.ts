@@ -50,8 +50,9 @@ export class SourceLog implements TopicPartition {
   leader: number | null = null
   leaderEpoch = -1
   highestLeaderEpoch: number
-  /** How long the source keeps tombstones and the markers of removed transactions. Null if it does not compact. */
-  tombstoneMs: number | null = null
+  isCompacted = false
+  /** How long compaction at the source keeps tombstones and the markers of removed transactions. */
+  tombstoneMs = 0
   storedOffset: number
   endOffset: number
   sourceEndOffset: number
@@ -195,7 +196,7 @@ export class SourceLog implements TopicPartition {
         if (start >= 0) break
         throw new InvalidRecordError('CORRUPT_MESSAGE', 'wrong checksum or offsets')
       }
-      hasHoles ||= isLegacy ? this.tombstoneMs !== null : baseOffset > next || isThinned(bytes, at)
+      hasHoles ||= isLegacy ? this.isCompacted : baseOffset > next || isThinned(bytes, at)
       if (start < 0) start = at
       end = at + batch.sizeInBytes(bytes, at)
       next = endOffset
@@ -233,8 +234,7 @@ export class SourceLog implements TopicPartition {
 
   /** Whether a tombstone or a marker may be gone whose earlier records the copy has. See backup/holes.ts. */
   #mayMissRemovals(nowMs: number): boolean {
-    if (this.tombstoneMs === null) return this.readsUnwatched
-    if (this.endOffset <= this.#startOffset) return false
+    if (!(this.isCompacted || this.readsUnwatched) || this.endOffset <= this.#startOffset) return false
     const isOtherReplica = !this.#wasComplete && !this.hasCaughtUp && this.leader !== this.history.firstLeader
     return isOtherReplica || Math.abs(nowMs - this.#completeMs) >= this.tombstoneMs / 2
   }
