@@ -159,6 +159,7 @@ export class SourceLog implements TopicPartition {
     this.sourceEndOffset = highWatermark
     this.freshness.see(highWatermark, sentMs)
     if (highWatermark > this.endOffset) return
+    if (this.isCompacted && this.#isFirstPass) this.history = { ...this.history, caughtUpOffset: highWatermark }
     this.hasCaughtUp = true
     this.#completeMs = sentMs
   }
@@ -232,10 +233,14 @@ export class SourceLog implements TopicPartition {
     return []
   }
 
+  get #isFirstPass(): boolean {
+    return !this.#wasComplete && this.endOffset < (this.history.caughtUpOffset ?? Infinity)
+  }
+
   /** Whether a tombstone or a marker may be gone whose earlier records the copy has. See backup/holes.ts. */
   #mayMissRemovals(nowMs: number): boolean {
     if (!(this.isCompacted || this.readsUnwatched) || this.endOffset <= this.#startOffset) return false
-    const isOtherReplica = !this.#wasComplete && !this.hasCaughtUp && this.leader !== this.history.firstLeader
+    const isOtherReplica = this.#isFirstPass && !this.hasCaughtUp && this.leader !== this.history.firstLeader
     return isOtherReplica || Math.abs(nowMs - this.#completeMs) >= this.tombstoneMs / 2
   }
 
@@ -248,7 +253,7 @@ export class SourceLog implements TopicPartition {
 
   #beginCopy(sentMs: number): void {
     this.#completeMs = sentMs
-    this.history = { ...this.history, firstLeader: this.leader, mayLackTombstones: false }
+    this.history = { ...this.history, firstLeader: this.leader, caughtUpOffset: null, mayLackTombstones: false }
   }
 
   /**

@@ -68,6 +68,8 @@ export interface HistoryRow extends TopicPartition {
   readonly epochs: readonly EpochStart[]
   /** The broker of the source that has sent the first batch. */
   readonly firstLeader: number | null
+  /** Where the first copy of a compacted partition has caught up. From there on, any replica will do. */
+  readonly caughtUpOffset?: number | null
   /** Why the partition is no longer copied. */
   readonly stopped: string | null
   /** Whether the source may have removed tombstones before they were copied. */
