@@ -2,7 +2,6 @@
 import { takeEvery } from '../../compat/selection.js'
 import { type Edit, findMutants } from '../mutants/mutable-build.js'
 import type { SearchFlags } from '../search.js'
-
 import type { Episode } from './plan.js'
 
 const RUNS = '300'
@@ -13,7 +12,7 @@ interface Mutant {
   readonly breaks: string
   /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
   readonly seed: number
-  readonly episode: Episode
+  readonly episode?: Episode
   /** Further edits turn off other protections, which would hide the bug. */
   readonly edits: readonly Edit[]
 }
@@ -220,12 +219,31 @@ export const MUTANTS: readonly Mutant[] = [
     seed: 14,
     edits: [{ file: 'src/tools/mirror/promote.js', find: 'if (mayLackTombstones)', put: 'if (false)' }],
   },
+  {
+    name: 'the mirror distrusts a new leader after a first copy has caught up',
+    breaks: 'only divergence stops a copy',
+    seed: 6610,
+    edits: [
+      {
+        file: 'src/tools/mirror/source/source-log.js',
+        find: 'this.isCompacted && this.#isFirstPass',
+        put: 'false',
+      },
+    ],
+  },
+  {
+    name: 'the mirror ignores how long the source keeps markers',
+    breaks: 'only divergence stops a copy',
+    seed: 6470,
+    edits: [{ file: 'src/tools/mirror/topic-follower.js', find: 'tombstoneMsOf(options)', put: '0' }],
+  },
 ]
 
 /** Returns whether all were found. */
 export function runMutants({ only, from, runs = RUNS }: SearchFlags, every: string | undefined): boolean {
   return findMutants(takeEvery(MUTANTS, every), only, (build, { edits, seed, breaks, episode }) => {
-    const search = ['--episode', episode, '--from', from ?? String(seed), '--runs', runs, '--until', `${breaks}: `]
+    const search = ['--from', from ?? String(seed), '--runs', runs, '--until', `${breaks}: `]
+    if (episode !== undefined) search.push('--episode', episode)
     // The optimizing compiler costs more than it saves in a few seeds.
     const output = build.run(edits, ['--no-opt', 'dist/test/sim/mirror/main.js', ...search])
     return output.split('\n').find(line => line.includes(`FAILED ${breaks}: `))

@@ -163,9 +163,11 @@ export class Source {
   }
 
   /** Whether compaction has removed the records of a transaction, and nobody can tell that its marker is still there. */
-  #mayHaveLostMarker({ topic, branch, cleaned }: SourceLog): boolean {
+  #mayHaveLostMarker({ topic, branch, cleaned, leaderEpoch }: SourceLog): boolean {
     const isRemoved = ({ kind, rows }: SourceBatch) => kind === 'transactional' && rows.every(row => cleaned.has(row))
-    return this.dropsTombstones(topic) && branch.value.some(isRemoved)
+    // A mirror cannot know the age of what it finds at its start, so a new leader may have removed the marker long ago.
+    const isOldElsewhere = (batch: SourceBatch) => batch.timestamp < this.#startedMs && batch.leaderEpoch < leaderEpoch
+    return branch.value.some(batch => isRemoved(batch) && (this.dropsTombstones(topic) || isOldElsewhere(batch)))
   }
 
   /** Whether the log has lost a batch that a mirror may have. */
