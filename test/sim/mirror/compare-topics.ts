@@ -74,7 +74,8 @@ export class TopicComparison {
       const current = genuine.filter(match => this.#wasCurrent(match))
       if (current.length === 0) throw new Violation(`divergence is reported: the source has replaced ${one.name}`)
       this.matches.set(one.name, current)
-      for (const [batch, marker] of findMarkers(current[0]!.branch)) {
+      // A later branch may match only because its start is deleted. Its markers belong to other transactions.
+      for (const [batch, marker] of findMarkers((current.find(hasAllBatches) ?? current[0]!).branch)) {
         if (batch.rows.some(({ offset }) => copy.rows.has(offset))) this.show(marker.transaction!)
         const isAborted = copy.batches.some(
           ({ kind, baseOffset, timestamp }) =>
@@ -244,6 +245,10 @@ function expectGenuine({ log, branch }: Match, { batches, rows }: Reading): void
     if (isVisible && markers.get(original)?.kind !== 'COMMIT')
       throw new Violation(`a copy equals its source: ${log.name} shows the uncommitted offset ${batch.baseOffset}`)
   }
+}
+
+function hasAllBatches({ branch, copy }: Match): boolean {
+  return copy.batches.filter(isCopied).every(batch => branch.some(original => isPartOf(batch, original)))
 }
 
 function isPartOf(batch: Batch, original: Batch): boolean {
