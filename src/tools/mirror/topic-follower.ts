@@ -1,8 +1,10 @@
+import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { mapConcurrently } from '../../base/concurrency.js'
 import { groupBy } from '../../base/lists.js'
 import { sharedRuns } from '../../base/waits.js'
+import { configResource } from '../../kafka-client/admin/configs.js'
 import { createPartitions, SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { ClusterMetadata } from '../../kafka-client/client.js'
 import { createCopy } from '../../kafka-client/copies/copy-topics.js'
@@ -17,6 +19,7 @@ import { SourceLog } from './source/source-log.js'
 import { type Copy, copyIds } from './target/mirror-target.js'
 import { changeOptions } from './target/options.js'
 import { readStaged } from './target/staging.js'
+import type { AppliedOptions } from './target/state.js'
 
 type TopicMetadata = ClusterMetadata['topics'][number]
 
@@ -87,16 +90,16 @@ export class TopicFollower {
     for (const name of found.keys()) {
       if (!isLive(name)) continue
       const options = Object.fromEntries((await this.#plan(name)).options)
-      if (JSON.stringify(options) === JSON.stringify(state.topics.get(name)!.options)) continue
+      if (isDeepStrictEqual(options, state.topics.get(name)!.options)) continue
       // Options are read by name. Those of a re-created topic must not shorten the retention of the old one's copy.
       await this.sync()
       if (!isLive(name)) continue
-      const problem = await changeOptions(client, 'topic', name, state.topics.get(name)!.options, options)
-      if (problem !== null) problems.push(problem)
-      else
-        await session.vital(
-          session.target.update(() => ({ topics: [[name, { ...state.topics.get(name)!, options }]] })),
-        )
+      const row = () => state.topics.get(name)!
+      const remember = (applied: AppliedOptions) =>
+        session.vital(session.target.update(() => ({ topics: [[name, { ...row(), options: applied }]] })))
+      const problem = await changeOptions(configResource(client, 'topic', name), row().options, options, remember)
+      if (problem === null) await remember(options)
+      else problems.push(problem)
     }
     session.problems.set('topic options', problems)
   }

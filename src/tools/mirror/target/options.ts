@@ -4,15 +4,22 @@ import type { Client } from '../../../kafka-client/client.js'
 import { readOptions } from '../../backup/source/options.js'
 import { explainRefusal } from '../refusals.js'
 import type { MirrorTarget } from './mirror-target.js'
-
-type Options = Readonly<Record<string, string>>
+import type { AppliedOptions } from './state.js'
 
 /** Applies the difference of two sets of options, and so keeps an operator's own changes. Resolves with a refusal. */
-export async function changeOptions(client: Client, kind: 'topic' | 'group', id: string, from: Options, to: Options) {
+export async function changeOptions(
+  resource: Pick<ReturnType<typeof configResource>, 'change'>,
+  from: AppliedOptions,
+  to: Readonly<Record<string, string>>,
+  remember: (options: AppliedOptions) => Promise<void>,
+): Promise<string | null> {
   const names = unique([...Object.keys(from), ...Object.keys(to)]).filter(name => from[name] !== to[name])
+  if (names.length === 0) return null
+  // If the answer is lost and the source takes its change back, there must still be a difference.
+  await remember({ ...from, ...Object.fromEntries(names.map(name => [name, null])) })
   const changes = names.map(name => ({ name, value: to[name] ?? null }))
   try {
-    if (changes.length > 0) await configResource(client, kind, id).change(changes, false)
+    await resource.change(changes, false)
     return null
   } catch (error) {
     return `The target refuses the options of ${explainRefusal(error)}`
@@ -23,11 +30,13 @@ export async function changeOptions(client: Client, kind: 'topic' | 'group', id:
 export async function syncGroupOptions(source: Client, target: MirrorTarget): Promise<string[]> {
   const { offsets, groupOptions } = target.state
   const groups = new Set([...offsets.values()].map(({ group }) => group))
-  const rows = new Map<string, Options | null>()
+  const rows = new Map<string, AppliedOptions | null>()
   const problems: string[] = []
   for (const group of groupOptions.keys()) if (!groups.has(group)) rows.set(group, null)
   for (const [group, { options }] of (await readOptions(source, 'group', [...groups])).found) {
-    const problem = await changeOptions(target.client, 'group', group, groupOptions.get(group) ?? {}, options)
+    const remember = (row: AppliedOptions) => target.update(() => ({ groupOptions: [[group, row]] }))
+    const resource = configResource(target.client, 'group', group)
+    const problem = await changeOptions(resource, groupOptions.get(group) ?? {}, options, remember)
     if (problem === null) rows.set(group, Object.keys(options).length === 0 ? null : options)
     else problems.push(problem)
   }

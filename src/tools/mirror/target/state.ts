@@ -40,6 +40,9 @@ export interface Heartbeat {
   readonly isCatchingUp?: boolean
 }
 
+/** The options that a mirror has set. Null stands for a change that the target may or may not have taken. */
+export type AppliedOptions = Readonly<Record<string, string | null>>
+
 export interface TopicRow {
   /** The id of the topic in the source, or null if the source has no topic ids. */
   readonly sourceId: string | null
@@ -50,7 +53,7 @@ export interface TopicRow {
   /** Since when checkpoints have left out a partition of the topic. Null if the last one has covered all. */
   readonly leftOutSinceMs: number | null
   /** The options that the mirror has last given to the copy. Only changes at the source are applied. */
-  readonly options: Readonly<Record<string, string>>
+  readonly options: AppliedOptions
 }
 
 /** The part of the last checkpoint that concerns one partition. */
@@ -113,7 +116,7 @@ interface Rows {
   readonly histories: HistoryRow
   readonly progress: ProgressRow
   readonly offsets: OffsetRow
-  readonly groupOptions: Readonly<Record<string, string>>
+  readonly groupOptions: AppliedOptions
 }
 
 const TABLES = ['topics', 'cuts', 'histories', 'progress', 'offsets', 'groupOptions'] as const
