@@ -174,23 +174,33 @@ export function fetch(turn: GroupTurn, ticket: Ticket, command: FetchCommand): v
     return
   }
   const offsets = turn.offsets.of(command.groupId)
+  const currentId = (name: string) => turn.cluster.topics.byName(name)?.id ?? ZERO_UUID
   const topics =
     command.topics ??
-    timelineMapOrder([...offsets.keys()], javaHash).map(name => ({
-      name,
-      topicId: ZERO_UUID,
-      partitionIndexes: timelineMapOrder([...offsets.get(name)!.keys()], partition => partition),
-    }))
+    timelineMapOrder([...offsets.keys()], javaHash).flatMap(name => {
+      const [stored, id] = [offsets.get(name)!, currentId(name)]
+      const all = timelineMapOrder([...stored.keys()], partition => partition)
+      const partitionIndexes = all.filter(partition => !isOfOtherTopic(stored.get(partition)!, id))
+      return partitionIndexes.length === 0 ? [] : { name, topicId: ZERO_UUID, partitionIndexes }
+    })
   // Look the group up once. Comparing a long group id for each partition would take seconds.
   const unstable = command.requireStable ? turn.offsets.openOf(command.groupId) : NOTHING_OPEN
-  const fetched = topics.map(topic => fetchTopic(topic, offsets.get(topic.name), unstable.get(topic.name)))
+  const fetched = topics.map(topic =>
+    fetchTopic(topic, currentId(topic.name), offsets.get(topic.name), unstable.get(topic.name)),
+  )
   response(turn, 'fetch', ticket, { topics: fetched })
 }
 
 const NOTHING_OPEN: ReturnType<OffsetStore['openOf']> = new Map()
 
+/** Offsets outlive their topic if they could not be removed. A new topic of that name must not start at them. */
+function isOfOtherTopic(stored: StoredOffset, topicId: string): boolean {
+  return stored.topicId !== topicId && stored.topicId !== ZERO_UUID && topicId !== ZERO_UUID
+}
+
 function fetchTopic(
   { name, topicId, partitionIndexes }: NonNullable<FetchCommand['topics']>[number],
+  currentId: string,
   committed: ReadonlyMap<number, StoredOffset> | undefined,
   unstable: ReadonlyMap<number, unknown> | undefined,
 ): FetchedOffsets['topics'][number] {
@@ -200,9 +210,7 @@ function fetchTopic(
       return { partitionIndex, ...none, errorCode: ErrorCode.UNSTABLE_OFFSET_COMMIT }
     }
     const value = committed?.get(partitionIndex)
-    // If the topic ids differ, the topic was deleted and recreated since the commit, so ignore the offset.
-    const isOther =
-      value !== undefined && [value.topicId, topicId].every(id => id !== ZERO_UUID) && value.topicId !== topicId
+    const isOther = value !== undefined && isOfOtherTopic(value, topicId === ZERO_UUID ? currentId : topicId)
     if (value === undefined || isOther) return { partitionIndex, ...none, errorCode: ErrorCode.NONE }
     return {
       partitionIndex,

@@ -9,7 +9,7 @@ import { StateBudget } from '#src/coordinator/state-budget.js'
 import { sourceFolder } from '../../../support/transcript.js'
 import { CountingRandom, type LogLine, MemoryLog, memoryLogger, VirtualClock } from '../support.js'
 import { subscription } from './group-script.js'
-import { emptyCluster } from './test-cluster.js'
+import { emptyCluster, TestCluster } from './test-cluster.js'
 
 const CONFIG = {
   sessionTimeoutMsMin: 6000,
@@ -339,6 +339,26 @@ test('the offsets of deleted topics are removed, also in partitions that are sti
     (await fetched).map(({ topics }) => topics.length),
     [0, 0, 0],
   )
+})
+
+test('a new topic does not inherit offsets that were not removed with the old one of that name', async () => {
+  const cluster = new TestCluster()
+  const shard = setUp({ cluster: cluster.view })
+  const { clock, groups } = shard
+  groups.lead(groups.partitionOf('g'), new MemoryLog())
+  const read = async () => {
+    await clock.settle()
+    const all = groups.fetch({ groupId: 'g', topics: null, requireStable: false })
+    return [await stableOffset(shard, 'g'), (await all).topics.length]
+  }
+  await clock.settle()
+  void groups.commit(commitRequest('g', 5, cluster.setTopic('t', 1)))
+  assert.deepEqual(await read(), [5, 1])
+  cluster.setTopic('t', 0)
+  const newId = cluster.setTopic('t', 1)
+  assert.deepEqual(await read(), [-1, 0])
+  void groups.commit(commitRequest('g', 2, newId))
+  assert.deepEqual(await read(), [2, 1])
 })
 
 const PRODUCER = { producerId: 7, producerEpoch: 0, guard: null }
