@@ -6,7 +6,7 @@ import type { CopyWriter } from '../../config/copy-writer.js'
 import { mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { claimCopies, createCopy, newCopyWriter, requireCopySupport } from '../../kafka-client/copies/copy-topics.js'
-import { Failure, fallback, hasCode, isOutage, nullIfFailure, Status, usage } from '../../kafka-client/failure.js'
+import { Failure, hasCode, isOutage, nullIfFailure, Status, usage } from '../../kafka-client/failure.js'
 import { now, pause, wallTime } from '../../runtime/node/real-time.js'
 import { isSelected } from '../backup/source/selection.js'
 import { describeTarget } from '../transfer/topic-options.js'
@@ -141,7 +141,11 @@ class Mirror {
       const { brokerCount } = await describeTarget(target)
       const replicationFactor = Math.max(Math.min(3, brokerCount), this.#job.settings.replicationFactor ?? 1)
       const wanted = { name: topic, partitions: 2, replicationFactor, options: STATE_TOPIC_OPTIONS }
-      const id = await createCopy(target, wanted, writer).catch(fallback(null, ErrorCode.TOPIC_ALREADY_EXISTS))
+      const id = await createCopy(target, wanted, writer).catch((error: Error) => {
+        if (hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) return null
+        const areNodesAway = hasCode(error, ErrorCode.INVALID_REPLICATION_FACTOR) && replicationFactor <= brokerCount
+        throw areNodesAway ? new Failure(error.message, Status.UNREACHABLE) : error
+      })
       if (id === null) throw fenced(`another process has taken over mirror '${name}'`)
     }
     this.#writer = writer
