@@ -75,7 +75,7 @@ export class TopicComparison {
       if (current.length === 0) throw new Violation(`divergence is reported: the source has replaced ${one.name}`)
       this.matches.set(one.name, current)
       // A later branch may match only because its start is deleted. Its markers belong to other transactions.
-      for (const [batch, marker] of findMarkers((current.find(hasAllBatches) ?? current[0]!).branch)) {
+      for (const [batch, marker] of findDecidingMarkers(current.find(hasAllBatches) ?? current[0]!)) {
         if (batch.rows.some(({ offset }) => copy.rows.has(offset))) this.show(marker.transaction!)
         const isAborted = copy.batches.some(
           ({ kind, baseOffset, timestamp }) =>
@@ -249,6 +249,18 @@ function expectGenuine({ log, branch }: Match, { batches, rows }: Reading): void
 
 function hasAllBatches({ branch, copy }: Match): boolean {
   return copy.batches.filter(isCopied).every(batch => branch.some(original => isPartOf(batch, original)))
+}
+
+/** The copy may have a marker that the source has lost since. Then that one decides its batches, and no later one. */
+function findDecidingMarkers({ log, branch, copy }: Match): Map<SourceBatch, SourceBatch> {
+  const markers = findMarkers(branch)
+  for (const other of log.branch.since(0).filter(one => one !== branch)) {
+    for (const [batch, marker] of findMarkers(other)) {
+      const isEarlier = marker.baseOffset < (markers.get(batch)?.baseOffset ?? 0)
+      if (isEarlier && copy.batches.some(copied => isPartOf(copied, marker))) markers.set(batch, marker)
+    }
+  }
+  return markers
 }
 
 function isPartOf(batch: Batch, original: Batch): boolean {
