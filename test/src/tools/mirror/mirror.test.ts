@@ -206,12 +206,7 @@ describe('a mirror', { concurrency: 4 }, () => {
       const { source, target, connect, start } = await startPair(context, { topics: { a: 1 } })
       const mirror = await start()
       await mirror.settled()
-      const client = await connect(target.bootstrapServers)
-      const node = configResource(client, 'broker', String((await client.metadata([])).brokers[0]!.nodeId))
-      await node.change([{ name: 'cordoned.log.dirs', value: '*' }], false)
-      let probes = 0
-      const probe = () => target.createTopics([`probe${probes++}`]).then(() => '', String)
-      await until(probe, text => /cordoned/.test(text), { pause: 100 })
+      const uncordon = await cordon(target, await connect(target.bootstrapServers))
       await source.createTopics({ [topic]: partition + 1 })
       const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
       await producer.init()
@@ -221,11 +216,21 @@ describe('a mirror', { concurrency: 4 }, () => {
       const endedMs = Date.now()
       await mirror.reaches(one => one.checkpointMs! > endedMs || /wait for a checkpoint/.test(String(one.problems)))
       assert.deepEqual(await readRecords(target, 'a'), [])
-      await node.change([{ name: 'cordoned.log.dirs', value: '' }], false)
+      await uncordon()
       await mirror.settled()
       assert.ok((await readRecords(target, topic)).includes('0:new'))
     })
   }
+
+  test('waits at its first start until the target has a node for its state', async context => {
+    const { target, connect, start } = await startPair(context, { records: { t: ['a'] } })
+    const uncordon = await cordon(target, await connect(target.bootstrapServers))
+    const mirror = await start()
+    await mirror.says(/tries again.*cordoned/)
+    await uncordon()
+    await mirror.settled()
+    assert.deepEqual(await readRecords(target, 't'), ['0:a'])
+  })
 
   test('waits at its staging limit, and goes on when a checkpoint is possible', async context => {
     const { source, target, blocked, start } = await startPair(context, { topics: ['a', 'b'] })
@@ -299,3 +304,13 @@ describe('a mirror', { concurrency: 4 }, () => {
     assert.deepEqual(await readRecords(target, 't'), ['0:a', '1:b'])
   })
 })
+
+/** Makes the only node refuse new partitions. Returns the function that undoes this. */
+async function cordon(target: EmbeddedBroker, client: Client) {
+  const node = configResource(client, 'broker', String((await client.metadata([])).brokers[0]!.nodeId))
+  await node.change([{ name: 'cordoned.log.dirs', value: '*' }], false)
+  let probes = 0
+  const probe = () => target.createTopics([`probe${probes++}`]).then(() => '', String)
+  await until(probe, text => /cordoned/.test(text), { pause: 100 })
+  return () => node.change([{ name: 'cordoned.log.dirs', value: '' }], false)
+}

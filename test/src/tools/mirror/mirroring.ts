@@ -57,6 +57,7 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       copiesAcls: false,
     }
     let [status, failure]: [MirrorStatus | null, Error | null] = [null, null]
+    const said: string[] = []
     const ended = runMirror({
       name: 'default',
       source: { client, registry: null },
@@ -64,7 +65,7 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       settings: { source: source.bootstrapServers, replicationFactor: null, ...settings, ...changes },
       bytesPerSecond: Infinity,
       signal: stopping.signal,
-      say: () => {},
+      say: (_, text) => void said.push(text),
       onStatus: latest => {
         status = latest
       },
@@ -83,7 +84,11 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       const nowMs = Date.now()
       return reaches(one => one.checkpointMs! > nowMs && one.state === 'following' && one.lagRecords === 0)
     }
-    return { ended, stop, reaches, settled }
+    const says = (pattern: RegExp) => {
+      const read = () => (failure === null ? said : Promise.reject(failure))
+      return until(read, texts => texts.some(text => pattern.test(text)), { what: String(pattern), pause: 10 })
+    }
+    return { ended, stop, reaches, settled, says }
   }
 
   async function promote(changes: Partial<PromotionJob> = {}) {
