@@ -1,8 +1,8 @@
 /**
  * npm test [-- PATTERN... | --OPTION...]
  * Runs the test files whose path contains one of the patterns. Without a pattern, it runs the quick tests: those that
- * test/slow-tests.txt does not list. `--all` adds the slow tests, and `--slow` runs only them. Other options go to the
- * test runner of Node.js.
+ * test/slow-tests.txt does not list. `--all` adds the slow tests. `--simulated` runs only the slow tests that never
+ * wait for real time, and `--slow` only the other slow ones. Other options go to the test runner of Node.js.
  * Tests with random input get the same seed in each run, so that the result depends only on the code. With
  * `--new-seeds`, each of them chooses a new one.
  */
@@ -14,7 +14,7 @@ import { resolve } from 'node:path'
 import { compiledPath, scriptsOf } from './support/shared-processes.js'
 
 const NEW_SEEDS = '--new-seeds'
-const OWN_OPTIONS = [NEW_SEEDS, '--all', '--slow']
+const OWN_OPTIONS = [NEW_SEEDS, '--all', '--slow', '--simulated']
 const SLOW_LIST = 'test/slow-tests.txt'
 const REPEATED_MAX = 10
 const REPEATED_LENGTH_MAX = 2000
@@ -39,14 +39,16 @@ const allFiles = readdirSync('test', { recursive: true, encoding: 'utf8' })
 
 function chooseFiles(): string[] {
   if (patterns.length > 0) return allFiles.filter(path => patterns.some(pattern => path.includes(pattern)))
-  const slow = new Set<string>()
-  for (const [line, not, prefix] of readFileSync(SLOW_LIST, 'utf8').matchAll(/^(!?)test\/(\S+)/gm)) {
+  const kinds = new Map<string, string>()
+  for (const [line, sign, prefix] of readFileSync(SLOW_LIST, 'utf8').matchAll(/^([!~]?)test\/(\S+)/gm)) {
     const listed = allFiles.filter(path => path.startsWith(prefix!))
     if (listed.length === 0) throw new Error(`${SLOW_LIST} lists a test that does not exist: ${line}`)
-    for (const path of listed) slow[not ? 'delete' : 'add'](path)
+    for (const path of listed) kinds.set(path, sign === '!' ? 'quick' : sign === '~' ? 'simulated' : 'slow')
   }
-  if (process.argv.includes('--slow')) return allFiles.filter(path => slow.has(path))
-  return process.argv.includes('--all') ? allFiles : allFiles.filter(path => !slow.has(path))
+  const chosen = ['slow', 'simulated'].filter(kind => process.argv.includes(`--${kind}`))
+  if (chosen.length === 0 && process.argv.includes('--all')) return allFiles
+  if (chosen.length === 0) chosen.push('quick')
+  return allFiles.filter(path => chosen.includes(kinds.get(path) ?? 'quick'))
 }
 
 const files = chooseFiles()
