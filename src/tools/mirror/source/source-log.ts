@@ -246,7 +246,9 @@ export class SourceLog implements TopicPartition {
 
   #addHole(nowMs: number): void {
     this.disturbances++
-    if (!this.readsUnwatched && !this.#mayMissRemovals(nowMs)) return
+    // A new hole proves a compaction, even if the mirror has not seen the options that allowed it.
+    const isUnexplained = !this.isCompacted && this.hasCaughtUp && this.endOffset > this.#startOffset
+    if (!isUnexplained && !this.readsUnwatched && !this.#mayMissRemovals(nowMs)) return
     this.doubts++
     if (!this.history.mayLackTombstones) this.history = { ...this.history, mayLackTombstones: true }
   }

@@ -19,3 +19,13 @@ test("a gap from another leader endangers a first copy's transactions only befor
   first.seeEnd(10, 0)
   assert.deepEqual([isEndangered(9, 0), isEndangered(10, 0), isEndangered(10, 500)], [true, false, true])
 })
+
+test('a new gap may hide a tombstone if the known options allow no compaction', () => {
+  const hasDoubt = (isCompacted: boolean, nextOffset: number) => {
+    const log = Object.assign(resume(10, 1), { isCompacted })
+    log.seeEnd(10, 0)
+    log.take(buildFiller(nextOffset), 0, 0)
+    return log.history.mayLackTombstones
+  }
+  assert.deepEqual([hasDoubt(false, 20), hasDoubt(false, 10), hasDoubt(true, 20)], [true, false, false])
+})
