@@ -362,13 +362,14 @@ class NodeConnection implements Connection {
       if (this.#expects) this.#expectRequest()
       return true
     }
-    this.#written++
-    this.#dones.push(done)
     if (this.#closed || socket.destroyed || !socket.writable) {
-      this.#release(this.#written)
-      this.#reported = this.#written
+      // Only this write is dropped. After the peer's FIN or our `end`, the socket still sends the earlier writes from
+      // their buffers. If those were released now, the peer would get whatever their next owner puts into them.
+      done?.()
       return false
     }
+    this.#written++
+    this.#dones.push(done)
     if (chunks.length === 1) {
       socket.write(sent > 0 ? chunks[0]!.subarray(sent) : this.#wake(chunks[0]!), this.#onWritten)
     } else {

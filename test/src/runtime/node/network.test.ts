@@ -173,6 +173,28 @@ for (const sharedBuffer of [true, false]) {
     await again.close()
   })
 
+  for (const ender of ['client', 'server'] as const) {
+    test(`a write after the ${ender}'s end does not release the writes that are still being sent, ${how}`, async t => {
+      const end = t.mock.method(net.Socket.prototype, 'end')
+      const ends = await accepted(createNodeNetwork({ sharedBuffer }))
+      t.after(ends.close)
+      ends.server.start(new Recorder())
+      const response = Buffer.alloc(16_000_000, 'own')
+      ends.server.write([response], () => response.fill('other'))
+
+      ends[ender].end()
+      // Node.js answers a FIN by ending the server's socket.
+      while (end.mock.calls.every(call => call.this === ends.client)) await new Promise(setImmediate)
+      let lateDones = 0
+      ends.server.write([Buffer.from('late')], () => lateDones++)
+
+      const received = Buffer.concat(await ends.client.toArray())
+      assert.equal(received.length, response.length)
+      assert.equal(received.indexOf('other'), -1)
+      assert.equal(lateDones, 1)
+    })
+  }
+
   test(`a busy connection does not block others, ${how}`, async () => {
     const network = createNodeNetwork({ sharedBuffer })
     const connections: Connection[] = []
