@@ -67,7 +67,7 @@ await step('bundle', source + fingerprint('web', 'rolldown.config.mjs'), 'dist/b
   const { default: bundles } = await import('./rolldown.config.mjs')
   for (const options of bundles) for (const output of [options.output].flat()) await build({ ...options, output })
 })
-// V8 accepts only bytecode that the same version has compiled.
-await step('code-cache', fingerprint('dist/.bundle.stamp') + process.version, 'dist/bundle', () =>
+// Bytecode is used only by the build of Node.js that has compiled it.
+await step('code-cache', fingerprint('dist/.bundle.stamp', process.execPath), 'dist/bundle', () =>
   node(['dist/src/cli/make-code-cache.js', 'dist/bundle'], 'ignore'),
 )

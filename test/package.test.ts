@@ -127,7 +127,7 @@ test('a node without options for them loads no admin commands, test controls, me
     timeout: 60_000,
   })
   const textOf = (paths: readonly string[]) => paths.map(path => readFileSync(path, 'latin1')).join()
-  const loaded = textOf([...output.matchAll(/^(.*)\.\w+\.cache$/gm)].map(match => `${match[1]}.cjs`))
+  const loaded = textOf([...output.matchAll(/^(.*)\.\w{16}\.v[\w.-]+\.cache$/gm)].map(match => `${match[1]}.cjs`))
   const all = textOf(
     readdirSync('dist/bundle')
       .filter(name => name !== 'console')

@@ -2,22 +2,25 @@ import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { Script } from 'node:vm'
+import { identifyNodeBuild } from './node-build.js'
 
 /*
  * Most of the time between the start of a process and its first response is spent on compiling. So the build runs the
  * bundled scripts once and keeps the bytecode that V8 made of them:
  *
- *   dist/bundle/broker.cjs          a script, which is an ordinary CommonJS module
- *               broker.<id>.cache   the bytecode of its functions that run at startup; <id> is the script's hash
+ *   dist/bundle/broker.cjs                 a script, which is an ordinary CommonJS module
+ *               broker.<id>.<node>.cache   the bytecode of its functions that run at startup
  *
- * If the bytecode was made by another V8 version or with other flags, V8 ignores it and compiles the script instead.
+ * <id> is the script's hash, and <node> names the build of Node.js that made the bytecode. Every other build compiles
+ * the script instead. We cannot leave that decision to V8, which compares only its version and flags: all releases of
+ * Node.js 20 have the same V8 version, and crash on each other's bytecode.
  */
 
 export interface CompiledScript {
   readonly script: Script
   /** The path of the script's bytecode file, which may not exist. */
   readonly cachePath: string
-  /** Whether the cached bytecode was used. False if there is none, or if it comes from a different V8. */
+  /** Whether the cached bytecode was used. False if there is none, or if V8 runs with other flags. */
   readonly isFromCache: boolean
 }
 
@@ -52,6 +55,7 @@ export class CompiledScripts {
   readonly #shownFolder: string
   readonly #onCompiled: (script: CompiledScript) => void
   readonly #requirePackage: NodeJS.Require
+  readonly #nodeBuild = identifyNodeBuild()
   readonly #modules = new Map<string, { exports: Exports }>()
 
   /**
@@ -95,8 +99,8 @@ export class CompiledScripts {
     // Concatenate bytes rather than strings, which V8 would copy into its heap. Scripts are ASCII, so latin1 is safe.
     memory.write(OPENING)
     const code = memory.toString('latin1', 0, end + memory.write(CLOSING, end))
-    const cachePath = path.replace(/cjs$/, `${id}.cache`)
-    const cacheBytes = statSync(cachePath, { throwIfNoEntry: false })?.size ?? 0
+    const cachePath = path.replace(/cjs$/, `${id}.${this.#nodeBuild ?? 'unknown'}.cache`)
+    const cacheBytes = this.#nodeBuild === null ? 0 : (statSync(cachePath, { throwIfNoEntry: false })?.size ?? 0)
     const room = cacheBytes <= memory.length ? memory : Buffer.allocUnsafeSlow(cacheBytes)
     const cachedData = cacheBytes === 0 ? undefined : readInto(room.subarray(0, cacheBytes), cachePath)
     const filename = join(this.#shownFolder, name)

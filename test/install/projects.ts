@@ -1,9 +1,18 @@
-/** The Node.js versions that the package is installed on. Newer native packages crash the oldest of each. */
+/**
+ * The Node.js versions that one tarball is installed on: the first and a recent release of each major version. Newer
+ * native packages crash the old ones. 20.19 has the V8 version of 20.20, but crashes on its bytecode.
+ */
 export const nodes = {
+  'Node.js 20.0': '20.0.0',
+  'Node.js 20.19': '20.19.5',
   'Node.js 20': '20.20.2',
+  'Node.js 22.0': '22.0.0',
   'Node.js 22.11': '22.11.0',
   'Node.js 22': '22.23.3',
+  'Node.js 24.0': '24.0.0',
   'Node.js 24': '24.21.0',
+  'Node.js 26.0': '26.0.0',
+  'Node.js 26': '26.15.1',
 } as const
 export type NodeName = keyof typeof nodes
 

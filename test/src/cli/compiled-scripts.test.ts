@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, test } from 'node:test'
@@ -67,6 +67,22 @@ test('bytecode belongs to one script: that of another is not read', () => {
   writeFileSync(path, other)
   const isFromCache = loaded(folder).map(script => [script.cachePath.includes('broker.'), script.isFromCache])
   for (const [isBroker, isCached] of isFromCache) assert.equal(isCached, !isBroker)
+})
+
+test('bytecode belongs to one build of Node.js: that of another is not read, although V8 would accept it', () => {
+  const folder = bundleWith(cache => cache)
+  const executable = join(folder, 'node')
+  cpSync(process.execPath, executable)
+  const script = `
+    import { CompiledScripts } from './dist/src/cli/compiled-scripts.js'
+    new CompiledScripts(${JSON.stringify(folder)}, '', ({ isFromCache }) => console.log(isFromCache)).load('start.cjs')`
+  const usesCache = () => {
+    const { stdout } = spawnSync(executable, ['--input-type=module', '-e', script], { encoding: 'utf8' })
+    return [...new Set(stdout.trim().split('\n'))]
+  }
+  assert.deepEqual(usesCache(), ['true'], 'a copy is the same build')
+  appendFileSync(executable, 'patched')
+  assert.deepEqual(usesCache(), ['false'])
 })
 
 test('no script imports: functions that come from bytecode cannot', () => {

@@ -1,0 +1,37 @@
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+
+/** The linker's id of a program is within its first bytes: a build id on Linux, a UUID on macOS, a time on Windows. */
+const HEADER_BYTES = 4096
+/** A smaller executable only starts a shared library that contains V8, as in the packages of Debian and Homebrew. */
+const LAUNCHER_BYTES_MAX = 16 * 1024 * 1024
+
+/**
+ * Names the build of Node.js that runs this process, such as `v20.20.2-5f3a09c1`. Returns null on other runtimes, and
+ * if the executable cannot be read. The version alone is not enough, because distributions patch V8 and build their own
+ * snapshots of its heap.
+ */
+export function identifyNodeBuild(executable = process.execPath): string | null {
+  if (process.versions.bun !== undefined || process.versions.deno !== undefined) return null
+  const header = new Int32Array(HEADER_BYTES / 4)
+  let hash: number
+  try {
+    const descriptor = openSync(executable, 'r')
+    try {
+      readSync(descriptor, header, 0, HEADER_BYTES, 0)
+      const { size, mtimeMs } = fstatSync(descriptor)
+      // A launcher may stay the same when its library changes, but a package manager then gives it a new time.
+      hash = size > LAUNCHER_BYTES_MAX ? size : size ^ (mtimeMs / 1000)
+    } finally {
+      closeSync(descriptor)
+    }
+  } catch {
+    return null
+  }
+
+  // Loading `node:crypto` for a hash would take longer than all of this.
+  for (let index = 0; index < header.length; index++) {
+    hash = Math.imul(hash ^ header[index]!, 0x01000193)
+    hash ^= hash >>> 15
+  }
+  return `${process.version}-${(hash >>> 0).toString(16).padStart(8, '0')}`
+}

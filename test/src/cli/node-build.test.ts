@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { identifyNodeBuild } from '#src/cli/node-build.js'
+
+test('a build is known by the header and size of its executable, and a launcher also by its time', t => {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const identify = (buildId: string, size: number, seconds: number) => {
+    const path = join(folder, 'node')
+    writeFileSync(path, buildId.padStart(900))
+    truncateSync(path, size)
+    utimesSync(path, seconds, seconds)
+    return identifyNodeBuild(path)
+  }
+  const whole = identify('a', 90e6, 1000)
+  assert.ok(whole?.startsWith(`${process.version}-`))
+  assert.equal(identify('a', 90e6, 2000), whole)
+  assert.notEqual(identify('b', 90e6, 1000), whole)
+  assert.notEqual(identify('a', 90e6 + 1, 1000), whole)
+  assert.equal(identify('a', 20_000, 1000), identify('a', 20_000, 1000))
+  assert.notEqual(identify('a', 20_000, 1000), identify('a', 20_000, 2000))
+})
+
+test('an executable that cannot be read has no known build', () => {
+  assert.equal(identifyNodeBuild(tmpdir()), null)
+  assert.equal(identifyNodeBuild(join(tmpdir(), 'no', 'such', 'node')), null)
+})
