@@ -106,8 +106,9 @@ export class HttpClient {
         const head = { status: response.statusCode ?? 0, headers: response.headers }
         const pieces: Buffer[] = []
         const finish = (isWhole: boolean): void => {
-          // Reuse the connection only if the whole request was sent: a server may answer early with an error.
-          if (!isOver) end(isWhole && sent.writableEnded)
+          // A server may answer before it has read the whole request. We then close the connection, which would
+          // otherwise go on sending from a buffer that the caller reuses.
+          if (!isOver) end(isWhole && sent.writableFinished)
           resolve({ ...head, body: Buffer.concat(pieces) })
         }
         try {
