@@ -12,6 +12,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
 import { compiledPath, scriptsOf } from './support/shared-processes.js'
+import { GUARDING_BUFFERS } from './support/spawned-broker.js'
 
 const NEW_SEEDS = '--new-seeds'
 const OWN_OPTIONS = [NEW_SEEDS, '--all', '--slow', '--simulated']
@@ -59,7 +60,7 @@ if (files.length === 0) {
 // By default, Node.js runs one file at a time on two cores.
 const concurrency = `--test-concurrency=${Math.max(2, availableParallelism() - 1)}`
 const scripts = patterns.length === 0 ? scriptsOf(files) : files.map(compiledPath)
-const run = spawn(process.execPath, ['--test', concurrency, ...options, ...scripts], {
+const run = spawn(process.execPath, [...GUARDING_BUFFERS, '--test', concurrency, ...options, ...scripts], {
   stdio: ['inherit', process.stdout.isTTY ? 'inherit' : 'pipe', 'inherit'],
   env,
 })

@@ -1,3 +1,5 @@
+import { bufferGuard } from '#protocol/buffer-guard.js'
+
 /** Extra room added to each power-of-two buffer size, so that a 1 MiB payload, say, fits with its headers. */
 const SLACK_BYTES = 4096
 const SMALLEST_LOG2 = 14
@@ -29,6 +31,7 @@ export class BufferPool {
     if (buffer === undefined) return Buffer.allocUnsafeSlow(capacityOf(index))
     if (free.length < this.#idle[index]!) this.#idle[index] = free.length
     this.idleBytes -= buffer.length
+    bufferGuard()?.onTake(buffer)
     return buffer
   }
 
@@ -36,6 +39,7 @@ export class BufferPool {
   give(buffer: Buffer): void {
     const index = classOf(buffer.length)
     if (index >= CLASSES || buffer.length !== capacityOf(index)) return
+    bufferGuard()?.onRelease(buffer)
     const free = this.#free[index]!
     // Always keep one buffer of a size, so that other sizes cannot crowd it out.
     if (free.length >= KEPT_MAX || (free.length > 0 && this.idleBytes + buffer.length > KEPT_BYTES_MAX)) return

@@ -1,3 +1,4 @@
+import { bufferGuard } from '#protocol/buffer-guard.js'
 import type { ListenerKind } from '#protocol/schema.js'
 import { FrameSizeReader } from '../base/frame-size.js'
 import type { Login } from '../request/login.js'
@@ -126,6 +127,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   #frameSize = -1
   /** The size of the previous request. It determines which buffer the next socket read uses. */
   #lastFrameBytes = 0
+  /** The server's shared buffer that `nextBuffer` has offered last. */
+  #sharedTarget: Buffer | null = null
   readonly #sizeReader = new FrameSizeReader()
   /** Assembles a request that spans several socket reads. It has no buffer while `#frameSize` is -1. */
   readonly #partial: PartialFrame
@@ -245,6 +248,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     if (this.#paused) this.#hold(buffer, start, end)
     else this.#consume(buffer, start, end)
     turn.leave()
+    if (buffer === this.#sharedTarget) bufferGuard()?.onExpire(buffer, end)
     return !this.#paused && !this.closed
   }
 
@@ -254,9 +258,9 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     if (this.#paused) return null
     const isWide = this.hasWideRequests && Math.max(this.#lastFrameBytes, this.#frameSize) <= WIDE_BYTES / 2
     // Do not use the large read buffer with TLS, because TLS records would then arrive one by one, not in bulk.
-    if (isWide && !this.#isSecure) return this.#host.wideBuffer
-    if (frame === null) return this.#lastFrameBytes >= LARGE_FRAME_BYTES ? this.#host.peekBuffer : null
-    return this.#partial.offerDirect(this.#frameSize)
+    if (isWide && !this.#isSecure) return (this.#sharedTarget = this.#host.wideBuffer)
+    if (frame !== null) return this.#partial.offerDirect(this.#frameSize)
+    return this.#lastFrameBytes >= LARGE_FRAME_BYTES ? (this.#sharedTarget = this.#host.peekBuffer) : null
   }
 
   onDrain(): void {

@@ -13,6 +13,7 @@ import {
 import { join, resolve } from 'node:path'
 import { responds } from '../compat/wire.js'
 import { IO_MODES } from '../support/disks/io-modes.js'
+import { GUARDING_BUFFERS } from '../support/spawned-broker.js'
 import type { ProxyNetwork } from './proxy.js'
 
 /** Options that differ from the defaults: short sessions and small files, so that more happens in a short time. */
@@ -178,7 +179,7 @@ export class Node {
     this.#writeProperties()
     const log = openSync(this.logFile, 'a')
     const args = [main, 'start', this.#properties, '--log-level', process.env.CHAOS_LOG_LEVEL ?? 'info']
-    const child = spawn(process.execPath, [...args, '--log-format', 'json'], {
+    const child = spawn(process.execPath, [...GUARDING_BUFFERS, ...args, '--log-format', 'json'], {
       // The IPC channel ends the node when this process ends.
       stdio: ['ignore', log, log, 'ipc'],
       cwd: this.options.program,

@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import { SeededRandom, testSeed } from '../support/random.js'
-import { freePort, type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
+import { freePort, GUARDING_BUFFERS, type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
 import { makeFrame, type RequestVector } from './frames.js'
 import { awaitGroups, fuzzGroups } from './group-fuzzer.js'
 import { SteadyClient } from './steady-client.js'
@@ -108,7 +108,7 @@ async function converse(data: string): Promise<string[]> {
   }
   const found: string[] = []
   const withBroker = async (use: (port: number) => Promise<void>): Promise<void> => {
-    const broker = await spawnBroker({ port: await freePort(), data, overrides })
+    const broker = await spawnBroker({ port: await freePort(), data, overrides, nodeOptions: GUARDING_BUFFERS })
     const errors = new Set<string>()
     const watch = (text: Buffer | string): void => {
       for (const line of String(text).match(ERROR_LINES) ?? []) errors.add(line.slice(0, 1000))
@@ -134,7 +134,7 @@ const folder = mkdtempSync(join(tmpdir(), 'ottla-fuzz-'))
 const failures: string[] = []
 console.log(`seed ${random.seed}, ${framesWanted} frames`)
 failures.push(...(await converse(join(folder, 'groups'))))
-const broker = await spawnBroker({ port: await freePort(), data: join(folder, 'data') })
+const broker = await spawnBroker({ port: await freePort(), data: join(folder, 'data'), nodeOptions: GUARDING_BUFFERS })
 try {
   const client = await SteadyClient.start(broker.port)
   await Promise.all(Array.from({ length: Number(options.connections) }, () => attackUntilEnough(broker)))

@@ -11,6 +11,9 @@ const OUTPUT_KEPT_CHARS = 20_000
 /** Systems give higher ports to outgoing connections and to listeners on port 0, so those could be taken at any time. */
 const FREE_PORTS = { from: 20_000, to: 29_000 }
 
+/** The options of Node.js that run a process in the test mode for buffers. */
+export const GUARDING_BUFFERS = ['--require', resolve('dist/test/support/buffer-guard.cjs')]
+
 /** An Ottla broker in its own process. */
 export interface SpawnedBroker {
   readonly port: number

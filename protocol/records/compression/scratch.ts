@@ -1,3 +1,4 @@
+import { bufferGuard } from '../../buffer-guard.js'
 import type { WasmExports } from '../wasm.js'
 import { type BlockFormat, makeBlockDecoders, SLACK_BYTES } from './blocks-wasm.js'
 
@@ -39,6 +40,7 @@ function reserve(): Memory {
 export function takeScratch(bytes: number): Buffer {
   if (bytes > SCRATCH_BYTES_MAX) return Buffer.allocUnsafeSlow(bytes)
   memory ??= reserve()
+  bufferGuard()?.onExpire(memory.scratch, bytes)
   return memory.scratch
 }
 

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
+import { SpareBuffers } from '../../base/spare-buffers.js'
 import type { ObjectContent } from '../object-store.js'
 import { codeOf, type FolderIo } from './file-calls.js'
 import type { RootFolder } from './root-folder.js'
@@ -11,9 +12,8 @@ const PIECE_BYTES = 1024 * 1024
 /** The bytes to write between syncs of a large file, so that no sync blocks a thread or the disk for long. */
 const SYNC_BYTES = 32 * 1024 * 1024
 const CREATE_ATTEMPTS_MAX = 100
-/** How many buffers are kept for reuse. Allocating new ones causes full garbage collections. */
 const SPARE_PIECES_MAX = 20
-const sparePieces: Buffer[] = []
+const sparePieces = new SpareBuffers(SPARE_PIECES_MAX)
 
 export function uploadPathOf(path: string, id: string): string {
   return `${path}.${id}.upload`
@@ -97,10 +97,10 @@ export function readCopying(calls: FolderIo, descriptor: number, position: numbe
 }
 
 async function withPiece<T>(use: (piece: Buffer) => Promise<T>): Promise<T> {
-  const piece = sparePieces.pop() ?? Buffer.allocUnsafeSlow(PIECE_BYTES)
+  const piece = sparePieces.take(PIECE_BYTES)
   try {
     return await use(piece)
   } finally {
-    if (sparePieces.length < SPARE_PIECES_MAX) sparePieces.push(piece)
+    sparePieces.give(piece)
   }
 }

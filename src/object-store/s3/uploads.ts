@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { Limiter } from '#storage/queue/limiter.js'
 import { allFinished } from '../../base/concurrency.js'
+import { SpareBuffers } from '../../base/spare-buffers.js'
 import type { BucketLocation } from '../../config/tiering/store-url.js'
 import type { ObjectContent } from '../object-store.js'
 import { type BucketClient, parseDocument, type S3Request } from './bucket-client.js'
@@ -35,7 +36,7 @@ export class Uploads {
   readonly #abandon: (key: string, id: string) => Promise<void>
   readonly #memory = new Limiter(PARTS_IN_MEMORY)
   /** A pool of part buffers, kept while any upload is running. */
-  #spare: Buffer[] = []
+  #spare = new SpareBuffers()
   #running = 0
 
   /** `abandon` aborts a multipart upload that has failed. It must not reject. */
@@ -53,7 +54,7 @@ export class Uploads {
       if (size > this.#partBytes) await this.#putInParts(key, content, size, signal)
       else await this.#withPart(content, 0, size, signal, body => this.#putWhole(key, body, signal))
     } finally {
-      if (--this.#running === 0) this.#spare = []
+      if (--this.#running === 0) this.#spare = new SpareBuffers()
     }
   }
 
@@ -165,12 +166,11 @@ export class Uploads {
   ): Promise<T> {
     if (Buffer.isBuffer(content)) return use(content.subarray(position, position + length))
     return this.#memory.runUnlessAborted(signal, async () => {
-      const spare = this.#spare.pop()
-      const buffer = spare !== undefined && spare.length >= length ? spare : Buffer.allocUnsafeSlow(length)
+      const buffer = this.#spare.take(length)
       const bytes = buffer.subarray(0, length)
       if (length > 0) await untilAborted(content.read(position, bytes), signal)
       const result = await use(bytes)
-      this.#spare.push(buffer)
+      this.#spare.give(buffer)
       return result
     })
   }

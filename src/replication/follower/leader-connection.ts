@@ -1,3 +1,4 @@
+import { bufferGuard } from '#protocol/buffer-guard.js'
 import { FrameSizeReader } from '../../base/frame-size.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
@@ -75,6 +76,7 @@ export class LeaderConnection implements ConnectionHandler {
     turn.enter()
     if (!this.#isClosed) this.#consume(buffer, start, end)
     turn.leave()
+    if (buffer === this.#peek) bufferGuard()?.onExpire(buffer, end)
     return !this.#isClosed
   }
 

@@ -1,5 +1,6 @@
 import { writeSync } from 'node:fs'
 import net from 'node:net'
+import { bufferGuard } from '#protocol/buffer-guard.js'
 import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import type {
   Connection,
@@ -310,7 +311,9 @@ class NodeConnection implements Connection {
   /** Handles `length` bytes that were read into `#target`. Returns whether to continue reading. */
   received(length: number): boolean {
     if (this.#pace?.isExpecting === true) this.#pace.asked(this.#shared.now())
-    if (!this.#handler!.onData(this.#target, 0, length)) {
+    const wantsMore = this.#handler!.onData(this.#target, 0, length)
+    if (this.#target === this.#shared.buffer) bufferGuard()?.onExpire(this.#target, length)
+    if (!wantsMore) {
       this.#reading = false
       return false
     }

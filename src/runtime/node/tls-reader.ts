@@ -1,4 +1,5 @@
 import type { TLSSocket } from 'node:tls'
+import { bufferGuard } from '#protocol/buffer-guard.js'
 import type { ConnectionHandler } from '../ports.js'
 import { soon } from './real-time.js'
 
@@ -53,6 +54,7 @@ export class TlsReadBuffers {
     this.#owner = null
     this.#stagedBytes = 0
     owner?.deliver(this.#stage, bytes)
+    bufferGuard()?.onExpire(this.#stage, bytes)
   }
 }
 

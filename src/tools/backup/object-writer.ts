@@ -1,5 +1,6 @@
 import { allFinished } from '../../base/concurrency.js'
 import { entryOf, groupBy } from '../../base/lists.js'
+import { SpareBuffers } from '../../base/spare-buffers.js'
 import { encodeDocument } from './format/document.js'
 import { checksumOf, type DataObject, type SavedChunk } from './format/index-pages.js'
 import { dataKey, receiptKey } from './format/keys.js'
@@ -39,7 +40,7 @@ export class ObjectWriter {
   readonly #start: RunStart
   readonly #objectBytes: number
   readonly #drafts = new Map<string, Draft>()
-  readonly #spare: Buffer[] = []
+  readonly #spare = new SpareBuffers()
   /** The uploads in flight, the oldest first. They store errors in `#failure` instead of rejecting. */
   readonly #uploads: Promise<void>[] = []
   /** The latest call of `add`. Each call waits for the previous one. */
@@ -99,7 +100,7 @@ export class ObjectWriter {
 
   #bufferFor(size: number): Buffer {
     if (size > this.#objectBytes) return Buffer.allocUnsafeSlow(size)
-    return this.#spare.pop() ?? Buffer.allocUnsafeSlow(this.#objectBytes)
+    return this.#spare.take(this.#objectBytes)
   }
 
   /** Starts uploading the pending object for the retention class `lifetime`. Does not wait for it to finish. */
@@ -125,7 +126,7 @@ export class ObjectWriter {
       : Promise.resolve()
     this.#firstReceipt ??= receipt
     await allFinished([receipt, this.#firstReceipt.then(() => lease.put(object.key, buffer.subarray(0, size)))])
-    if (buffer.length === this.#objectBytes) this.#spare.push(buffer)
+    if (buffer.length === this.#objectBytes) this.#spare.give(buffer)
   }
 
   #receiptFor(object: DataObject, { ends }: Draft): Receipt {

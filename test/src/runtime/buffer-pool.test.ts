@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { SpareBuffers } from '#src/base/spare-buffers.js'
 import { BufferPool } from '#src/runtime/buffer-pool.js'
 
 test('a buffer that was given back is reused for the same size', () => {
@@ -51,4 +52,15 @@ test('the buffers of a full fetch response are kept, but not much more', () => {
   for (const buffer of buffers) pool.give(buffer)
   assert.ok(pool.idleBytes < 70 * 1048576)
   for (const buffer of buffers.slice(0, 50).reverse()) assert.ok(pool.take(1048576) === buffer)
+})
+
+test('in tests, a buffer is overwritten at its release, and a late write or a second release throws', () => {
+  for (const pool of [new BufferPool(), new SpareBuffers()]) {
+    const buffer = pool.take(100_000).fill('records')
+    pool.give(buffer)
+    assert.deepEqual(new Set(buffer), new Set([0xdb]))
+    assert.throws(() => pool.give(buffer), /released twice/)
+    buffer[99_999] = 1
+    assert.throws(() => pool.take(100_000), /written after its release/)
+  }
 })

@@ -1,6 +1,8 @@
 /** Reads the records of a backup. Each data object is requested once, however many partitions it has. */
+
 import * as batch from '#protocol/records/batch.js'
 import { buildEndTransactionMarker, coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
+import { SpareBuffers } from '../../../base/spare-buffers.js'
 import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
 import { damaged } from './document.js'
 import { checksumOf, type DataObject, neededPart, readPage, type SavedChunk, walkIndex } from './index-pages.js'
@@ -35,17 +37,16 @@ export async function* readBatches(
     ),
   )
   const objects = neededObjects(store, manifest, signal)
-  // Reuse buffers, because touching fresh memory would take most of the time.
-  const spare: Buffer[] = []
+  const spare = new SpareBuffers()
   for await (const { object, chunks, buffer } of ahead(objects, async object => {
-    const buffer = object.size < SMALL_BYTES ? undefined : (spare.pop() ?? Buffer.allocUnsafeSlow(BUFFER_BYTES))
+    const buffer = object.size < SMALL_BYTES ? undefined : spare.take(BUFFER_BYTES)
     return { object, buffer, chunks: await readChunks(store, object, signal, buffer) }
   })) {
     for (const [at, chunk] of object.chunks.entries()) {
       const { topic, partition, saved } = logs.get(chunk.log)!
       yield { topic, partition, chunk, bytes: withLateCommitsAborted(chunks[at]!, chunk, saved) }
     }
-    if (buffer !== undefined) spare.push(buffer)
+    if (buffer !== undefined) spare.give(buffer)
   }
 }
 
