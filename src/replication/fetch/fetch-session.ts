@@ -154,7 +154,7 @@ export class FetchSessions {
 
   /**
    * Returns the session id and top-level error code of the response. For an incremental fetch it also removes unchanged
-   * partitions from `results`: those without records, errors or new offsets.
+   * partitions from `results`: those without records, errors, new offsets or a preferred read replica.
    */
   close(context: FetchContext, results: FetchPartition[], now: Millis): { sessionId: number; errorCode: number } {
     switch (context.kind) {
@@ -266,7 +266,7 @@ function nextEpoch(epoch: number): number {
 function mustInclude(session: FetchSession, partition: FetchPartition): boolean {
   if (partition.isUnchecked) return false
   const { highWatermark, logStartOffset, bytes, errorCode } = partition
-  let must = bytes > 0 || partition.divergingEpoch !== -1
+  let must = bytes > 0 || partition.divergingEpoch !== -1 || partition.preferredReadReplica !== -1
   if (partition.cachedHighWatermark !== highWatermark) {
     partition.cachedHighWatermark = highWatermark
     must = true

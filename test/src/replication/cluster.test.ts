@@ -289,6 +289,29 @@ test('a consumer reads committed records from the replica in its rack', async ()
   assert.deepEqual(fetchFrom(1, 'nowhere'), ['NONE', -1, true, 1])
 })
 
+test('a fetch session names the replica in its rack when that rejoins the ISR of an idle partition', async () => {
+  const replicaSelectorClass = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
+  const cluster = await ReplicaCluster.start({ config: { replicaSelectorClass }, rackOf: id => `rack-${id}` })
+  cluster.createTopic('t', [1, 2])
+  await cluster.clock.advance(50)
+  send(cluster.client(1), ['a'])
+  await cluster.clock.advance(700)
+  const client = cluster.client(1)
+  const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }]
+  const topics = [{ topicId: cluster.topicIds.get('t')!, partitions }]
+  const request = { replicaId: -1, maxWaitMs: 0, minBytes: 1, topics, forgottenTopicsData: [], rackId: 'rack-3' }
+  const { sessionId, responses } = client.ask(Fetch, 13, { ...request, sessionEpoch: 0 })
+  assert.equal(responses[0]!.partitions[0]!.preferredReadReplica, -1)
+
+  cluster.change('t', 0, { replicas: [1, 2, 3] })
+  await cluster.clock.advance(3000)
+  assert.deepEqual([...cluster.partition('t').isr], [1, 2, 3])
+  for (const sessionEpoch of [1, 2]) {
+    const next = client.ask(Fetch, 13, { ...request, topics: [], sessionId, sessionEpoch })
+    assert.equal(next.responses[0]?.partitions[0]?.preferredReadReplica, 3)
+  }
+})
+
 test('only throttled replicas are limited by the replication quota', async () => {
   const cluster = await ReplicaCluster.start({ config: { leaderBytesPerSecondMax: 1000, replicaFetchBytesMax: 5000 } })
   const leaderThrottledReplicas = ThrottledReplicas.of(['0:1'])
