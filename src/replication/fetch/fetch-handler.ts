@@ -19,7 +19,14 @@ import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.j
 import { FetchOperation, type FetchOutcome } from './fetch-operation.js'
 import type { FetchPartition } from './fetch-partition.js'
 import { estimateBytes, FetchPass, startLoad } from './fetch-pass.js'
-import { type FetchParameters, isConsumer, presenceCode, readBound, sliceLocation } from './fetch-reading.js'
+import {
+  type FetchParameters,
+  isConsumer,
+  isOnOlderSegment,
+  presenceCode,
+  readBound,
+  sliceLocation,
+} from './fetch-reading.js'
 import { type FetchRequestData, readFetchRequest } from './fetch-request.js'
 import { FetchResponseWriter, type RecordPiece } from './fetch-response.js'
 import { type FetchContext, type FetchSessions, withoutRepeats } from './fetch-session.js'
@@ -85,6 +92,8 @@ export class FetchHandler {
   readonly #throttle: LeaderThrottle
   readonly #ahead: ReadAhead
   readonly #waitMsMax: Millis
+  /** The location for counting bytes. That of the partition may still be needed for the response. */
+  readonly #counted = readLocation()
   readonly #onUnexpected = (error: unknown): void => {
     this.#options.logger.error({ err: error }, 'unexpected error while handling a fetch')
   }
@@ -305,21 +314,27 @@ export class FetchHandler {
     }
   }
 
-  /** Number of bytes of one partition that are readable now. It is an estimate if they are not in the page cache. */
+  /**
+   * Returns how many bytes one partition counts towards `minBytes`. It is an estimate if they are not in the page
+   * cache. Any records in an older segment count as all of `minBytes`.
+   */
   bytesReadable({ parameters }: FetchOperation, asked: FetchPartition): number {
     const partition = asked.topic?.hosted[asked.index]
     if (partition === undefined || partition.isOffline || !partition.log.isHistoryLoaded) return 0
     const { log } = partition
     const bound = readBound(partition, parameters)
     if (bound <= asked.fetchOffset || asked.fetchOffset < log.localStartOffset) return 0
-    const location = (asked.location ??= readLocation())
+    if (this.isThrottled(partition, parameters)) return 0
+    let bytes: number
     try {
-      log.io.withoutWaiting(() => log.locate(asked.fetchOffset, asked.maxBytes, bound, true, location))
-      return Math.min(location.length, asked.maxBytes)
+      log.io.withoutWaiting(() => log.locate(asked.fetchOffset, asked.maxBytes, bound, true, this.#counted))
+      bytes = this.#counted.length
     } catch (error) {
       // Estimate the size of uncached records. Ignore other errors here: the final read of the fetch reports them.
-      return error instanceof ColdRead ? Math.min(estimateBytes(asked, partition), asked.maxBytes) : 0
+      bytes = error instanceof ColdRead ? estimateBytes(asked, partition) : 0
     }
+    this.#counted.segment = null
+    return bytes > 0 && isOnOlderSegment(asked, log, bound) ? parameters.minBytes : Math.min(bytes, asked.maxBytes)
   }
 
   #respond(operation: FetchOperation): void {

@@ -42,7 +42,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** The response's partitions and fetch session. They are computed once and then cached here. */
   outcome: FetchOutcome | null = null
   readonly #handler: FetchHandler
-  /** A unique number for each wait of this fetch. `FetchPartition.countedBy` uses it to detect stale byte counts. */
+  /** A unique number for each full count. `FetchPartition.countedBy` uses it to detect stale byte counts. */
   #number = 0
   #forgetClose: (() => void) | null = null
   /** The running total of readable bytes across all partitions; -1 before the first count. */
@@ -79,8 +79,12 @@ export class FetchOperation implements Parkable, LoadWaiter {
   deadlineAfter(pass: FetchPass, isWoken: boolean, now: Millis): Millis {
     const { startedAt, waitsUntil, parameters, partitions } = this
     if (this.#mustRespondNow || (partitions.length === 0 && this.followerSession === null)) return now
+    this.#bytesReadable = -1
     if (pass.pending.length === 0) {
-      return isWoken || pass.bytes >= parameters.minBytes || pass.remoteBytes > 0 ? now : waitsUntil
+      if (isWoken || pass.bytes >= parameters.minBytes || pass.remoteBytes > 0) return now
+      // The log may have enough although the pass found less, because a read stops at the end of a segment, and skips a
+      // batch that does not fit. Never respond early without records, or the client would poll in a busy loop.
+      return pass.bytes > 0 && waitsUntil > now && this.#countAll() >= parameters.minBytes ? now : waitsUntil
     }
     const terms = { startedAt, waitsUntil, minBytes: parameters.minBytes, isFollower: parameters.replicaId >= 0 }
     this.#cold ??= new ColdWait(terms, this, this.#handler.loads, now)
@@ -91,8 +95,6 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** Parks the fetch until it has records or `deadline` passes. Returns false if too many requests are parked. */
   park(deadline: Millis): boolean {
     this.deadline = deadline
-    this.#number = ++lastNumber
-    this.#bytesReadable = -1
     if (!this.#handler.parking.park(this)) return false
     const { followerSession } = this
     if (followerSession !== null) followerSession.operation = this
@@ -144,10 +146,11 @@ export class FetchOperation implements Parkable, LoadWaiter {
     if (parameters.onlyLeader && !partition.isLeader) return true
     if (moved.currentLeaderEpoch !== -1 && moved.currentLeaderEpoch !== partition.leaderEpoch) return true
     if (moved.isLoading || awaitsRestore(moved)) return false
-    if (moved.fetchOffset > partition.log.logEndOffset || !partition.log.isHistoryLoaded) return true
+    const { log } = partition
+    if (moved.fetchOffset > log.logEndOffset || !log.isHistoryLoaded) return true
     const bound = readBound(partition, parameters)
     if (bound <= moved.fetchOffset || this.#handler.isThrottled(partition, parameters)) return false
-    if (parameters.minBytes <= 1) return true
+    if (parameters.minBytes <= 1 || moved.fetchOffset < log.localStartOffset) return true
     return this.#countReadable(moved) >= parameters.minBytes
   }
 
@@ -156,10 +159,15 @@ export class FetchOperation implements Parkable, LoadWaiter {
    * the changed one (`moved`). Otherwise a Produce request to all of these partitions would cause quadratic work.
    */
   #countReadable(moved: FetchPartition): number {
-    if (this.#bytesReadable === -1) {
-      this.#bytesReadable = 0
-      for (const each of this.followerSession?.unsettled ?? this.partitions) this.#count(each)
-    } else this.#count(moved)
+    if (this.#bytesReadable === -1) return this.#countAll()
+    this.#count(moved)
+    return this.#bytesReadable
+  }
+
+  #countAll(): number {
+    this.#number = ++lastNumber
+    this.#bytesReadable = 0
+    for (const each of this.followerSession?.unsettled ?? this.partitions) this.#count(each)
     return this.#bytesReadable
   }
 

@@ -66,6 +66,8 @@ export class FetchPartition implements WaitingFetch {
   isUnchecked = false
   /** The read limit: only records before this offset are readable. */
   boundOffset = -1
+  /** The base offset of the active segment when the partition was last read. It reveals a roll during a wait. */
+  activeBaseOffset = 0
 
   operation: FetchOperation | null = null
   /** `countedBytes` caches the readable bytes. `countedBy` identifies the FetchOperation that counted them. */

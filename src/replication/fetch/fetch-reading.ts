@@ -55,6 +55,7 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
   asked.lastStableOffset = lastStableOffset
   asked.logStartOffset = logStartOffset
   asked.boundOffset = bound
+  asked.activeBaseOffset = log.activeBaseOffset
   if (isDiverging) return false
   if (parameters.isReadCommitted) asked.abortedTransactions = []
   return fetchOffset < bound
@@ -88,6 +89,15 @@ export function locateRecords(
   asked.bytes = location.length
   asked.log = log
   return true
+}
+
+/**
+ * Whether the offset `bound` is in a later segment than the fetch. A read stops at the end of its segment, so waiting
+ * cannot add records then. As in Kafka, a fetch at the log end belongs to the segment that was active when it arrived.
+ */
+export function isOnOlderSegment(asked: FetchPartition, { state }: PartitionLog, bound: number): boolean {
+  const { baseOffset } = state.segments[Math.max(0, state.segmentIndexOf(bound))]!
+  return baseOffset > Math.min(asked.fetchOffset, asked.activeBaseOffset)
 }
 
 /** Whether all located records are known to lie before `offset`. May throw ColdRead. */

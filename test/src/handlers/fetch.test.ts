@@ -257,6 +257,95 @@ test('a fetch waits for minBytes in all its partitions together', async () => {
   )
 })
 
+const LARGE_BATCH = batchOf(['x'.repeat(400)])
+const MANY_BYTES = { maxWaitMs: 500, minBytes: 50_000 }
+
+/** A topic whose segments hold two batches of one record each. Partition 0 has `count` of them. */
+async function withSmallSegments(count: number, replicas = [1]) {
+  const setting = await replicaSetting()
+  setting.broker.createTopic('t', 2, { replicas, isr: [1], config: { segmentBytes: 2 * LARGE_BATCH.length } })
+  for (let i = 0; i < count; i++) produceTo(setting.client, LARGE_BATCH)
+  return setting
+}
+
+for (const [reader, options] of Object.entries({
+  'a consumer': MANY_BYTES,
+  'a read_committed consumer': { ...MANY_BYTES, isolationLevel: 1 },
+  'a follower': { ...MANY_BYTES, replicaId: 2 },
+})) {
+  test(`${reader} waits for minBytes only in the last segment, and until that rolls`, async () => {
+    const { client, dial } = await withSmallSegments(5, [1, 2])
+    const fetcher = dial()
+    assert.deepEqual(batchesOf(fetchFrom(fetcher, [{ offset: 0 }], options)[0]!.records), [1, 2])
+    assert.deepEqual(batchesOf(fetchFrom(fetcher, [{ offset: 3, maxBytes: 1 }], options)[0]!.records), [4])
+
+    fetcher.send(Fetch, 12, fetchRequest([{ offset: 4 }], options))
+    produceTo(client, LARGE_BATCH, { acks: 1 })
+    assert.equal(fetcher.receiveFrame(), null)
+    produceTo(client, LARGE_BATCH, { acks: 1 })
+    assert.deepEqual(batchesOf(answersOf(fetcher.receive(Fetch, 12))[0]!.records), [5, 6])
+  })
+}
+
+test('a fetch at the log end stops waiting for minBytes when the next batch begins a segment, as in Kafka', async () => {
+  const { client, dial } = await withSmallSegments(2)
+  const consumer = dial()
+  consumer.send(Fetch, 12, fetchRequest([{ offset: 2 }], MANY_BYTES))
+  produceTo(client, LARGE_BATCH)
+  assert.deepEqual(batchesOf(answersOf(consumer.receive(Fetch, 12))[0]!.records), [3])
+  consumer.send(Fetch, 12, fetchRequest([{ offset: 2 }], MANY_BYTES))
+  assert.equal(consumer.receiveFrame(), null)
+})
+
+test('a closed segment does not end the wait for minBytes before the high watermark has left it', async () => {
+  const { broker, client, dial, clock } = await replicaSetting()
+  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1, 2], config: { segmentBytes: 2 * LARGE_BATCH.length } })
+  for (let i = 0; i < 3; i++) produceTo(client, LARGE_BATCH, { acks: 1 })
+  const consumer = dial()
+  fetchFrom(client, [{ offset: 1 }], { replicaId: 2 })
+  consumer.send(Fetch, 12, fetchRequest([{}], MANY_BYTES))
+  await clock.settle()
+  assert.equal(consumer.receiveFrame(), null)
+  fetchFrom(client, [{ offset: 3 }], { replicaId: 2 })
+  await clock.settle()
+  assert.deepEqual(batchesOf(answersOf(consumer.receive(Fetch, 12))[0]!.records), [1, 2])
+})
+
+test('older segments outside the page cache do not wait for minBytes either', async () => {
+  const { broker, client, clock } = await withSmallSegments(5)
+  const { log } = broker.replicas.partitionOf('t', 0)
+  const locate = log.locate.bind(log)
+  log.locate = (offset, maxBytes, maxOffset, minOneBatch, into) => {
+    const found = locate(offset, maxBytes, maxOffset, minOneBatch, into)
+    into.isRecent = false
+    return found
+  }
+  client.send(Fetch, 12, fetchRequest([{}], MANY_BYTES))
+  await clock.settle()
+  assert.deepEqual(batchesOf(answersOf(client.receive(Fetch, 12))[0]!.records), [1, 2])
+})
+
+test('records that do not fit into the response count for minBytes, up to the limit of their partition', async () => {
+  const { client } = await filled()
+  produceTo(client, batchOf(['x'.repeat(5000)]), { partition: 2 })
+  const wanted = [{ partition: 1 }, { partition: 2, maxBytes: 1000 }]
+  const answers = fetchFrom(client, wanted, { maxWaitMs: 500, minBytes: 1000 })
+  assert.deepEqual(
+    answers.map(({ records }) => batchesOf(records)),
+    [[1], []],
+  )
+  client.send(Fetch, 12, fetchRequest(wanted, { maxWaitMs: 500, minBytes: 2000 }))
+  assert.equal(client.receiveFrame(), null)
+})
+
+test('a fetch stops waiting for minBytes when its records are deleted', async () => {
+  const { broker, client, clock } = await filled()
+  client.send(Fetch, 12, fetchRequest([{}], MANY_BYTES))
+  broker.replicas.partitionOf('t', 0).deleteRecords(3)
+  await clock.settle()
+  assert.equal(errorName(answersOf(client.receive(Fetch, 12))[0]!.errorCode), 'OFFSET_OUT_OF_RANGE')
+})
+
 test('a waiting fetch checks only the partitions that have changed', async () => {
   const { broker, dial } = await replicaSetting()
   const count = 300

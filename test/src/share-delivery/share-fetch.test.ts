@@ -30,6 +30,16 @@ test('a fetch waits for minBytes without locking records', async t => {
   assert.equal(summaryOf(a.receive()), '1-2x1')
 })
 
+test('a fetch stops waiting for minBytes when its segment rolls', async t => {
+  const { a, produce, partition } = await shareSetting(t)
+  partition().updateConfig({ ...partition().config, segmentBytes: 150 })
+  await a.send({ minBytes: 50_000 })
+  await produce([1, 1])
+  assert.equal(a.client.receiveFrame(), null)
+  await produce([1])
+  assert.equal(summaryOf(a.receive()), '0-1x1')
+})
+
 test('at the limit of record locks, a fetch waits until the start offset moves', async t => {
   const { a, b, produce } = await shareSetting(t, { group: { 'share.partition.max.record.locks': '100' } })
   await produce([60, 60, 60])
