@@ -6,7 +6,7 @@ import type { MutationServices } from './create-topics.js'
 /**
  * CreatePartitions 0-3.
  * Behaviour: the controller adds partitions to topics; the count is the new total. This broker serves the new
- *            partitions when the response arrives.
+ *            partitions when the response arrives. POLICY_VIOLATION for internal topics (not in Kafka).
  * Needs:     ALTER on the topic.
  * Versions:  2 flexible, 3 quotas.
  */

@@ -1,6 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { CreatePartitionsRequest, CreatePartitionsResponse } from '#protocol/messages/create-partitions.js'
 import { inHashOrder } from '../../config/java-text.js'
+import { REMOTE_METADATA_TOPIC } from '../../config/tiering/tiering-settings.js'
 import type { TopicImage } from '../../metadata/image.js'
 import { partitionRecord } from '../../metadata/image-to-records.js'
 import type { MetadataRecord } from '../../metadata/record.js'
@@ -18,6 +19,7 @@ import {
   USER_PARTITIONS_MAX,
   USER_RECORDS_MAX,
 } from '../command.js'
+import { OFFSETS_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../internal-topics.js'
 import { expectNoCopy } from './copy-guard.js'
 import { allInactive } from './create-topics.js'
 import { checkRegistryPartitions } from './registry-guard.js'
@@ -25,6 +27,17 @@ import { activeReplicas, checkManualAssignment, newPartition } from './replica-a
 import { ReplicaPlacer } from './replica-placement.js'
 
 type RequestTopic = CreatePartitionsRequest['topics'][number]
+
+/**
+ * The internal topics in which a key's hash modulo the partition count selects its partition, and what they store. With
+ * another count, brokers would look for that state in partitions that do not have it. Kafka accepts the request anyway.
+ */
+const HASHED_TOPICS: ReadonlyMap<string, string> = new Map([
+  [OFFSETS_TOPIC, 'groups and their offsets'],
+  [TRANSACTION_TOPIC, 'transactions'],
+  [SHARE_TOPIC, 'the state of share groups'],
+  [REMOTE_METADATA_TOPIC, 'remote segments'],
+])
 
 /**
  * Adds partitions to topics; `count` is the new total. Errors for duplicate names come first. As in Kafka, the results
@@ -108,6 +121,7 @@ function newPartitions(
     const message = `The topic ${name} currently has ${present} partition(s); ${count} would not be an increase.`
     throw new ApiError(ErrorCode.INVALID_PARTITIONS, message)
   }
+  expectNotHashed(name)
   checkRegistryPartitions(context.image, name, count)
   const additional = count - present
   if (assignments !== null && assignments.length !== additional) {
@@ -132,6 +146,15 @@ function newPartitions(
     }
     return partitionRecord(topic.id, present + i, newPartition(cluster, replicas), features.metadataVersion)
   })
+}
+
+function expectNotHashed(topic: string): void {
+  const content = HASHED_TOPICS.get(topic)
+  if (content === undefined) return
+  const message =
+    `Partitions cannot be added to the internal topic '${topic}', because brokers find ${content} by its ` +
+    'partition count.'
+  throw new ApiError(ErrorCode.POLICY_VIOLATION, message)
 }
 
 function checked({ image }: ControllerContext, replicas: readonly number[], factor: number, partition: number) {

@@ -4,10 +4,10 @@ import { createPartitions } from '#src/controller/topics/create-partitions.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { TestController } from '../support.js'
 
-function ready(): TestController {
+function ready(names = ['p1', 'p2']): TestController {
   const controller = new TestController()
   controller.addBrokers(1)
-  const topics = ['p1', 'p2'].map(name => ({
+  const topics = names.map(name => ({
     name,
     numPartitions: 2,
     replicationFactor: 1,
@@ -120,3 +120,27 @@ test('a request for more than ten thousand new partitions is refused as a whole'
     ]),
   )
 })
+
+for (const name of ['__consumer_offsets', '__transaction_state', '__share_group_state', '__remote_log_metadata']) {
+  test(`${name} gets no more partitions, because they would move its keys`, () => {
+    const controller = ready([name, '__other'])
+    const before = controller.log.length
+    for (const validateOnly of [false, true]) {
+      for (const ask of [
+        [name, 3],
+        [name, 3, [[1]]],
+      ] as const) {
+        const [[, code, message]] = run(controller, [ask], validateOnly) as [[string, number, string]]
+        assert.equal(code, 44)
+        assert.match(message, new RegExp(`^Partitions cannot be added to the internal topic '${name}'`))
+      }
+    }
+    assert.equal(controller.log.length, before)
+    assert.deepEqual(run(controller, [[name, 2]]), [[name, 37, 'Topic already has 2 partition(s).']])
+    const results = run(controller, [
+      [name, 3],
+      ['__other', 3],
+    ])
+    assert.equal(results.find(([each]) => each === '__other')![1], 0)
+  })
+}

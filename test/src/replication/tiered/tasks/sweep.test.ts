@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CreatePartitions } from '#protocol/messages/create-partitions.js'
+import { newPartition } from '#src/controller/topics/replica-assignment.js'
+import { partitionRecord } from '#src/metadata/image-to-records.js'
 import { folderOf } from '#src/replication/tiered/segment-objects.js'
 import { idOf } from '#src/replication/tiered/tasks/replica-view.js'
 import { waitFor } from '../../../../support/wait.js'
@@ -169,8 +170,18 @@ test('segments are still found after partitions were added to the metadata topic
   const node = await TieredNode.start(t, SWEEPING)
   await node.fill(2)
   await node.moved()
-  const topics = [{ name: '__remote_log_metadata', count: 23, assignments: null }]
-  await node.broker.callController(CreatePartitions, { topics, timeoutMs: 60_000, validateOnly: false })
+  // Write the records directly: only a controller of Kafka or of an earlier version accepts CreatePartitions here.
+  await node.broker.parts!.controller!.driver.run(
+    ({ image }) => {
+      const { id, partitions } = image.topics.byName('__remote_log_metadata')!
+      const added = newPartition(image.cluster, partitions[0]!.replicas)
+      const records = Array.from({ length: 23 - partitions.length }, (_, i) =>
+        partitionRecord(id, partitions.length + i, added, image.features.metadataVersion),
+      )
+      return { records, response: null }
+    },
+    { timeoutMs: 60_000, untilPublished: true },
+  )
   await node.crashAndStart({ ...SWEEPING, [METADATA_PARTITIONS]: 2 })
   await node.fill(1)
   await node.moved()
