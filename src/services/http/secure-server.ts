@@ -9,8 +9,11 @@ import type { Logger, TlsSettings } from '../../runtime/ports.js'
 
 const HANDSHAKE_MS = 10_000
 const STORES_POLL_MS = 5
+/** The values of `ssl.client.auth`, weakest first. */
+const CLIENT_AUTHS = ['none', 'requested', 'required'] as const
 
 export interface ServerTls {
+  /** The value at the start. A dynamic change can raise it, but not lower it: the console may have no other login. */
   readonly clientAuth: TlsSettings['clientAuth']
   /** Returns the TLS settings, or null until the key stores are open. A reload creates a new object. */
   settings(): TlsSettings | null
@@ -26,7 +29,7 @@ export function createSecureServer(
   serve: RequestListener,
   logger: Logger,
 ): Server {
-  const { clientAuth } = tls
+  let { clientAuth } = tls
   const accepted = new WeakSet<TLSSocket>()
   let applied: { readonly settings: TlsSettings; readonly verifier: PeerVerifier } | null = null
   const accepts = (socket: TLSSocket): boolean => {
@@ -54,6 +57,9 @@ export function createSecureServer(
     const settings = tls.settings()
     if (settings === null || settings === applied?.settings) return
     server.setSecureContext(buildTlsOptions(settings))
+    clientAuth = CLIENT_AUTHS.findLast(each => each === tls.clientAuth || each === settings.clientAuth)!
+    // Node.js has no method for this, but reads the property for each new connection.
+    Object.assign(server, { requestCert: clientAuth !== 'none' })
     applied = { settings, verifier: new PeerVerifier({ ...settings, clientAuth }) }
   }
   server.prependListener('connection', applySettings)

@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { bearer, webCall } from '../../../support/web-call.js'
+import { commandsFor } from '../../cli/admin/run.js'
 
 const SCHEMA = { schema: '"string"' }
 const ORDERS = '/subjects/orders-value/versions'
@@ -90,6 +94,24 @@ test('a listener that requires certificates requires them here, and close ends a
   assert.equal((await webCall(url, { ca: kafka.ca, ...kafka.clientCertificate('bob') })).status, 200)
   await Promise.all([kafka.close(), once(silent, 'close')])
 })
+
+for (const atStart of ['none', 'requested']) {
+  test(`ssl.client.auth can be raised from ${atStart} to required without a restart`, async t => {
+    await using kafka = await startBroker({ registry: true, tls: true, options: { 'ssl.client.auth': atStart } })
+    const folder = mkdtempSync(join(tmpdir(), 'ottla-client-auth-'))
+    t.after(() => rmSync(folder, { recursive: true }))
+    const file = join(folder, 'client.properties')
+    const ca = kafka.ca.replaceAll('\n', '\\n')
+    writeFileSync(file, `security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.certificates=${ca}\n`)
+    const url = `${kafka.registryUrl}/subjects`
+    assert.equal((await webCall(url, { ca: kafka.ca })).status, 200)
+
+    const command = 'configs set --broker 1 listener.name.ssl.ssl.client.auth=required'
+    await commandsFor(kafka, { OTTLA_COMMAND_CONFIG: file }).ok(command)
+    assert.equal((await webCall(url, { ca: kafka.ca, ...kafka.clientCertificate('bob') })).status, 200)
+    await assert.rejects(webCall(url, { ca: kafka.ca }))
+  })
+}
 
 test('mistakes in the address name the option', async () => {
   await using kafka = await startBroker()
