@@ -78,6 +78,8 @@ export interface DiskThreads {
   stat(path: string): Promise<{ readonly size: number; readonly modifiedMs: number } | null>
   setModifiedTime(path: string, timeMs: number): Promise<void>
   space(path: string): Promise<{ totalBytes: number; usableBytes: number }>
+  /** Whether the file system depends on a server, as NFS and FUSE do. Even a read of cached bytes may wait for it. */
+  isRemote?(path: string): Promise<boolean>
   /** Reads the start of a file from the device, and not from the page cache, if the file system allows that. */
   probe(path: string): Promise<void>
   /** Creates the GroupWriter of one log directory; null if this runtime has none. */

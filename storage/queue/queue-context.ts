@@ -17,6 +17,8 @@ export interface QueueContext {
   readonly wallTime: () => number
   /** Whether reads must throw ColdRead instead of blocking on the disk. */
   readonly mustNotWait: boolean
+  /** Whether the event loop may ask what is in the page cache, and read that. Otherwise threads do all reads. */
+  readonly usesPageCache: boolean
   /** Whether the device is currently fast enough for appends to run on the event loop. */
   readonly isFast: boolean
   /** Reports the start and end time of an append that ran on the event loop. */

@@ -42,7 +42,7 @@ export class QueuedFile implements File {
   sendCached(socket: number, position: number, length: number): number {
     const { stored } = this.#open
     const storedBytes = Math.min(length, stored.size - position)
-    return storedBytes > 0 ? (stored.file?.sendCached?.(socket, position, storedBytes) ?? 0) : 0
+    return storedBytes > 0 ? (stored.cachedFile?.sendCached?.(socket, position, storedBytes) ?? 0) : 0
   }
 
   async prefetch(position: number, length: number): Promise<boolean> {
@@ -52,7 +52,7 @@ export class QueuedFile implements File {
   }
 
   dropCached(position: number, length: number): void {
-    this.#open.stored.file?.dropCached?.(position, length)
+    this.#open.stored.cachedFile?.dropCached?.(position, length)
   }
 
   async readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {

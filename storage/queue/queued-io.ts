@@ -56,6 +56,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly wallTime: () => number
   device: DirectoryIo['device'] = 'fast'
   mustNotWait = false
+  usesPageCache = true
   onTime: DirectoryIo['onTime'] = null
   onBlocked: DirectoryIo['onBlocked'] = null
   readonly #path: string
@@ -99,6 +100,16 @@ export class QueuedIo implements DirectoryIo, QueueContext {
       },
     })
     void this.disk.measureSpace()
+    if (this.mode === 'queued') void this.#checkFileSystem()
+  }
+
+  /**
+   * On NFS and FUSE, mmap, read and sendfile may ask the server whether the cached pages are still valid. A stalled
+   * server would then block the event loop, which the mode 'queued' must prevent.
+   */
+  async #checkFileSystem(): Promise<void> {
+    // Ignore an error, because the next read or write reports it.
+    this.usesPageCache = (await this.threads.isRemote?.(this.#path).catch(() => false)) !== true
   }
 
   #newShares({ write, read, sync, removal }: typeof dataThreads): ThreadShares {

@@ -57,6 +57,11 @@ export class StoredFile {
     return this.#file
   }
 
+  /** Like `file`, but also null if the event loop must not use the page cache. */
+  get cachedFile(): File | null {
+    return this.#context.usesPageCache ? this.file : null
+  }
+
   hold(): void {
     this.#users++
   }
@@ -196,7 +201,7 @@ export class StoredFile {
   /** Reads from the written part of the file, stopping at the first uncached byte. */
   readCached(target: Uint8Array, offset: number, length: number, position: number): number {
     if (this.#copyBlock(target, offset, length, position)) return length
-    const { file } = this
+    const file = this.cachedFile
     if (file === null) return 0
     const count = file.readCached?.(target, offset, length, position) ?? -1
     if (count !== -1) return count
@@ -206,7 +211,7 @@ export class StoredFile {
   /** Whether `readCached` would return this whole range. The range must be in the written part of the file. */
   isCached(position: number, length: number): boolean {
     if (length <= 0 || this.#blockWith(position, length) !== undefined) return true
-    const { file } = this
+    const file = this.cachedFile
     return file !== null && (file.isCached?.(position, length) ?? this.#isRecent(position))
   }
 
@@ -221,6 +226,7 @@ export class StoredFile {
 
   /** Brings a range of the written part into the page cache. See `File.prefetch`. */
   prefetch(position: number, length: number): Promise<boolean> {
+    if (!this.#context.usesPageCache) return Promise.resolve(false)
     return this.#readOffLoop(file => file.prefetch?.(position, length) ?? Promise.resolve(false))
   }
 

@@ -18,7 +18,7 @@ interface Calls {
   fdatasync(descriptor: number): void
   stat(path: string): { readonly size: number; readonly mtimeMs: number; readonly mode: number; readonly dev: number }
   lstat(path: string): { readonly mode: number; readonly size: number; readonly mtimeMs: number }
-  statfs(path: string): { readonly blocks: number; readonly bavail: number; readonly bsize: number }
+  statfs(path: string): Readonly<Record<'type' | 'blocks' | 'bavail' | 'bsize', number>>
   utimes(path: string, accessedSeconds: number, modifiedSeconds: number): void
   rename(from: string, to: string): void
   link(from: string, to: string): void

@@ -20,6 +20,7 @@ export function nodeThreads(table: FileTable): DiskThreads {
     stat,
     setModifiedTime: (path, timeMs) => offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)),
     space: async path => spaceOf(await offLoop('statfs', path)),
+    isRemote,
     probe,
     // The threads of Deno do not share descriptors.
     groupWriter: () => (process.versions.deno === undefined ? new NodeGroupWriter() : null),
@@ -34,6 +35,27 @@ async function stat(path: string): ReturnType<DiskThreads['stat']> {
     if (isMissing(error)) return null
     throw error
   }
+}
+
+/** The file systems that depend on a server or on other machines, by the type that statfs reports on Linux. */
+const REMOTE_TYPES = {
+  nfs: 0x6969,
+  fuse: 0x6573_5546,
+  cifs: 0xff53_4d42,
+  smb2: 0xfe53_4d42,
+  ceph: 0x00c3_6400,
+  '9p': 0x0102_1997,
+  afs: 0x6b41_4653,
+  lustre: 0x0bd0_0bd0,
+  gpfs: 0x4750_4653,
+  gfs2: 0x0116_1970,
+  ocfs2: 0x7461_636f,
+}
+
+async function isRemote(path: string): Promise<boolean> {
+  if (process.platform !== 'linux') return false
+  const { type } = await offLoop('statfs', path)
+  return Object.values(REMOTE_TYPES).includes(type)
 }
 
 /** The alignment that O_DIRECT requires for a read's file position, length and buffer. */

@@ -279,3 +279,43 @@ for (const [what, lookUp] of Object.entries(LOOKUPS)) {
     }
   })
 }
+
+test('in the mode queued, the event loop makes no call on a file of a network file system', async () => {
+  const callsIn = async (mode: 'adaptive' | 'queued', isRemote: boolean): Promise<string[]> => {
+    const disk = new SimDisk('posix')
+    const calls: string[] = []
+    const [open, threads] = [disk.open.bind(disk), disk.threads()!]
+    disk.threads = () => ({ ...threads, isRemote: async () => isRemote })
+    disk.open = (path, options) => {
+      const file = open(path, options)
+      const read = file.readInto.bind(file)
+      const noted = <T>(name: string, result: T): T => {
+        calls.push(name)
+        return result
+      }
+      file.readIntoAsync = async (...range) => read(...range)
+      file.readInto = (...range) => noted('readInto', read(...range))
+      file.readCached = (...range) => noted('readCached', read(...range))
+      file.isCached = () => noted('isCached', true)
+      file.sendCached = () => noted('sendCached', 0)
+      file.prefetch = async () => noted('prefetch', true)
+      file.dropCached = () => noted('dropCached', undefined)
+      return file
+    }
+    const { io } = queueOn(disk, mode)
+    io.disk.makeDirectory('/data/a')
+    const file = io.disk.open('/data/a/log', { create: true })
+    file.append([bytes('one')])
+    await io.whenAllWritten()
+    file.isCached!(0, 3)
+    file.sendCached!(1, 0, 3)
+    await file.prefetch!(0, 3)
+    file.dropCached!(0, 3)
+    assert.equal((await io.read(() => file.read(0, 3))).toString(), 'one')
+    return calls
+  }
+  const all = ['isCached', 'sendCached', 'prefetch', 'dropCached', 'readCached']
+  assert.deepEqual(await callsIn('queued', false), all)
+  assert.deepEqual(await callsIn('adaptive', true), all)
+  assert.deepEqual(await callsIn('queued', true), [])
+})

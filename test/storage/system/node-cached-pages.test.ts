@@ -125,3 +125,11 @@ test('without the native package, only bytes that were just appended count as ca
   const output = execFileSync(process.execPath, ['--input-type=module', '-e', script, writtenIn(t, tmpdir())])
   assert.deepEqual(JSON.parse(String(output)), [3, 'new', 0, -1, null, 0])
 })
+
+test('FUSE counts as a network file system, and ext4 does not', withDevice, async t => {
+  const disk = await SlowDisk.create(64)
+  t.after(() => disk.close())
+  const threads = nodeDisk().threads!()!
+  assert.equal(await threads.isRemote!(join(disk.path, '../fuse')), true)
+  assert.equal(await threads.isRemote!(disk.path), false)
+})

@@ -10,7 +10,7 @@ import contextlib, ctypes, fcntl, json, os, shutil, signal, struct, subprocess, 
 
 LOOP_CTL_ADD, LOOP_CTL_REMOVE = 0x4C80, 0x4C81
 LOOKUP, FORGET, GETATTR, SETATTR, OPEN, READ, WRITE, RELEASE = 1, 2, 3, 4, 14, 15, 16, 18
-FLUSH, INIT, INTERRUPT, BATCH_FORGET = 25, 26, 36, 42
+STATFS, FLUSH, INIT, INTERRUPT, BATCH_FORGET = 17, 25, 26, 36, 42
 ASYNC_READ, BIG_WRITES, ASYNC_DIO, MAX_PAGES = 1, 1 << 5, 1 << 15, 1 << 22
 ENOSYS = 38
 ROOT_NODE, FILE_NODE = 1, 2
@@ -81,6 +81,8 @@ def serve(fuse, image, throttle):
             body = struct.pack('<QII', 9999, 0, 0) + attributes(node)
         elif operation == OPEN:
             body = struct.pack('<QII', 0, 0, 0)
+        elif operation == STATFS:
+            body = bytes(80)
         elif operation == READ:
             throttle.wait('readBytes', length)
             body = os.pread(image, length, offset)

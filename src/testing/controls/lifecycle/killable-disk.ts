@@ -51,10 +51,11 @@ export class KillableDisk {
     const get = (target: DiskThreads, name: keyof DiskThreads) => {
       // Leave out grouped appends, so that each append passes the check below.
       if (name === 'groupWriter') return undefined
-      if (typeof target[name] !== 'function') return target[name]
+      const operation = target[name]
+      if (typeof operation !== 'function') return operation
       return (...parameters: unknown[]): Promise<unknown> => {
         if (this.#isKilled && name !== 'close') return Promise.reject(killedError())
-        return this.#track(Reflect.apply(target[name], target, parameters))
+        return this.#track(Reflect.apply(operation, target, parameters))
       }
     }
     return new Proxy(threads, { get })
