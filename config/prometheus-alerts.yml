@@ -146,6 +146,16 @@ groups:
             ottla_log_directory_io_seconds_bucket shows which operations wait. Give the volume more throughput and IOPS, move
             partitions to other disks, or throttle reassignments and consumers of old records.
 
+      - alert: OttlaUncleanablePartitions
+        expr: kafka_log_logcleanermanager_uncleanable_partitions_count > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} cannot compact some partitions in {{ $labels.logDirectory }}, so they grow.
+          description: >-
+            Run "ottla doctor", which names the partitions and the cause. Compaction resumes when the cause is gone.
+
       - alert: OttlaDiskAlmostFull
         expr: ottla_log_directory_free_bytes / ottla_log_directory_capacity_bytes < 0.1
         for: 5m

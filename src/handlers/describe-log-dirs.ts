@@ -6,7 +6,7 @@ import { LogError } from '#storage/log/log-error.js'
 import { entryOf } from '../base/lists.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
 import type { Partition } from '../replication/partition/partition.js'
-import { HEALTH_TAG, summarizeSetAside, TIER_TAG } from '../replication/private-tags.js'
+import { HEALTH_TAG, summarizeSetAside, summarizeUncleanable, TIER_TAG } from '../replication/private-tags.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { clusterHandler } from '../request/handler.js'
 import { pauseUntil } from '../runtime/pause.js'
@@ -35,8 +35,8 @@ interface DescribedPartition {
  * Behaviour: returns the log directories of this broker by absolute path, with all replicas or the requested ones. A
  *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory. On
  *            request, a tagged field says whether a directory is slow or stalled, and another one has the remote size
- *            and the upload lag of each tiered partition that this broker leads (not in Kafka). A third one sums up the
- *            records that were removed from logs but kept on disk for export.
+ *            and the upload lag of each tiered partition that this broker leads (not in Kafka). Others sum up the
+ *            uncleanable logs, and the records that were removed from logs but kept on disk for export.
  * Needs:     DESCRIBE on the cluster.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
  */
@@ -61,9 +61,11 @@ function buildResponse(
   const isWanted = createFilter(request.topics)
   const results = replicas.directories.map(directory => {
     const result = describe(replicas, directory, isWanted, TIER_TAG.isIn(request))
-    if (watches === undefined || !HEALTH_TAG.isIn(request)) return result
+    if (!HEALTH_TAG.isIn(request)) return result
     const handedOver = replicas.cluster?.handOver?.countIn(directory) ?? 0
-    return { ...result, ...HEALTH_TAG.write({ state: watches.stateOf(directory), handedOver }) }
+    const health = watches && HEALTH_TAG.write({ state: watches.stateOf(directory), handedOver })
+    const uncleanable = summarizeUncleanable(replicas.cleaner.uncleanableIn(directory))
+    return { ...result, unknownTaggedFields: [health, uncleanable].flatMap(tag => tag?.unknownTaggedFields ?? []) }
   })
   return { results, ...(HEALTH_TAG.isIn(request) && summarizeSetAside(allDirectories)) }
 }

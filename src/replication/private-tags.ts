@@ -2,6 +2,7 @@
  * Private tagged fields, which give Ottla's CLI replica details that Kafka's responses lack. A broker adds such a field
  * only on request, so other clients never see one.
  */
+import type { UncleanableLog } from '#storage/compaction/cleaner.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { privateTag, type Tagged } from '../base/private-tag.js'
 import { DIRECTORY_STATES, type DirectoryState } from './health/directory-health.js'
@@ -120,4 +121,32 @@ function summarize({ setAside, absolutePath }: LogDirectory, kind: SetAsideSumma
   const names = [...new Set(entries.map(({ topic, partition }) => `${topic}-${partition}`))]
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
   return { directory: absolutePath, kind, bytes, partitionCount: names.length, partitions: names.slice(0, NAMES_MAX) }
+}
+
+/** The logs of one directory that cannot be compacted. */
+export interface UncleanableSummary {
+  readonly partitionCount: number
+  /** The names of the first few partitions. `reason` belongs to the first. */
+  readonly partitions: readonly string[]
+  readonly reason: string
+}
+
+/** DescribeLogDirs: a JSON summary of a directory's uncleanable logs. A request asks for it with HEALTH_TAG. */
+export const UNCLEANABLE_TAG = privateTag<UncleanableSummary>(30_002, {
+  encode: summary => Buffer.from(JSON.stringify(summary)),
+  decode(data) {
+    try {
+      const summary = JSON.parse(data.toString()) as UncleanableSummary
+      return Array.isArray(summary.partitions) && typeof summary.reason === 'string' ? summary : null
+    } catch {
+      return null
+    }
+  },
+})
+
+export function summarizeUncleanable(logs: readonly UncleanableLog[]): Tagged {
+  if (logs.length === 0) return {}
+  const partitions = logs.slice(0, NAMES_MAX).map(({ log }) => `${log.topic}-${log.partition}`)
+  const reason = logs[0]!.reason.slice(0, FAILURE_LENGTH_MAX)
+  return UNCLEANABLE_TAG.write({ partitionCount: logs.length, partitions, reason })
 }

@@ -161,6 +161,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       placement: this.#placement,
       futures: this.futures,
       deletions: this.#deletions,
+      cleaner: this.cleaner,
       cluster: this.cluster,
       configOf: options.configOf,
       onLeadership: (partition, isLeader) => options.onLeadership?.(partition, isLeader),

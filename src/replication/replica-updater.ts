@@ -8,6 +8,7 @@ import type { Clock, Logger } from '../runtime/ports.js'
 import type { ClusterReplication } from './cluster-replication.js'
 import type { DirectoryChooser } from './directory-chooser.js'
 import type { FutureReplicas } from './future-replicas.js'
+import type { BackgroundCleaner } from './housekeeping/background-cleaner.js'
 import type { DelayedDeletions } from './housekeeping/delayed-deletions.js'
 import { Partition, type PartitionHost } from './partition/partition.js'
 import type { PartitionConfig } from './partition/partition-config.js'
@@ -23,6 +24,7 @@ export interface ReplicaUpdaterParts {
   readonly placement: DirectoryChooser
   readonly futures: FutureReplicas
   readonly deletions: DelayedDeletions
+  readonly cleaner: BackgroundCleaner
   readonly cluster: ClusterReplication | null
   /** The current options of a topic. */
   readonly configOf: (topic: string) => PartitionConfig
@@ -211,9 +213,10 @@ export class ReplicaUpdater {
   }
 
   #changeConfigs({ configs }: MetadataDelta, image: MetadataImage): void {
-    const { topics, cluster } = this.#parts
+    const { topics, cluster, cleaner } = this.#parts
     if (configs.some(({ type }) => type === ResourceType.BROKER)) {
       cluster?.fetchers.optionsChanged(image)
+      cleaner.optionsChanged()
       for (const topic of topics.all()) this.#updateConfig(topic)
       return
     }

@@ -2,6 +2,7 @@ import type { RunBatchJob } from '#protocol/records/jobs.js'
 import type { LogDirectory } from '../directory/log-directory.js'
 import { folderName } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
+import type { LogConfig } from '../log/log-config.js'
 import {
   CompactionAbortedError,
   type CompactionPlan,
@@ -10,16 +11,14 @@ import {
   planCompaction,
   UncleanableError,
 } from './compaction.js'
-import { OffsetMap } from './offset-map.js'
+import type { OffsetMap } from './offset-map.js'
 
 export interface LogCleanerOptions {
   readonly directory: LogDirectory
   /** Returns a log's last stable offset. Compaction does not go beyond it. */
   readonly lastStableOffsetOf: (log: PartitionLog) => number
-  /** Bytes of memory for the keys of one round: `log.cleaner.dedupe.buffer.size`. */
-  readonly dedupeBytesMax: number
-  /** `log.cleaner.io.buffer.load.factor` */
-  readonly loadFactor: number
+  /** Creates the map for the keys of one round. */
+  readonly createMap: () => OffsetMap
   /** Throttles compaction and yields to the event loop. See CompactionOptions. */
   readonly pace?: (bytes: number) => Promise<void>
   readonly runJob?: RunBatchJob
@@ -27,6 +26,26 @@ export interface LogCleanerOptions {
 
 /** The cleaner yields to the event loop after it has planned this many logs. */
 const PLANS_PER_SLICE = 200
+/** The pause before an uncleanable log is tried again. It doubles, because each attempt may read the whole log. */
+const RETRY_MS_MIN = 60_000
+const RETRY_MS_MAX = 3_600_000
+
+/** A log whose last compaction has failed because of one of its batches. */
+export interface UncleanableLog {
+  readonly log: PartitionLog
+  readonly reason: string
+  /** The bytes that waited for compaction at the last attempt. */
+  readonly bytes: number
+}
+
+/** A failed compaction. The log is tried again after `pauseMs`, or as soon as one of the other values has changed. */
+interface Failure extends UncleanableLog {
+  readonly failedAtMs: number
+  readonly pauseMs: number
+  readonly config: LogConfig
+  readonly logStartOffset: number
+  readonly truncations: number
+}
 
 /** The result of one round of compaction. */
 export interface CleaningReport {
@@ -35,24 +54,33 @@ export interface CleaningReport {
   readonly result: CompactionResult | null
   /** The reason why this round marked the log as uncleanable, or null. */
   readonly uncleanable: string | null
+  /** The reason why the log was uncleanable before this round, or null. */
+  readonly uncleanableBefore: string | null
 }
 
 /**
  * Compacts one directory's logs, one at a time, highest dirty ratio first. Call `clean` in a loop, and wait
  * `log.cleaner.backoff.ms` whenever it finds nothing to compact.
+ *
+ * A log with a damaged or oversized batch is uncleanable. Kafka skips such a log until the broker restarts. We try it
+ * again, because the cause may go away: an option is raised, the batch is deleted, or the disk reads it correctly.
  */
 export class LogCleaner {
   readonly #options: LogCleanerOptions
-  readonly #uncleanable = new WeakMap<PartitionLog, string>()
+  readonly #failures = new WeakMap<PartitionLog, Failure>()
   #isRunning = false
 
   constructor(options: LogCleanerOptions) {
     this.#options = options
   }
 
-  /** Returns the reason why a log was marked as uncleanable, or null if it can be compacted. */
-  uncleanableReason(log: PartitionLog): string | null {
-    return this.#uncleanable.get(log) ?? null
+  /** Lists the uncleanable logs. A log stays in the list during further attempts. */
+  uncleanableLogs(): UncleanableLog[] {
+    return this.#compactedLogs().flatMap(log => this.#failures.get(log) ?? [])
+  }
+
+  #compactedLogs(): PartitionLog[] {
+    return [...this.#options.directory.logs()].filter(log => log.config.cleanupPolicy.compact && log.segmentCount > 1)
   }
 
   /**
@@ -73,15 +101,18 @@ export class LogCleaner {
   async #choose(nowMs: number): Promise<Choice | null> {
     const { directory, pace } = this.#options
     if (directory.offline !== null) return null
-    const logs = [...directory.logs()].filter(
-      log => log.config.cleanupPolicy.compact && log.segmentCount > 1 && !this.#uncleanable.has(log),
-    )
     let best: Choice | null = null
-    for (const [index, log] of logs.entries()) {
+    for (const [index, log] of this.#compactedLogs().entries()) {
       if (index % PLANS_PER_SLICE === PLANS_PER_SLICE - 1) await pace?.(0)
+      const failure = this.#failures.get(log)
+      if (failure !== undefined && !isRetryDue(failure, nowMs)) continue
       const plan = await this.#plan(log, nowMs)
-      if (plan === null || plan.cleanableBytes === 0) continue
-      const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || plan.isOverdue
+      if (plan === null || plan.cleanableBytes === 0) {
+        this.#failures.delete(log)
+        continue
+      }
+      // Retry an uncleanable log whatever its dirty ratio is, so that it does not stay listed without a cause.
+      const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || plan.isOverdue || failure !== undefined
       if (isWanted && (best === null || plan.dirtyRatio > best.plan.dirtyRatio)) best = { log, plan }
     }
     return best
@@ -105,19 +136,31 @@ export class LogCleaner {
   }
 
   async #cleanOne({ log, plan }: Choice, nowMs: number): Promise<CleaningReport> {
-    const { directory, dedupeBytesMax, loadFactor, pace, runJob } = this.#options
-    const map = new OffsetMap(dedupeBytesMax, loadFactor)
+    const { directory, createMap, pace, runJob } = this.#options
+    const { config, logStartOffset } = log
+    const earlier = this.#failures.get(log)
+    const report = { log, plan, result: null, uncleanable: null, uncleanableBefore: earlier?.reason ?? null }
     try {
-      const result = await compact(log.state, plan, { nowMs, map, pace, runJob })
+      const result = await compact(log.state, plan, { nowMs, map: createMap(), pace, runJob })
+      this.#failures.delete(log)
       if (directory.get(log.topic, log.partition) === log) directory.checkpointCleanerOffset(log, result.endOffset)
-      return { log, plan, result, uncleanable: null }
+      return { ...report, result }
     } catch (error) {
-      if (error instanceof CompactionAbortedError) return { log, plan, result: null, uncleanable: null }
+      if (error instanceof CompactionAbortedError) return report
       if (!(error instanceof UncleanableError)) throw error
-      this.#uncleanable.set(log, error.message)
-      return { log, plan, result: null, uncleanable: error.message }
+      const pauseMs = earlier === undefined ? RETRY_MS_MIN : Math.min(2 * earlier.pauseMs, RETRY_MS_MAX)
+      const { cleanableBytes: bytes, truncations } = plan
+      const reason = error.message
+      this.#failures.set(log, { log, reason, bytes, failedAtMs: nowMs, pauseMs, config, logStartOffset, truncations })
+      return { ...report, uncleanable: reason }
     }
   }
+}
+
+function isRetryDue({ log, failedAtMs, pauseMs, config, logStartOffset, truncations }: Failure, nowMs: number) {
+  if (log.config !== config || log.logStartOffset !== logStartOffset) return true
+  // Use the distance in either direction, because the wall clock may have been set back.
+  return log.state.truncations !== truncations || Math.abs(nowMs - failedAtMs) >= pauseMs
 }
 
 interface Choice {

@@ -4,6 +4,8 @@ const HASH_WORDS = 4
 /** Memory per key: its hash and its offset. */
 const SLOT_BYTES = HASH_WORDS * 4 + 8
 const SLOTS_FIRST = 1024
+/** Some slots must stay empty, because the search for an unknown key ends only at an empty slot. */
+const LOAD_FACTOR_MAX = 0.99
 /** Marks an empty slot. Slots store offset + 1, so that newly allocated, zeroed memory is empty. */
 const EMPTY = 0
 /** How many slots one step of `grow` moves. */
@@ -17,7 +19,7 @@ export class OffsetMap {
   /** The offset up to which all records are in the map; -1 if the map is empty. */
   latestOffset = -1
   readonly #slotsMax: number
-  readonly #loadFactor: number
+  readonly #keysMax: number
   #hashes = new Uint32Array(SLOTS_FIRST * HASH_WORDS)
   #offsets = new Float64Array(SLOTS_FIRST)
   #count = 0
@@ -26,7 +28,8 @@ export class OffsetMap {
   /** `bytesMax` limits the map's memory. `loadFactor` is the fraction of its slots that may be filled. */
   constructor(bytesMax: number, loadFactor: number) {
     this.#slotsMax = Math.max(SLOTS_FIRST, Math.floor(bytesMax / SLOT_BYTES))
-    this.#loadFactor = loadFactor
+    // Hold at least one key, or compaction would repeat the same round for ever.
+    this.#keysMax = Math.max(1, Math.floor(this.#slotsMax * Math.min(loadFactor, LOAD_FACTOR_MAX)))
   }
 
   get count(): number {
@@ -34,7 +37,7 @@ export class OffsetMap {
   }
 
   get isFull(): boolean {
-    return this.#count >= Math.floor(this.#slotsMax * this.#loadFactor)
+    return this.#count >= this.#keysMax
   }
 
   /** Whether the next `put` would resize the map. To avoid that long pause, run the steps of `grow` first. */

@@ -124,6 +124,7 @@ export class ReplicaBroker {
   readonly dispatcher: Dispatcher<unknown>
   /** Topic options that differ from the defaults. Call `publish` after a change. */
   readonly configs = new Map<string, Partial<PartitionConfig>>()
+  readonly #config: ReplicationConfig = { ...TEST_CONFIG }
   readonly topicIds = new Map<string, string>()
   /** They receive metadata after the replicas. */
   readonly subscribers: MetadataSubscriber[] = []
@@ -148,7 +149,7 @@ export class ReplicaBroker {
       turn: this.turn,
       pool,
       budget: this.budget,
-      config: { ...TEST_CONFIG, ...options.config },
+      config: Object.assign(this.#config, options.config),
       configOf: topic => this.#configOf(topic),
       ...(options.verifier === undefined ? {} : { verifier: options.verifier }),
     })
@@ -328,6 +329,17 @@ export class ReplicaBroker {
       type: 'ConfigRecord',
       version: 0,
       value: { resourceType: 2, resourceName: topic, name: 'retention.ms', value: String(Math.random()) },
+    })
+    this.publish()
+  }
+
+  /** Changes dynamic options of the broker. */
+  setBrokerConfig(config: Partial<ReplicationConfig>): void {
+    Object.assign(this.#config, config)
+    this.metadata.replay({
+      type: 'ConfigRecord',
+      version: 0,
+      value: { resourceType: 4, resourceName: '', name: 'log.retention.ms', value: String(Math.random()) },
     })
     this.publish()
   }

@@ -37,7 +37,7 @@ export const logOptions = {
     mode: 'cluster-wide',
     effective: false,
   }),
-  'log.cleaner.io.buffer.load.factor': double(0.9, 'Largest load factor of the key map of compaction.', {
+  'log.cleaner.io.buffer.load.factor': double(0.9, 'Largest load factor of the key map of compaction, up to 0.99.', {
     importance: 'MEDIUM',
     mode: 'cluster-wide',
   }),

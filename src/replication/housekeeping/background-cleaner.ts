@@ -1,5 +1,6 @@
-import { LogCleaner } from '#storage/compaction/cleaner.js'
+import { LogCleaner, type UncleanableLog } from '#storage/compaction/cleaner.js'
 import { CompactionAbortedError } from '#storage/compaction/compaction.js'
+import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log/log-error.js'
@@ -17,6 +18,8 @@ interface DirectoryCleaner {
   readonly directory: LogDirectory
   readonly cleaner: LogCleaner
   timer: Timer | null
+  /** When the current pause of `log.cleaner.backoff.ms` began; null if the cleaner is not pausing. */
+  pausedAt: Millis | null
   /** Resolves when all work queued for this cleaner has finished. */
   idle: Promise<void>
 }
@@ -49,18 +52,27 @@ export class BackgroundCleaner {
       const cleaner = new LogCleaner({
         directory,
         lastStableOffsetOf: log => this.#compactionEndOf(log),
-        dedupeBytesMax: config.cleanerDedupeBytesMax / replicas.directories.length,
-        loadFactor: config.cleanerLoadFactor,
+        createMap: () =>
+          new OffsetMap(config.cleanerDedupeBytesMax / replicas.directories.length, config.cleanerLoadFactor),
         pace: bytes => this.#pace(bytes),
         runJob: replicas.runJob,
       })
-      return { directory, cleaner, timer: null, idle: Promise.resolve() }
+      return { directory, cleaner, timer: null, pausedAt: null, idle: Promise.resolve() }
     })
   }
 
   start(): void {
-    if (this.#config.cleanerEnabled)
-      for (const worker of this.#workers) this.#schedule(worker, this.#config.cleanerBackoffMs)
+    if (this.#config.cleanerEnabled) for (const worker of this.#workers) this.#pause(worker, this.#clock.now())
+  }
+
+  /** Applies a change of `log.cleaner.backoff.ms` to the pauses that have begun. */
+  optionsChanged(): void {
+    for (const worker of this.#workers) if (worker.pausedAt !== null) this.#pause(worker, worker.pausedAt)
+  }
+
+  /** Lists the logs of a directory that cannot be compacted. */
+  uncleanableIn(directory: LogDirectory): UncleanableLog[] {
+    return this.#workers.find(worker => worker.directory === directory)?.cleaner.uncleanableLogs() ?? []
   }
 
   /** Stops the cleaner. A running compaction is aborted at its next step. */
@@ -80,12 +92,19 @@ export class BackgroundCleaner {
     return done
   }
 
-  #schedule(worker: DirectoryCleaner, delayMs: Millis): void {
+  #pause(worker: DirectoryCleaner, since: Millis): void {
+    worker.pausedAt = since
+    this.#schedule(worker, since + this.#config.cleanerBackoffMs)
+  }
+
+  #schedule(worker: DirectoryCleaner, deadline: Millis): void {
     if (this.#isClosed) return
-    worker.timer = this.#clock.at(
-      this.#clock.now() + delayMs,
-      () => void this.#enqueue([worker], () => this.#round(worker)),
-    )
+    worker.timer?.cancel()
+    worker.timer = this.#clock.at(deadline, () => {
+      worker.timer = null
+      worker.pausedAt = null
+      void this.#enqueue([worker], () => this.#round(worker))
+    })
   }
 
   /** Compacts the dirtiest log of a directory, then enforces the retention of all its compacted logs. */
@@ -99,21 +118,22 @@ export class BackgroundCleaner {
       const isExpected = error instanceof LogError || error instanceof CompactionAbortedError
       if (!isExpected) this.#logger.error({ err: error }, 'log cleaning failed')
     }
-    this.#schedule(worker, isCompacted ? 0 : this.#config.cleanerBackoffMs)
+    if (isCompacted) this.#schedule(worker, this.#clock.now())
+    else this.#pause(worker, this.#clock.now())
   }
 
   async #compactDirtiest({ cleaner }: DirectoryCleaner): Promise<boolean> {
     const report = await cleaner.clean(this.#clock.wallTime())
     if (report === null) return false
-    const { log, plan, result, uncleanable } = report
+    const { log, plan, result, uncleanable, uncleanableBefore } = report
     const partition = `${log.topic}-${log.partition}`
-    if (uncleanable !== null) {
-      this.#logger.error(
-        { partition, reason: uncleanable },
-        'marking a log as uncleanable: it is not compacted any more',
-      )
-    } else if (result !== null) this.#logger.debug({ partition, ...plan, ...result }, 'compacted a log')
-    return result !== null
+    if (uncleanable !== null && uncleanable !== uncleanableBefore) {
+      this.#logger.error({ partition, reason: uncleanable }, 'marking a log as uncleanable: it will be tried again')
+    }
+    if (result === null) return false
+    if (uncleanableBefore !== null) this.#logger.info({ partition }, 'an uncleanable log is compacted again')
+    this.#logger.debug({ partition, ...plan, ...result }, 'compacted a log')
+    return true
   }
 
   async #enforceRetention(worker: DirectoryCleaner): Promise<void> {
@@ -121,10 +141,9 @@ export class BackgroundCleaner {
     await inSlices(this.#retentionSteps(worker), { clock: this.#clock, sliceMs: SLICE_MS, isOver })
   }
 
-  *#retentionSteps({ directory, cleaner }: DirectoryCleaner): Generator<void, void, void> {
+  *#retentionSteps({ directory }: DirectoryCleaner): Generator<void, void, void> {
     for (const partition of this.#replicas.onlinePartitions()) {
       if (partition.directory !== directory || !partition.config.cleanupPolicy.compact) continue
-      if (cleaner.uncleanableReason(partition.log) !== null) continue
       this.#replicas.retention.enforce(partition)
       yield
     }

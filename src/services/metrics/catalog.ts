@@ -65,6 +65,11 @@ export const METRICS = {
   kafka_log_log_logendoffset: metric('Next offset of a replica.', 'topic', 'partition'),
   kafka_log_log_numlogsegments: metric('Local segments of a replica.', 'topic', 'partition'),
   kafka_log_logmanager_offlinelogdirectorycount: metric('Failed log directories.'),
+  kafka_log_logcleanermanager_uncleanable_partitions_count: metric('Replicas whose compaction fails.', 'logDirectory'),
+  kafka_log_logcleanermanager_uncleanable_bytes: metric(
+    'Bytes that those replicas had left to compact at the last attempt.',
+    'logDirectory',
+  ),
   ottla_log_directory_capacity_bytes: metric('Size of the file system.', 'directory'),
   ottla_log_directory_free_bytes: metric('Usable space on the file system.', 'directory'),
   ottla_log_directory_state: metric('0 healthy, 1 slow, 2 stalled.', 'directory'),

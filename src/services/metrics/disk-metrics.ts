@@ -1,5 +1,7 @@
+import type { UncleanableLog } from '#storage/compaction/cleaner.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { setAsideKinds } from '#storage/set-aside/entry.js'
+import { sum } from '../../base/lists.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import { DIRECTORY_STATES } from '../../replication/health/directory-health.js'
 import { IO_BUCKETS_MS, type IoTimes } from '../../replication/health/directory-watch.js'
@@ -15,6 +17,7 @@ export function reportDisks(parts: NodeParts, report: ReportSeries): void {
     const label = toLabel(directory.absolutePath)
     reportSpace(parts, directory, label, report)
     reportSetAside(directory, label, report)
+    reportUncleanable(broker?.replicas.cleaner.uncleanableIn(directory) ?? [], label, report)
     const watch = watches.of(directory)
     const { operations, bytes } = directory.io.load
     const handedOver = broker?.replicas.cluster?.handOver?.countIn(directory) ?? 0
@@ -46,6 +49,11 @@ function reportSetAside({ setAside: { entries } }: LogDirectory, label: string, 
     const bytes = entries.reduce((sum, entry) => sum + (entry.kind === kind ? entry.bytes : 0), 0)
     report('ottla_set_aside_bytes', bytes, label, kind)
   }
+}
+
+function reportUncleanable(logs: readonly UncleanableLog[], label: string, report: ReportSeries): void {
+  report('kafka_log_logcleanermanager_uncleanable_partitions_count', logs.length, label)
+  report('kafka_log_logcleanermanager_uncleanable_bytes', sum(logs.map(({ bytes }) => bytes)), label)
 }
 
 function reportTimes({ counts, sumMs }: IoTimes, labels: readonly string[], report: ReportSeries): void {

@@ -1,7 +1,13 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
 import { shellWord } from '../../kafka-client/failure.js'
-import { HEALTH_TAG, type ReportedHealth, SET_ASIDE_TAG } from '../../replication/private-tags.js'
+import {
+  HEALTH_TAG,
+  type ReportedHealth,
+  SET_ASIDE_TAG,
+  UNCLEANABLE_TAG,
+  type UncleanableSummary,
+} from '../../replication/private-tags.js'
 import { counted } from '../../runtime/text.js'
 import { CheckSkipped, type Finding, newError, newWarning } from './finding.js'
 
@@ -37,6 +43,8 @@ export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse)
     }
     const health = HEALTH_TAG.read(result)
     if (health !== null) yield* healthFindings(subject, health, drain)
+    const uncleanable = UNCLEANABLE_TAG.read(result)
+    if (uncleanable !== null) yield uncleanableFinding(nodeId, uncleanable)
   }
   yield* setAsideFindings(nodeId, response)
 }
@@ -57,10 +65,25 @@ function* healthFindings(subject: string, { state, handedOver }: ReportedHealth,
   }
 }
 
+function uncleanableFinding(nodeId: number, { partitionCount, partitions, reason }: UncleanableSummary): Finding {
+  return newWarning('uncleanable', {
+    problem:
+      `Broker ${nodeId} cannot compact ${listPartitions(partitions, partitionCount)} and keeps superseded records. ` +
+      `It says of ${partitions[0]}: ${reason.replace(/\.$/, '')}.`,
+    fix:
+      'If a record is too large, raise max.decompressed.message.bytes of its topic. If a batch is damaged, check the ' +
+      'disk and replace that replica (docs/operate/disks.md#uncleanable-partitions). Compaction resumes by itself.',
+  })
+}
+
+/** Lists the first few of `count` partitions. */
+function listPartitions(names: readonly string[], count: number): string {
+  return `${names.join(', ')}${count > names.length ? ` and ${count - names.length} more` : ''}`
+}
+
 export function* setAsideFindings(nodeId: number, response: DescribeLogDirsResponse): Generator<Finding> {
   for (const { directory, kind, bytes, partitionCount, partitions } of SET_ASIDE_TAG.read(response) ?? []) {
-    const more = partitionCount - partitions.length
-    const what = `${partitions.join(', ')}${more > 0 ? ` and ${more} more` : ''} (${bytes} bytes)`
+    const what = `${listPartitions(partitions, partitionCount)} (${bytes} bytes)`
     // This command must run on the broker's machine, so it goes into the text and not into `commands`.
     const look = `On the machine of that broker, run \`ottla set-aside list ${shellWord(directory)}\`.`
     const fix = `${look} Export what you need, and then delete it there (docs/operate/set-aside.md).`

@@ -38,6 +38,7 @@ export const FINDING_IDS = [
   'disk-full',
   'disk-stalled',
   'disk-slow',
+  'uncleanable',
   'records-set-aside',
   'stray-logs',
   'store-missing',

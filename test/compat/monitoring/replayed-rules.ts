@@ -46,6 +46,16 @@ const STORIES: readonly Story[] = [
     fires: { '5m': false, '15m': true, '85m': false },
   },
   {
+    name: 'a compaction fails once, and later for half an hour',
+    alert: 'OttlaUncleanablePartitions',
+    interval: '1m',
+    series: {
+      'kafka_log_logcleanermanager_uncleanable_partitions_count{job="ottla",instance="a",logDirectory="/data"}':
+        '1x2 0x10 1x30 0x10',
+    },
+    fires: { '2m': false, '20m': false, '35m': true, '50m': false },
+  },
+  {
     name: 'uploads stop for half an hour',
     alert: 'OttlaUploadBehind',
     interval: '1m',

@@ -270,8 +270,7 @@ test('the cleaner takes the dirtiest log first and remembers how far it came', a
   const cleaner = new LogCleaner({
     directory,
     lastStableOffsetOf: one => one.lastStableOffset(one.logEndOffset),
-    dedupeBytesMax: 1 << 20,
-    loadFactor: 0.9,
+    createMap: () => new OffsetMap(1 << 20, 0.9),
   })
   assert.equal((await cleaner.clean(startMs))?.log, log)
   assert.equal((await cleaner.clean(startMs))?.log, other)
@@ -325,8 +324,7 @@ test('a round does not go on with what it knows of records that were cut off mea
   const cleaner = new LogCleaner({
     directory,
     lastStableOffsetOf: one => one.lastStableOffset(one.logEndOffset),
-    dedupeBytesMax: 1 << 20,
-    loadFactor: 0.9,
+    createMap: () => new OffsetMap(1 << 20, 0.9),
     pace: async () => {
       // The map is made, and the first segment is gone through.
       if (++calls !== 5) return
@@ -360,8 +358,7 @@ test('what comes in the place of records that were cut off is compacted, too', a
     const cleaner = new LogCleaner({
       directory,
       lastStableOffsetOf: one => one.lastStableOffset(one.logEndOffset),
-      dedupeBytesMax: 1 << 20,
-      loadFactor: 0.9,
+      createMap: () => new OffsetMap(1 << 20, 0.9),
     })
     for (let index = 0; index < 8; index++) put(log, [`key ${index}=1`])
     log.roll(startMs)
@@ -575,4 +572,13 @@ test('a plan from before a truncation is not carried out', async () => {
   await assert.rejects(compact(log.state, plan, { nowMs: startMs, map: new OffsetMap(1000, 0.9) }), {
     name: 'CompactionAbortedError',
   })
+})
+
+test('any load factor leaves the key map room for one key, and a free slot that ends each search', () => {
+  const keysOf = (loadFactor: number): number => {
+    const map = new OffsetMap(1, loadFactor)
+    while (!map.isFull && map.count < 1024) map.put(Buffer.from(`${map.count}`), map.count)
+    return map.count
+  }
+  assert.deepEqual([-1, 0, 0.5, 1, 7].map(keysOf), [1, 1, 512, 1013, 1013])
 })

@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { batchPositions, lastOffset, recordsCount } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
+import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
+import { HEALTH_TAG } from '#src/replication/private-tags.js'
+import type { ReplicationConfig } from '#src/replication/replication-config.js'
+import { diskFindings } from '#src/tools/doctor/disks.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../../support/disks/stalling-disk.js'
-import { produceTo, type ReplicaSetting, replicaSetting } from '../../handlers/replica-support.js'
+import { logDirsOf, produceTo, type ReplicaSetting, replicaSetting } from '../../handlers/replica-support.js'
 
 function keyed(key: string, value: string): Buffer {
   return Buffer.from(
@@ -103,4 +108,116 @@ test('after a restart, a queued directory is compacted without a read on the eve
   await setting.clock.advance(16_000)
   assert.deepEqual(stalling.blockingReads, [])
   assert.equal(recordsOf(setting, 't'), 3 + 6)
+})
+
+const MINUTE_MS = 60_000
+
+/** Produces 60 records with three keys to the compacted topic 't', and damages the first batch. */
+async function damaged(config: Partial<PartitionConfig> = {}) {
+  const setting = await replicaSetting()
+  const { broker, client, clock, disk } = setting
+  broker.createTopic('t', 1, { config: { ...COMPACTED, ...config } })
+  for (let i = 0; i < 60; i++) produceTo(client, keyed(`key ${i % 3}`, `value ${i}`))
+  const { log } = broker.replicas.partitionOf('t', 0)
+  const file = disk.open(`${log.directoryPath}/00000000000000000000.log`)
+  const flip = () => file.writeAt(70, Buffer.of(file.read(70, 1)[0]! ^ 1))
+  flip()
+  broker.replicas.cleaner.start()
+  await clock.advance(20_000)
+  assert.equal(recordsOf(setting, 't'), 60)
+  return { ...setting, log, flip }
+}
+
+test('compaction resumes when the option that made a log uncleanable is raised', async () => {
+  const setting = await replicaSetting()
+  const { broker, client, clock } = setting
+  broker.createTopic('t', 1, { config: COMPACTED })
+  const records = [{ timestamp: 1_700_000_000_000, key: Buffer.from('key'), value: Buffer.alloc(500) }]
+  for (let i = 0; i < 60; i++) produceTo(client, buildBatch({ records, compression: 'gzip' }))
+  broker.setConfig('t', { ...COMPACTED, maxDecompressedMessageBytes: 100 })
+  broker.replicas.startHousekeeping()
+  await clock.advance(20_000)
+  assert.equal(recordsOf(setting, 't'), 60)
+  broker.setConfig('t', COMPACTED)
+  await clock.advance(15_000)
+  assert.ok(recordsOf(setting, 't') < 25)
+})
+
+test('an uncleanable log is tried again ever less often, and is compacted once it reads intact', async () => {
+  const setting = await damaged()
+  const { clock, log, logger, flip } = setting
+  const { file } = log.state.segments[0]!
+  const read = file.readIntoAsync.bind(file)
+  let attempts = 0
+  file.readIntoAsync = (...range) => {
+    attempts++
+    return read(...range)
+  }
+  await clock.advance(70 * MINUTE_MS)
+  assert.equal(attempts, 6)
+  assert.equal(logger.lines.filter(({ level }) => level === 'error').length, 1)
+  flip()
+  await clock.advance(61 * MINUTE_MS)
+  assert.ok(recordsOf(setting, 't') < 25)
+})
+
+test('retention goes on in an uncleanable log, and compaction resumes when it has deleted the damage', async () => {
+  const config = { cleanupPolicy: { delete: true, compact: true }, retentionMs: -1, retentionBytes: 5000 }
+  const setting = await damaged(config)
+  const { client, clock, log } = setting
+  assert.equal(log.logStartOffset, 0)
+  for (let i = 0; i < 30; i++) produceTo(client, keyed(`key ${i % 3}`, `value ${i}`))
+  await clock.advance(30_000)
+  assert.ok(log.logStartOffset > 0)
+  assert.ok(recordsOf(setting, 't') < 25)
+})
+
+test('the doctor names an uncleanable log until it is no longer compacted', async () => {
+  const { broker, client, log } = await damaged()
+  const findings = () => [...diskFindings(1, client.ask(DescribeLogDirs, 4, { topics: [], ...HEALTH_TAG.request }))]
+  const [finding] = findings()
+  assert.equal(finding?.id, 'uncleanable')
+  assert.match(finding.problem, /cannot compact t-0 .*checksum/)
+  const [{ bytes } = assert.fail()] = broker.replicas.cleaner.uncleanableIn(broker.directories[0]!)
+  assert.equal(bytes, log.size - log.state.active.size)
+  assert.equal(logDirsOf(client)[0]!.unknownTaggedFields, undefined)
+  broker.setConfig('t', {})
+  assert.deepEqual(findings(), [])
+})
+
+/** Runs a node whose cleaner options are changed after its start. Returns how many rounds compact 1500 keys. */
+async function roundsAfter(change: Partial<ReplicationConfig>): Promise<number> {
+  const { broker, client, clock, logger } = await replicaSetting()
+  broker.createTopic('t', 1, { config: { ...COMPACTED, segmentBytes: 1_000_000, minCleanableDirtyRatio: 0 } })
+  broker.replicas.startHousekeeping()
+  broker.setBrokerConfig(change)
+  const records = Array.from({ length: 1500 }, (_, i) => ({
+    timestamp: 1_700_000_000_000,
+    key: Buffer.from(`${i}`),
+    value: Buffer.alloc(1),
+  }))
+  produceTo(client, buildBatch({ records }))
+  broker.replicas.partitionOf('t', 0).log.roll(clock.wallTime())
+  await clock.advance(20_000)
+  return logger.lines.filter(({ message }) => message === 'compacted a log').length
+}
+
+test('the size and the load factor of the key map change without a restart', async () => {
+  assert.equal(await roundsAfter({}), 1)
+  assert.equal(await roundsAfter({ cleanerDedupeBytesMax: 1 }), 2)
+  assert.equal(await roundsAfter({ cleanerDedupeBytesMax: 1, cleanerLoadFactor: 0.5 }), 3)
+})
+
+test('a shorter log.cleaner.backoff.ms ends the current pause', async () => {
+  const setting = await replicaSetting({ config: { cleanerBackoffMs: 24 * 60 * MINUTE_MS } })
+  const { broker, client, clock } = setting
+  broker.createTopic('t', 1, { config: COMPACTED })
+  broker.replicas.startHousekeeping()
+  for (let i = 0; i < 60; i++) produceTo(client, keyed('key', `value ${i}`))
+  await clock.advance(5000)
+  broker.setBrokerConfig({ cleanerBackoffMs: 6000 })
+  await clock.advance(999)
+  assert.equal(recordsOf(setting, 't'), 60)
+  await clock.advance(100)
+  assert.ok(recordsOf(setting, 't') < 25)
 })
