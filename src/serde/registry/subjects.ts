@@ -66,9 +66,9 @@ export async function readLevel(registry: RegistryAccess, subject: string | null
     return config?.compatibilityLevel ?? null
   }
   const path = configPath(subject)
-  const own = await levelAt(path)
-  if (own !== null || subject === null) return { level: own, isInherited: false }
-  return { level: await levelAt(`${path}?defaultToGlobal=true`), isInherited: true }
+  const own = subject === null ? null : await levelAt(path)
+  if (own !== null) return { level: own, isInherited: false }
+  return { level: await levelAt(`${path}?defaultToGlobal=true`), isInherited: subject !== null }
 }
 
 export function configPath(subject: string | null): string {

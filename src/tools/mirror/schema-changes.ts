@@ -5,9 +5,10 @@
  * is often made read-only for a move, and the target must be writable afterwards.
  */
 import { unique } from '../../base/lists.js'
+import { withFormerContent } from '../../serde/registry/state/content.js'
 import type { RegistryState } from '../../serde/registry/state/registry-state.js'
 import type { SchemaVersion } from '../../serde/registry/state/subject.js'
-import { contextOf, qualify } from '../../serde/registry/state/subject-name.js'
+import { contextOf, GLOBAL_SCOPE, qualify } from '../../serde/registry/state/subject-name.js'
 import { encodeRecord } from '../../serde/registry/stored/encode.js'
 import type { RegistryRecord } from '../../serde/registry/stored/records.js'
 import {
@@ -26,8 +27,17 @@ interface SchemaChanges {
 /** Whether the mirror has written the target's entry with the key of this record. */
 type IsMirrored = (record: RegistryRecord) => boolean
 
-export function planSchemaChanges(source: RegistryState, target: RegistryState, isMirrored: IsMirrored): SchemaChanges {
+/** `isFromTopic` is false if `source` comes from a REST API, which does not show the records of unknown types. */
+export function planSchemaChanges(
+  source: RegistryState,
+  target: RegistryState,
+  isMirrored: IsMirrored,
+  isFromTopic = true,
+): SchemaChanges {
   const mirrored = listVersionsIn(target, null).filter(version => isMirrored(toSchemaRecord(version)))
+  // Complete these copies first, because they would count as other schemas. The writer then asks for another plan.
+  const completions = mirrored.flatMap(present => planCompletion(source, present))
+  if (completions.length > 0) return { records: completions, problems: [] }
   // A source that has lost its schemas counts ids from the start again. What it lacks then was not deleted by a user.
   const isKnown = (one: SchemaVersion) =>
     source.idMax(contextOf(one.subject)) >= one.id && !givesIdToAnother(source, one)
@@ -44,17 +54,39 @@ export function planSchemaChanges(source: RegistryState, target: RegistryState, 
     return id > target.idMax(context) ? [{ type: 'USED_ID', subject: qualify('', context), id }] : []
   })
   const settings = planSettings(source, target, isMirrored)
+  const unknown = isFromTopic ? planUnknownRecords(source, target, isMirrored) : []
   return {
-    records: [...reservations, ...deletions, ...merge.records, ...settings.records],
+    records: [...reservations, ...deletions, ...merge.records, ...settings.records, ...unknown],
     problems: [...merge.conflicts.values(), ...settings.problems],
   }
+}
+
+/** Copies a version again if a mirror of Ottla 0.10.0 has dropped some of its fields, such as encoding rules. */
+function planCompletion(source: RegistryState, present: SchemaVersion): RegistryRecord[] {
+  const original = source.version(present.subject, present.version)
+  if (original?.id !== present.id) return []
+  const textOf = (version: SchemaVersion) => String(encodeRecord(toSchemaRecord({ ...version, deleted: false })).value)
+  const formerText = textOf(withFormerContent(original))
+  return formerText !== textOf(original) && formerText === textOf(present) ? [toSchemaRecord(original)] : []
+}
+
+/** Follows the records of unknown types. One about a subject is copied only if the target shares its history. */
+function planUnknownRecords(source: RegistryState, target: RegistryState, isMirrored: IsMirrored): RegistryRecord[] {
+  const isSourceLost = source.subjectNames().length === 0 && source.unknownRecords.size === 0
+  return unique([...source.unknownRecords.keys(), ...target.unknownRecords.keys()]).flatMap(key => {
+    const [wanted, present] = [source.unknownRecords.get(key), target.unknownRecords.get(key)]
+    if (present === undefined)
+      return target.versionsOf(wanted!.subject ?? '').every(one => isFromSource(one, source, isMirrored))
+        ? [wanted!]
+        : []
+    if (wanted?.value === present.value || !isMirrored(present) || isSourceLost) return []
+    return [wanted ?? { ...present, value: null }]
+  })
 }
 
 /** Follows the settings of subjects, contexts and the registry, unless they would apply to the target's own schemas. */
 function planSettings(source: RegistryState, target: RegistryState, isMirrored: IsMirrored): SchemaChanges {
   const changes: SchemaChanges = { records: [], problems: [] }
-  const isFromSource = (one: SchemaVersion) =>
-    isSameSchema(one, source.version(one.subject, one.version)) || isMirrored(toSchemaRecord(one))
   for (const subject of unique([...source.configs.keys(), ...target.configs.keys()])) {
     // An empty subject stands for the default context, but would be stored as the whole registry.
     const wanted = {
@@ -64,15 +96,19 @@ function planSettings(source: RegistryState, target: RegistryState, isMirrored: 
     } as const
     const present = { ...wanted, value: target.configs.get(subject) ?? null }
     if (String(encodeRecord(wanted).value) === String(encodeRecord(present).value)) continue
+    const versions = listVersionsIn(target, subject === GLOBAL_SCOPE ? null : subject)
     if (isMirrored(present)) {
-      const versions = listVersionsIn(target, subject)
       const isSourceLost = versions.length > 0 && versions.every(one => one.id > source.idMax(contextOf(one.subject)))
       if (wanted.value !== null || !isSourceLost) changes.records.push(wanted)
-    } else if (wanted.value !== null && listVersionsIn(target, subject).every(isFromSource)) {
+    } else if (wanted.value !== null && versions.every(one => isFromSource(one, source, isMirrored))) {
       const scope = subject === null ? 'the schema registry' : `subject '${subject}'`
       if (present.value === null) changes.records.push(wanted)
       else changes.problems.push(`The target has its own settings for ${scope}. Delete them, or make them equal.`)
     }
   }
   return changes
+}
+
+function isFromSource(present: SchemaVersion, source: RegistryState, isMirrored: IsMirrored): boolean {
+  return isSameSchema(present, source.version(present.subject, present.version)) || isMirrored(toSchemaRecord(present))
 }

@@ -4,6 +4,7 @@ import type { Client } from '../../kafka-client/client.js'
 import { fallback } from '../../kafka-client/failure.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { RegistryState } from '../../serde/registry/state/registry-state.js'
+import type { RegistryRecord } from '../../serde/registry/stored/records.js'
 import { SchemasReader } from '../transfer/schemas-reader.js'
 import { openSchemasWriter, type SchemasWriter } from '../transfer/schemas-writer.js'
 import { explainRefusal, limitProblems } from './refusals.js'
@@ -106,7 +107,8 @@ export class SchemaFollower {
     const { reader } = this.#writer
     await this.#writer.write(() => {
       if (reader.revision === this.#settledRevision) return []
-      const changes = planSchemaChanges(state, reader.log.state, record => reader.findOrigin(record) === this.#origin)
+      const isMirrored = (record: RegistryRecord) => reader.findOrigin(record) === this.#origin
+      const changes = planSchemaChanges(state, reader.log.state, isMirrored, state === this.#reader.log.state)
       this.#problems = limitProblems(changes.problems, 'schemas')
       if (changes.records.length === 0) this.#settledRevision = reader.revision
       return changes.records

@@ -7,7 +7,7 @@ import { sum } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { ID_HEADERS, readSchemaId, type SchemaId } from '../../serde/framing.js'
 import { bufferOf } from '../../serde/plain.js'
-import { guidOfDigest } from '../../serde/registry/state/content.js'
+import { formerDigestOf, guidOfDigest } from '../../serde/registry/state/content.js'
 import { decodeRecord } from '../../serde/registry/stored/decode.js'
 import type { RegistryRecord } from '../../serde/registry/stored/records.js'
 import { isDamage } from '../backup/format/document.js'
@@ -36,7 +36,11 @@ export async function planNamedSchemas(
     const ids = new Set(wanted.filter(id => typeof id === 'number'))
     return planSchemas(job.client, saved, { ids, guids: new Set(wanted.filter(id => typeof id === 'string')), topics })
   }
-  const known = listVersionsIn(replayRecords(saved), null).flatMap(({ id, digest }) => [id, guidOfDigest(digest)])
+  const known = listVersionsIn(replayRecords(saved), null).flatMap(version => [
+    version.id,
+    guidOfDigest(version.digest),
+    guidOfDigest(formerDigestOf(version) ?? version.digest),
+  ])
   // Usually the cluster still has all schemas. The records are read only if they can make a difference.
   const [least, most] = [await plan([]), await plan(known)]
   const isSame = least.additions.length === most.additions.length && least.conflicts.length === most.conflicts.length

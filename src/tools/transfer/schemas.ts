@@ -2,7 +2,7 @@
 import { groupBy } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
-import { digestOfGuid } from '../../serde/registry/state/content.js'
+import { digestOfGuid, formerDigestOf } from '../../serde/registry/state/content.js'
 import type { RegistryState } from '../../serde/registry/state/registry-state.js'
 import type { SchemaVersion } from '../../serde/registry/state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, qualify, splitSubject } from '../../serde/registry/state/subject-name.js'
@@ -46,15 +46,25 @@ export async function planSchemas(
   const plan = () => {
     const { state } = writer.reader.log
     const merge = mergeSchemas(source, [...ofTopics, ...named], state)
+    const restored = new Set(merge.additions.map(({ subject }) => subject))
     // Only a new subject gets its saved settings. They come first, because afterwards the subject is no longer new.
-    const settings = [...new Set(merge.additions.map(({ subject }) => subject))].flatMap(subject => {
+    const settings = [...restored].flatMap(subject => {
       const value = source.configs.get(subjects.get(subject) ?? subject)
       const isNew = !state.hasSubject(subject, true) && !state.configs.has(subject)
       return value && isNew ? [{ type: 'CONFIG', subject, value } as const] : []
     })
+    // A record of an unknown type cannot be adapted to another name, so only a subject that keeps its name gets it.
+    const unknown = [...source.unknownRecords.values()].filter(({ key, subject }) => {
+      if (subject === null || !restored.has(subject) || state.unknownRecords.has(key)) return false
+      return (subjects.get(subject) ?? subject) === subject
+    })
     // Records can be read if the target has their schema under another subject or version.
     const conflicts = [...merge.conflicts].flatMap(([version, text]) => (servesSchema(state, version) ? [] : text))
-    return { records: [...settings, ...merge.records], additions: merge.additions.map(describeVersion), conflicts }
+    return {
+      records: [...settings, ...unknown, ...merge.records],
+      additions: merge.additions.map(describeVersion),
+      conflicts,
+    }
   }
   await writer.reader.read()
   const { additions, conflicts } = plan()
@@ -82,12 +92,17 @@ function findTopicSubjects(source: RegistryState, { topics }: WantedSchemas): Ma
 /** Finds versions for the ids and GUIDs that the topics' own subjects lack. */
 function findNamedVersions(source: RegistryState, wanted: WantedSchemas, ofTopics: readonly SchemaVersion[]) {
   const all = listVersionsIn(source, null)
-  const find = (field: 'id' | 'digest', keys: readonly (number | string)[]) => {
-    const covered = new Set(ofTopics.map(version => version[field]))
-    const candidates = groupBy(all, version => version[field])
+  const find = (keyOf: (version: SchemaVersion) => number | string, keys: readonly (number | string)[]) => {
+    const covered = new Set(ofTopics.map(keyOf))
+    const candidates = groupBy(all, keyOf)
     return keys.flatMap(key => (covered.has(key) ? [] : chooseVersions(candidates.get(key) ?? [])))
   }
-  return [...find('id', [...wanted.ids]), ...find('digest', [...wanted.guids].map(digestOfGuid))]
+  const digests = [...wanted.guids].map(digestOfGuid)
+  return [
+    ...find(({ id }) => id, [...wanted.ids]),
+    ...find(({ digest }) => digest, digests),
+    ...find(version => formerDigestOf(version) ?? -1, digests),
+  ]
 }
 
 /**

@@ -2,12 +2,28 @@
 
 import { createHash } from 'node:crypto'
 import { formatUuid } from '../../formats/values.js'
-import type { DataRule, Metadata, RuleSet, SchemaValue } from '../stored/records.js'
+import { type DataRule, type Metadata, RULE_LISTS, type RuleSet, type SchemaValue } from '../stored/records.js'
+import { isEmptyList, unknownFieldsOf } from '../stored/unknown-fields.js'
 import type { SchemaReference } from '../types.js'
 
 export type SchemaContent = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
 
-/** Hashes a schema's content to its GUID, as a 16-byte binary string. Collisions are possible. */
+const METADATA_FIELDS = ['tags', 'properties', 'sensitive']
+const RULE_FIELDS = [
+  'name',
+  'doc',
+  'kind',
+  'mode',
+  'type',
+  'tags',
+  'params',
+  'expr',
+  'onSuccess',
+  'onFailure',
+  'disabled',
+]
+
+/** Hashes a schema's content to its GUID, as a 16-byte binary string. It omits unknown fields, and may collide. */
 export function hashContent({ schema, references, metadata, ruleSet }: SchemaContent): string {
   const hash = createHash('md5').update(schema)
   for (const { name, subject, version } of references) {
@@ -16,6 +32,30 @@ export function hashContent({ schema, references, metadata, ruleSet }: SchemaCon
   if (metadata) hash.update(`\x01${metadataParts(metadata).flat(3).join('')}`)
   if (ruleSet) hash.update(`\x01${ruleSetParts(ruleSet).flat(4).join('')}`)
   return hash.digest('binary')
+}
+
+/**
+ * Returns the content as Ottla 0.10.0 read it: without encoding rules, `enableAt` and unknown fields. Records may name
+ * the GUID of that content, and mirrors of that release have copied it.
+ */
+export function withFormerContent<T extends SchemaContent>(content: T): T {
+  const only = <V extends object>(value: V, names: readonly string[]) =>
+    Object.fromEntries(Object.entries(value).filter(([name]) => names.includes(name))) as V
+  const rules = (list: readonly DataRule[] | undefined) => list?.map(rule => only(rule, RULE_FIELDS))
+  const { references, metadata, ruleSet } = content
+  return {
+    ...content,
+    references: references.map(({ name, subject, version }) => ({ name, subject, version })),
+    metadata: metadata && only(metadata, METADATA_FIELDS),
+    ruleSet: ruleSet && { migrationRules: rules(ruleSet.migrationRules), domainRules: rules(ruleSet.domainRules) },
+    unknownFields: undefined,
+  }
+}
+
+/** Returns the digest that Ottla 0.10.0 computed for a schema, or undefined if it is the same as today. */
+export function formerDigestOf(value: SchemaValue): string | undefined {
+  const differs = !value.md5 && Boolean(value.ruleSet?.encodingRules?.length || value.ruleSet?.enableAt)
+  return differs ? hashContent(withFormerContent(value)) : undefined
 }
 
 export function guidOfDigest(digest: string): string {
@@ -47,11 +87,23 @@ export function referenceKey({ name, subject, version }: SchemaReference): strin
 }
 
 export function isSameMetadata(a: Metadata | undefined, b: Metadata | undefined): boolean {
-  return JSON.stringify(a && metadataParts(a)) === JSON.stringify(b && metadataParts(b))
+  const keyOf = (metadata: Metadata) =>
+    JSON.stringify([metadataParts(metadata), unknownParts(metadata, METADATA_FIELDS)])
+  return (a && keyOf(a)) === (b && keyOf(b))
 }
 
 export function isSameRuleSet(a: RuleSet | undefined, b: RuleSet | undefined): boolean {
-  return JSON.stringify(a && ruleSetParts(a)) === JSON.stringify(b && ruleSetParts(b))
+  const keyOf = (ruleSet: RuleSet) =>
+    JSON.stringify([
+      ruleSetParts(ruleSet),
+      unknownParts(ruleSet, [...RULE_LISTS, 'enableAt']),
+      allRules(ruleSet).map(rule => unknownParts(rule, RULE_FIELDS)),
+    ])
+  return (a && keyOf(a)) === (b && keyOf(b))
+}
+
+export function allRules(ruleSet: RuleSet | undefined): DataRule[] {
+  return RULE_LISTS.flatMap(list => ruleSet?.[list] ?? [])
 }
 
 export function sortedEntries<T>(map: Readonly<Record<string, T>> = {}): [string, T][] {
@@ -67,8 +119,12 @@ function metadataParts({ tags, properties, sensitive }: Metadata): unknown[] {
   return [tagParts, sortedEntries(properties), sortedSet(sensitive)]
 }
 
-function ruleSetParts({ migrationRules = [], domainRules = [] }: RuleSet): unknown[] {
-  return [migrationRules.map(ruleParts), domainRules.map(ruleParts)]
+function ruleSetParts(ruleSet: RuleSet): unknown[] {
+  return [...RULE_LISTS.map(list => ruleSet[list]?.map(ruleParts) ?? []), ruleSet.enableAt ?? '']
+}
+
+function unknownParts(object: object, known: readonly string[]): unknown[] {
+  return sortedEntries(unknownFieldsOf(object, known)).filter(([, value]) => !isEmptyList(value))
 }
 
 function ruleParts(rule: DataRule): unknown[] {

@@ -1,7 +1,7 @@
 import { entryOf } from '../../../base/lists.js'
-import type { ConfigValue, RegistryMode, RegistryRecord, SchemaRecord } from '../stored/records.js'
+import type { ConfigValue, RegistryMode, RegistryRecord, SchemaRecord, UnknownRecord } from '../stored/records.js'
 import type { SchemaReference } from '../types.js'
-import { hashContent, isSameContent, type SchemaContent } from './content.js'
+import { formerDigestOf, hashContent, isSameContent, type SchemaContent } from './content.js'
 import { MultiMap } from './multi-map.js'
 import { LATEST, type SchemaVersion, Subject } from './subject.js'
 import { contextOf, DEFAULT_CONTEXT, qualify, splitSubject } from './subject-name.js'
@@ -15,6 +15,7 @@ interface ContextIndex {
   idMax: number
   readonly byId: MultiMap<number, SchemaVersion>
   readonly byDigest: MultiMap<string, SchemaVersion>
+  readonly byFormerDigest: MultiMap<string, SchemaVersion>
 }
 
 /**
@@ -28,6 +29,7 @@ export class RegistryState {
   readonly #referrers = new MultiMap<string, SchemaVersion>()
   readonly #configs = new Map<string | null, ConfigValue>()
   readonly #modes = new Map<string | null, RegistryMode>()
+  readonly #unknownRecords = new Map<string, UnknownRecord>()
   readonly #contexts = new Set([DEFAULT_CONTEXT])
   #sortedContexts: readonly string[] | null = null
   #sortedSubjects: { readonly names: readonly string[]; readonly changed: Set<string> } | null = null
@@ -54,6 +56,10 @@ export class RegistryState {
         if (record.exists) this.#contexts.add(record.context)
         else if (record.context !== DEFAULT_CONTEXT) this.#contexts.delete(record.context)
         this.#sortedContexts = null
+        return
+      case 'UNKNOWN':
+        if (record.value === null) this.#unknownRecords.delete(record.key)
+        else this.#unknownRecords.set(record.key, record)
         return
       case 'USED_ID':
         this.#useId(record.subject, record.id)
@@ -129,6 +135,11 @@ export class RegistryState {
     return this.#indexes.get(context)?.byDigest.get(digest) ?? []
   }
 
+  /** Returns the versions to which Ottla 0.10.0 gave this digest, and which have another one now. */
+  versionsWithFormerDigest(digest: string, context: string): Iterable<SchemaVersion> {
+    return this.#indexes.get(context)?.byFormerDigest.get(digest) ?? []
+  }
+
   hasId(subject: string, id: number): boolean {
     return this.subjectVersionsWithId(subject, id).length > 0
   }
@@ -173,6 +184,11 @@ export class RegistryState {
     return this.#modes
   }
 
+  /** The newest record of each key whose type we do not know. */
+  get unknownRecords(): ReadonlyMap<string, UnknownRecord> {
+    return this.#unknownRecords
+  }
+
   /** The subject that an alias stands for, or the subject itself. An alias of an alias is not followed. */
   resolveAlias(subject: string): string {
     const alias = this.#configs.get(subject)?.alias
@@ -212,6 +228,7 @@ export class RegistryState {
       ruleSet: value.ruleSet,
       deleted: value.deleted,
       md5: value.md5,
+      unknownFields: value.unknownFields,
       digest: value.md5 ? Buffer.from(value.md5, 'base64').toString('binary') : hashContent(value),
       timestamp,
     })
@@ -223,6 +240,7 @@ export class RegistryState {
       idMax: 0,
       byId: new MultiMap<number, SchemaVersion>(),
       byDigest: new MultiMap<string, SchemaVersion>(),
+      byFormerDigest: new MultiMap<string, SchemaVersion>(),
     }))
     index.idMax = Math.max(index.idMax, id)
     return index
@@ -249,9 +267,11 @@ export class RegistryState {
 
   #updateIndexes(change: 'add' | 'delete', entry: SchemaVersion): void {
     const context = contextOf(entry.subject)
-    const { byId, byDigest } = this.#indexes.get(context)!
+    const { byId, byDigest, byFormerDigest } = this.#indexes.get(context)!
     byId[change](entry.id, entry)
     byDigest[change](entry.digest, entry)
+    const formerDigest = formerDigestOf(entry)
+    if (formerDigest !== undefined) byFormerDigest[change](formerDigest, entry)
     for (const { subject, version } of entry.references) {
       this.#referrers[change](versionKey(qualify(subject, context), version), entry)
     }

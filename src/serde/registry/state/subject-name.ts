@@ -1,6 +1,8 @@
 /** Subject names. Outside the default context, they have the form `:.context:name`. `:.context:` names the context. */
 
 export const DEFAULT_CONTEXT = '.'
+/** The scope of the config and the mode that apply to every context without its own. It holds no schemas. */
+export const GLOBAL_SCOPE = ':.__GLOBAL:'
 /** The wildcard for all contexts. It is valid only in the prefix of a search: `:*:name`. */
 export const ANY_CONTEXT = '*'
 

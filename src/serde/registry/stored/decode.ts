@@ -1,4 +1,4 @@
-/** Reads the records of Confluent's registry in any version, and those of Karapace. Unknown fields are ignored. */
+/** Reads the records of Confluent's registry in any version, and those of Karapace. */
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { SchemaReference } from '../types.js'
 import { USED_ID_PREFIX } from './encode.js'
@@ -11,10 +11,14 @@ import {
   type RuleSet,
   type SchemaValue,
 } from './records.js'
+import { type Fields, isTooDeep, unknownFieldsOf } from './unknown-fields.js'
 
 const INT_MAX = 2 ** 31 - 1
+/** The fields of a value that repeat its key, or describe its place in the topic. They are not part of its content. */
+const RECORD_FIELDS = ['subject', 'offset', 'ts']
+const SCHEMA_FIELDS = ['version', 'id', 'schemaType', 'references', 'metadata', 'ruleSet', 'schema', 'deleted', 'md5']
 
-/** A damaged record, or one of an unknown type. */
+/** A damaged record. */
 export interface Unreadable {
   readonly type: 'UNREADABLE'
   readonly reason: string
@@ -24,7 +28,6 @@ export interface Unreadable {
   readonly id: number | 'unknown' | 'none'
 }
 
-type Fields = Readonly<Record<string, unknown>>
 type Read<T> = (value: unknown) => T
 
 /** Decodes a record of the schemas topic. Returns null if it has no effect. Never throws. */
@@ -37,13 +40,23 @@ export function decodeRecord(
     const fields = parse(key ?? '')
     if (fields.keytype === 'NOOP' && !String(fields.subject).startsWith(USED_ID_PREFIX)) return null
     // Old versions of Karapace write a tombstone as an empty value.
-    return readRecord(fields, value === null || value === '' || value === 'null' ? null : parse(value), timestamp)
+    const content = value === null || value === '' || value === 'null' ? null : parse(value)
+    const record = readRecord(fields, content, timestamp)
+    if (record !== undefined) return record
+    const subject = fields.subject ?? content?.subject
+    return {
+      type: 'UNKNOWN',
+      key: key!,
+      value: content && value,
+      subject: typeof subject === 'string' ? subject : null,
+    }
   } catch (error) {
     return salvage(key ?? '', value ?? '', error instanceof SyntaxError ? 'invalid JSON' : (error as Error).message)
   }
 }
 
-function salvage(key: string, value: string, reason: string): Unreadable {
+/** Finds the subject and the schema id in the text of a record that cannot be interpreted. */
+export function salvage(key: string, value: string, reason: string): Unreadable {
   const subject = /"subject"\s*:\s*"([^"]*)"/.exec(key + value)?.[1] ?? ''
   const isSchema = value !== '' && (key.includes('"SCHEMA"') || /"schema"\s*:/.test(value))
   // Require a delimiter after the id, because a truncated record may have lost its last digits.
@@ -52,7 +65,8 @@ function salvage(key: string, value: string, reason: string): Unreadable {
   return { type: 'UNREADABLE', reason, subject, id: id <= INT_MAX ? id : 'unknown' }
 }
 
-function readRecord(key: Fields, value: Fields | null, timestamp: number): RegistryRecord | null {
+/** Returns null for a record without effect, and undefined for one of an unknown type. */
+function readRecord(key: Fields, value: Fields | null, timestamp: number): RegistryRecord | null | undefined {
   const type = key.keytype
   const subject = optional(key.subject, text) ?? null
   switch (type) {
@@ -78,13 +92,14 @@ function readRecord(key: Fields, value: Fields | null, timestamp: number): Regis
     case 'NOOP':
       return value && { type: 'USED_ID', subject: subject!.slice(USED_ID_PREFIX.length), id: natural(value.id) }
     default:
-      throw new Error('unknown key type')
+      return typeof type === 'string' ? undefined : expected('a key type')
   }
 }
 
 const NO_REFERENCES: readonly SchemaReference[] = []
 
 function readSchema(value: Fields): SchemaValue {
+  const unknownFields = readUnknown(value, [...RECORD_FIELDS, ...SCHEMA_FIELDS])
   return {
     id: natural(value.id),
     schemaType: optional(value.schemaType, text) || 'AVRO',
@@ -94,21 +109,29 @@ function readSchema(value: Fields): SchemaValue {
     schema: optional(value.schema, text) ?? '',
     deleted: optional(value.deleted, flag) ?? false,
     md5: optional(value.md5, text),
+    ...(Object.keys(unknownFields).length > 0 && { unknownFields }),
   }
 }
 
 function readReference(value: unknown): SchemaReference {
-  const { name, subject, version } = object(value)
-  return { name: text(name ?? ''), subject: text(subject ?? ''), version: version === -1 ? -1 : natural(version) }
+  const { name, subject, version, ...rest } = object(value)
+  return {
+    name: text(name ?? ''),
+    subject: text(subject ?? ''),
+    version: version === -1 ? -1 : natural(version),
+    ...readUnknown(rest, []),
+  }
 }
 
-function readConfig(value: unknown): ConfigValue {
-  return pick<ConfigValue>(value, {
+function readConfig(value: Fields): ConfigValue {
+  return pick<ConfigValue>(unknownFieldsOf(value, RECORD_FIELDS), {
     alias: text,
     normalize: flag,
     validateFields: flag,
+    validateNewSchemas: flag,
     validateRules: flag,
     compatibilityLevel: level => oneOf(COMPATIBILITY_LEVELS, level),
+    compatibilityPolicy: text,
     compatibilityGroup: text,
     defaultMetadata: readMetadata,
     overrideMetadata: readMetadata,
@@ -122,7 +145,8 @@ function readMetadata(value: unknown): Metadata {
 }
 
 function readRuleSet(value: unknown): RuleSet {
-  return pick<RuleSet>(value, { migrationRules: listOf(readRule), domainRules: listOf(readRule) })
+  const rules = listOf(readRule)
+  return pick<RuleSet>(value, { migrationRules: rules, domainRules: rules, encodingRules: rules, enableAt: text })
 }
 
 function readRule(value: unknown): DataRule {
@@ -141,11 +165,16 @@ function readRule(value: unknown): DataRule {
   })
 }
 
-/** Reads the fields listed in `readers`, skipping those that are null or missing. */
+/** Checks the fields listed in `readers`, and keeps the others as they are. Skips those that are null or missing. */
 function pick<T>(value: unknown, readers: { readonly [K in keyof T]-?: Read<T[K]> }): T {
   const fields = object(value)
   const present = Object.entries<Read<unknown>>(readers).filter(([name]) => fields[name] != null)
-  return Object.fromEntries(present.map(([name, read]) => [name, read(fields[name])])) as T
+  const known = Object.fromEntries(present.map(([name, read]) => [name, read(fields[name])]))
+  return { ...known, ...readUnknown(fields, Object.keys(readers)) } as T
+}
+
+function readUnknown(fields: Fields, known: readonly string[]): Fields {
+  return Object.fromEntries(Object.entries(unknownFieldsOf(fields, known)).filter(([, value]) => !isTooDeep(value)))
 }
 
 function parse(json: string): Fields {

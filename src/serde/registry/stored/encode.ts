@@ -1,5 +1,14 @@
 /** Encodes records exactly like Confluent's registry. Compaction only works if the keys match byte for byte. */
-import type { ConfigValue, DataRule, Metadata, RegistryRecord, RuleSet, SchemaRecord } from './records.js'
+import type {
+  ConfigValue,
+  DataRule,
+  Metadata,
+  RegistryRecord,
+  RuleSet,
+  SchemaRecord,
+  UnknownRecord,
+} from './records.js'
+import { unknownFieldsOf } from './unknown-fields.js'
 
 /** USED_ID is stored as a NOOP record whose subject has this prefix. Other registries skip it. */
 export const USED_ID_PREFIX = 'ottla.used.id:'
@@ -11,6 +20,9 @@ export interface EncodedRecord {
 }
 
 export function encodeRecord(record: RegistryRecord): EncodedRecord {
+  if (record.type === 'UNKNOWN') {
+    return { key: Buffer.from(record.key), value: record.value === null ? null : Buffer.from(record.value) }
+  }
   const value = encodeValue(record)
   return { key: Buffer.from(encodeKey(record)), value: value === null ? null : Buffer.from(jsonText(value)) }
 }
@@ -22,6 +34,8 @@ export function encodeKey(record: RegistryRecord): string {
       return jsonText({ keytype, subject: record.subject || undefined, version: record.version, magic: 1 })
     case 'CONTEXT':
       return jsonText({ keytype, tenant: TENANT, context: record.context, magic: 0 })
+    case 'UNKNOWN':
+      return record.key
     case 'USED_ID':
       return jsonText({ keytype: 'NOOP', subject: USED_ID_PREFIX + record.subject, magic: 0 })
     default:
@@ -37,7 +51,7 @@ function jsonText(value: object): string {
   })
 }
 
-function encodeValue(record: RegistryRecord): object | null {
+function encodeValue(record: Exclude<RegistryRecord, UnknownRecord>): object | null {
   switch (record.type) {
     case 'SCHEMA':
       return encodeSchema(record)
@@ -58,13 +72,15 @@ function encodeValue(record: RegistryRecord): object | null {
 
 function encodeSchema({ subject, version, value }: SchemaRecord): object | null {
   if (value === null) return null
-  return filled({
+  return withUnknown(value.unknownFields ?? {}, {
     subject,
     version,
     id: value.id,
     md5: value.md5,
     schemaType: value.schemaType,
-    references: value.references.map(each => filled({ name: each.name, subject: each.subject, version: each.version })),
+    references: value.references.map(each =>
+      withUnknown(each, { name: each.name, subject: each.subject, version: each.version }),
+    ),
     metadata: encodeMetadata(value.metadata),
     ruleSet: encodeRuleSet(value.ruleSet),
     schema: value.schema,
@@ -73,13 +89,15 @@ function encodeSchema({ subject, version, value }: SchemaRecord): object | null 
 }
 
 function encodeConfig(subject: string | null, value: ConfigValue): object {
-  return filled({
+  return withUnknown(value, {
     subject,
     alias: value.alias,
     normalize: value.normalize,
     validateFields: value.validateFields,
+    validateNewSchemas: value.validateNewSchemas,
     validateRules: value.validateRules,
     compatibilityLevel: value.compatibilityLevel,
+    compatibilityPolicy: value.compatibilityPolicy,
     compatibilityGroup: value.compatibilityGroup,
     defaultMetadata: encodeMetadata(value.defaultMetadata),
     overrideMetadata: encodeMetadata(value.overrideMetadata),
@@ -89,23 +107,48 @@ function encodeConfig(subject: string | null, value: ConfigValue): object {
 }
 
 function encodeMetadata(value: Metadata | undefined): object | undefined {
-  return value && filled({ tags: mapOf(value.tags), properties: mapOf(value.properties), sensitive: value.sensitive })
+  return (
+    value &&
+    withUnknown(value, { tags: mapOf(value.tags), properties: mapOf(value.properties), sensitive: value.sensitive })
+  )
 }
 
 function encodeRuleSet(value: RuleSet | undefined): object | undefined {
   return (
     value &&
-    filled({ migrationRules: value.migrationRules?.map(encodeRule), domainRules: value.domainRules?.map(encodeRule) })
+    withUnknown(value, {
+      migrationRules: value.migrationRules?.map(encodeRule),
+      domainRules: value.domainRules?.map(encodeRule),
+      encodingRules: value.encodingRules?.map(encodeRule),
+      enableAt: value.enableAt,
+    })
   )
 }
 
 function encodeRule(rule: DataRule): object {
   const { name, doc, kind, mode, type, tags, params, expr, onSuccess, onFailure, disabled = false } = rule
-  return filled({ name, doc, kind, mode, type, tags, params: mapOf(params), expr, onSuccess, onFailure, disabled })
+  return withUnknown(rule, {
+    name,
+    doc,
+    kind,
+    mode,
+    type,
+    tags,
+    params: mapOf(params),
+    expr,
+    onSuccess,
+    onFailure,
+    disabled,
+  })
 }
 
 function mapOf(map: object | undefined): object | undefined {
   return Object.keys(map ?? {}).length === 0 ? undefined : map
+}
+
+/** Returns the `known` fields that are filled, followed by the other fields of `source`. */
+function withUnknown(source: object, known: object): object {
+  return { ...filled(known), ...unknownFieldsOf(source, Object.keys(known)) }
 }
 
 /** Returns a copy without the fields that are null, empty strings or empty lists. */

@@ -97,7 +97,7 @@ export class Inventory {
 }
 
 function takesMemory({ type }: RegistryRecord): boolean {
-  return type === 'SCHEMA' || type === 'CONFIG' || type === 'MODE' || type === 'CONTEXT'
+  return type === 'SCHEMA' || type === 'CONFIG' || type === 'MODE' || type === 'CONTEXT' || type === 'UNKNOWN'
 }
 
 function sizeOf(record: RegistryRecord, textBytes: number): number {

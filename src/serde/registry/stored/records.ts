@@ -2,6 +2,7 @@
 
 import type { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { SchemaReference } from '../types.js'
+import type { Fields } from './unknown-fields.js'
 
 /** The schemas topic's configs. Each write is flushed: if one were lost, its schema id would be assigned twice. */
 export const SCHEMAS_TOPIC_OPTIONS = {
@@ -12,7 +13,8 @@ export const SCHEMAS_TOPIC_OPTIONS = {
 
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
 
-export const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const
+/** FORWARD, in which Confluent's registry passes writes on to another one, can be found in the topic but not set. */
+export const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT', 'FORWARD'] as const
 export type RegistryMode = (typeof MODES)[number]
 
 export interface Metadata {
@@ -35,9 +37,16 @@ export interface DataRule {
   readonly disabled?: boolean | undefined
 }
 
+export const RULE_LISTS = ['migrationRules', 'domainRules', 'encodingRules'] as const
+export type RuleList = (typeof RULE_LISTS)[number]
+
 export interface RuleSet {
   readonly migrationRules?: readonly DataRule[] | undefined
   readonly domainRules?: readonly DataRule[] | undefined
+  /** The rules for the serialized bytes, such as ENCRYPT_PAYLOAD. */
+  readonly encodingRules?: readonly DataRule[] | undefined
+  /** Where the rules run, such as CLIENT or GATEWAY. */
+  readonly enableAt?: string | undefined
 }
 
 export interface SchemaValue {
@@ -51,14 +60,17 @@ export interface SchemaValue {
   readonly deleted: boolean
   /** The schema's MD5 hash in Base64. Confluent's registry stores it if it has encrypted sensitive metadata. */
   readonly md5?: string | undefined
+  readonly unknownFields?: Fields | undefined
 }
 
 export interface ConfigValue {
   readonly alias?: string | undefined
   readonly normalize?: boolean | undefined
   readonly validateFields?: boolean | undefined
+  readonly validateNewSchemas?: boolean | undefined
   readonly validateRules?: boolean | undefined
   readonly compatibilityLevel?: CompatibilityLevel | undefined
+  readonly compatibilityPolicy?: string | undefined
   readonly compatibilityGroup?: string | undefined
   readonly defaultMetadata?: Metadata | undefined
   readonly overrideMetadata?: Metadata | undefined
@@ -75,8 +87,19 @@ export interface SchemaRecord {
   readonly timestamp?: number
 }
 
+/** A record of a type that we do not know, such as ASSOC. It has no effect, but restores and mirrors copy it. */
+export interface UnknownRecord {
+  readonly type: 'UNKNOWN'
+  /** The key and the value, as JSON text. */
+  readonly key: string
+  readonly value: string | null
+  /** The subject that the key or the value names, or null. */
+  readonly subject: string | null
+}
+
 export type RegistryRecord =
   | SchemaRecord
+  | UnknownRecord
   /** Sets or deletes a subject's config or mode. A null subject means the whole registry. */
   | { readonly type: 'CONFIG'; readonly subject: string | null; readonly value: ConfigValue | null }
   | { readonly type: 'MODE'; readonly subject: string | null; readonly value: { readonly mode: RegistryMode } | null }

@@ -4,7 +4,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { Logger } from '../../../runtime/ports.js'
-import { decodeRecord } from './decode.js'
+import { decodeRecord, salvage } from './decode.js'
 import { Inventory } from './inventory.js'
 import type { RegistryRecord } from './records.js'
 
@@ -73,8 +73,7 @@ export class ReplayedLog<S extends ReplayedState> {
       for (const stored of readRecords(bytes, at, INFLATED_AT_ONCE_BYTES_MAX)) {
         if (stored.offset < next) continue
         next = stored.offset + 1
-        const record = this.#recordOf(stored)
-        if (record !== null) records.push(record)
+        for (const record of this.#recordsOf(stored)) if (record !== null) records.push(record)
         yield
       }
     } catch (error) {
@@ -89,7 +88,7 @@ export class ReplayedLog<S extends ReplayedState> {
     return records
   }
 
-  #recordOf({ offset, timestamp, key, value, headers }: StoredRecord): RegistryRecord | null {
+  #recordsOf({ offset, timestamp, key, value, headers }: StoredRecord): (RegistryRecord | null)[] {
     if (offset === this.watched?.offset) {
       this.watched.write = storedText(headers.find(header => header.key === WRITE_HEADER)?.value ?? null)
     }
@@ -97,17 +96,21 @@ export class ReplayedLog<S extends ReplayedState> {
     const record = decodeRecord(keyText, storedText(value), timestamp)
     if (record?.type === 'UNREADABLE') {
       this.#warn(offset, record.reason)
-      return this.inventory.reserve(record)
+      return [this.inventory.reserve(record)]
     }
-    if (record === null) return null
+    if (record === null) return []
     this.inventory.add(record, keyText!, value?.length ?? 0)
     this.onRecord?.(record, headers)
-    return record
+    if (record.type !== 'UNKNOWN') return [record]
+    const unknown = salvage(record.key, record.value ?? '', 'unknown key type')
+    this.#warn(offset, unknown.reason, 'a record of the schemas topic is kept, but has no effect')
+    // The record may be a schema whose key is damaged, so its id must not be assigned again.
+    return [record, this.inventory.reserve(unknown)]
   }
 
-  #warn(offset: number, reason: string): void {
+  #warn(offset: number, reason: string, message = 'skipping an unreadable record of the schemas topic'): void {
     const level = this.#warnings++ < WARNINGS_MAX ? 'warn' : 'debug'
-    this.#logger[level]({ offset, reason }, 'skipping an unreadable record of the schemas topic')
+    this.#logger[level]({ offset, reason }, message)
   }
 }
 

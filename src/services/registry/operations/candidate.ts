@@ -40,8 +40,9 @@ export async function parseCandidate(call: RegistryCall, submission: Submission,
   if (isEmpty(submission)) throw errors.invalidSchema('Empty schema')
   if (!isSchemaType(schemaType)) throw errors.invalidSchema(`Invalid schema type ${schemaType}`)
   await requireReadableReferences(call, submission)
-  const normalize = submission.normalize || configOf(call, subject).normalize === true
-  let checks: Checks = isNew && normalize ? Checks.STRICT : Checks.NORMAL
+  const config = configOf(call, subject)
+  const normalize = submission.normalize || config.normalize === true
+  let checks: Checks = isNew && (config.validateNewSchemas ?? normalize) ? Checks.STRICT : Checks.NORMAL
   if (modeOf(state, subject) === 'IMPORT') checks = Checks.LENIENT
   try {
     const references = submission.references.map(reference => ({

@@ -2,12 +2,13 @@ import type { ConfigValue } from '../../../serde/registry/stored/records.js'
 import { type RegistryCall, write } from './call.js'
 import { checkRuleSet } from './contract.js'
 import { errors } from './errors.js'
-import { type Config, configOf, requireWritable } from './settings.js'
+import { type Config, configOf, ownConfigOf, requireWritable } from './settings.js'
 
 export function readConfig(call: RegistryCall, scope: string | null, inherits: boolean): Config {
   call.access.requireSettings(scope)
-  if (scope !== null && !inherits && !call.state.configs.has(scope)) throw errors.noConfig(scope)
-  return configOf(call, scope)
+  const config = inherits ? configOf(call, scope) : ownConfigOf(call, scope)
+  if (config === undefined) throw errors.noConfig(scope!)
+  return config
 }
 
 /** Merges `changes` into the config of a scope. A field with the value undefined is removed. */
@@ -40,8 +41,9 @@ function requireUpdate(call: RegistryCall, scope: string | null, changes: Config
 export function deleteConfig(call: RegistryCall, scope: string | null): Promise<Config> {
   call.access.require('ALTER_CONFIGS', scope)
   return write(call, call => {
-    if (scope !== null && !call.state.configs.has(scope)) throw errors.subjectNotFound(scope)
+    const result = ownConfigOf(call, scope)
+    if (result === undefined) throw errors.subjectNotFound(scope!)
     requireWritable(call.state, scope)
-    return { records: [{ type: 'CONFIG', subject: scope, value: null }], result: configOf(call, scope) }
+    return { records: [{ type: 'CONFIG', subject: scope, value: null }], result }
   })
 }

@@ -1,13 +1,22 @@
 /** The metadata and rules of a schema, which Confluent calls a data contract. Clients run the rules. */
 
 import { type SchemaContent, sortedEntries, sortedSet } from '../../../serde/registry/state/content.js'
-import type { ConfigValue, DataRule, Metadata, RuleSet } from '../../../serde/registry/stored/records.js'
+import {
+  type ConfigValue,
+  type DataRule,
+  type Metadata,
+  RULE_LISTS,
+  type RuleList,
+  type RuleSet,
+} from '../../../serde/registry/stored/records.js'
+import { unknownFieldsOf } from '../../../serde/registry/stored/unknown-fields.js'
 import { errors } from './errors.js'
 
 /** The metadata property that requests a version number. Schemas that differ only in it get different ids. */
 export const VERSION_PROPERTY = 'confluent:version'
 export const MIGRATION_MODES = ['UPGRADE', 'DOWNGRADE', 'UPDOWN']
 export const DOMAIN_MODES = ['WRITE', 'READ', 'WRITEREAD']
+const LIST_NAMES = { migrationRules: 'Migration', domainRules: 'Domain', encodingRules: 'Encoding' }
 const RULE_NAME_LENGTH_MAX = 256
 
 export type Contract = Pick<SchemaContent, 'metadata' | 'ruleSet'>
@@ -54,6 +63,8 @@ export function effectiveContract(own: Contract, previous: Contract | undefined,
 function mergeMetadata(base: Metadata | undefined, top: Metadata | undefined): Metadata | undefined {
   if (base === undefined || top === undefined) return base ?? top
   return {
+    ...base,
+    ...top,
     tags: sortedMap({ ...base.tags, ...top.tags }),
     properties: sortedMap({ ...base.properties, ...top.properties }),
     sensitive: unlessEmpty(sortedSet([...(base.sensitive ?? []), ...(top.sensitive ?? [])])),
@@ -63,7 +74,7 @@ function mergeMetadata(base: Metadata | undefined, top: Metadata | undefined): M
 /** Merges two rule sets. The rules of `top` come last, and replace rules of the same name in `base`. */
 export function mergeRuleSets(base: RuleSet | undefined, top: RuleSet | undefined): RuleSet | undefined {
   if (base === undefined || top === undefined) return base ?? top
-  return ruleSetOf(list => {
+  return withRules({ ...base, ...top, enableAt: top.enableAt ?? base.enableAt }, list => {
     const added = top[list] ?? []
     const names = added.map(({ name }) => name)
     return [...rulesExcept(base[list], names), ...added]
@@ -71,15 +82,15 @@ export function mergeRuleSets(base: RuleSet | undefined, top: RuleSet | undefine
 }
 
 export function withoutRules(ruleSet: RuleSet, names: readonly string[]): RuleSet {
-  return ruleSetOf(list => rulesExcept(ruleSet[list], names))
+  return withRules(ruleSet, list => rulesExcept(ruleSet[list], names))
 }
 
-export function ruleSetOf(rulesOf: (list: keyof RuleSet) => readonly DataRule[] | undefined): RuleSet {
-  return { migrationRules: unlessEmpty(rulesOf('migrationRules')), domainRules: unlessEmpty(rulesOf('domainRules')) }
-}
-
-export function allRules(ruleSet: RuleSet | undefined): DataRule[] {
-  return [...(ruleSet?.migrationRules ?? []), ...(ruleSet?.domainRules ?? [])]
+/** Returns a copy of a rule set with other lists of rules. */
+function withRules(ruleSet: RuleSet, rulesOf: (list: RuleList) => readonly DataRule[] | undefined): RuleSet {
+  return {
+    ...Object.fromEntries(RULE_LISTS.map(list => [list, unlessEmpty(rulesOf(list))])),
+    ...unknownFieldsOf(ruleSet, RULE_LISTS),
+  }
 }
 
 function rulesExcept(rules: readonly DataRule[] | undefined, names: readonly DataRule['name'][]): DataRule[] {
@@ -89,19 +100,17 @@ function rulesExcept(rules: readonly DataRule[] | undefined, names: readonly Dat
 
 export function checkRuleSet(ruleSet: RuleSet | undefined): void {
   const names = new Set<DataRule['name']>()
-  const migrationCount = ruleSet?.migrationRules?.length ?? 0
-  for (const [index, rule] of allRules(ruleSet).entries()) {
-    if (names.has(rule.name)) throw errors.invalidRules(`Found rule with duplicate name '${rule.name}'`)
-    names.add(rule.name)
-    const problem = problemOf(rule, index < migrationCount)
-    if (problem !== null) throw errors.invalidRules(problem)
+  for (const list of RULE_LISTS) {
+    for (const rule of ruleSet?.[list] ?? []) {
+      if (names.has(rule.name)) throw errors.invalidRules(`Found rule with duplicate name '${rule.name}'`)
+      names.add(rule.name)
+      const problem = problemOf(rule, list)
+      if (problem !== null) throw errors.invalidRules(problem)
+    }
   }
 }
 
-function problemOf(
-  { name, type, mode = 'WRITEREAD', onSuccess, onFailure }: DataRule,
-  migrates: boolean,
-): string | null {
+function problemOf({ name, type, mode = 'WRITEREAD', onSuccess, onFailure }: DataRule, list: RuleList): string | null {
   if (name === undefined) return 'Missing rule name'
   if (name === '') return 'Empty rule name'
   if (name.length > RULE_NAME_LENGTH_MAX) return 'Rule name too long'
@@ -111,6 +120,6 @@ function problemOf(
   if (`${onSuccess}${onFailure}`.includes(',') && mode !== 'WRITEREAD' && mode !== 'UPDOWN') {
     return 'Multiple actions only valid with WRITEREAD and UPDOWN'
   }
-  const modes = migrates ? MIGRATION_MODES : DOMAIN_MODES
-  return modes.includes(mode) ? null : `${migrates ? 'Migration' : 'Domain'} rules can only be ${modes.join(', ')}`
+  const modes = list === 'migrationRules' ? MIGRATION_MODES : DOMAIN_MODES
+  return modes.includes(mode) ? null : `${LIST_NAMES[list]} rules can only be ${modes.join(', ')}`
 }

@@ -2,7 +2,7 @@
 
 import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
 import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
-import type { RegistryRecord, SchemaValue } from '../../../serde/registry/stored/records.js'
+import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 import { type RegistryCall, write } from './call.js'
 import { errors } from './errors.js'
 import { requireWritable } from './settings.js'
@@ -26,7 +26,7 @@ export function deleteVersion(call: RegistryCall, subject: string, number: numbe
     await requireUnreferenced(call, [target])
     if (target.deleted) return { records: batchOfTombstones([target]), result: version }
     if (isHard) throw errors.versionNotSoftDeleted(subject, version)
-    const record: RegistryRecord = { type: 'SCHEMA', subject, version, value: deletedValueOf(target) }
+    const record: RegistryRecord = { type: 'SCHEMA', subject, version, value: { ...target, deleted: true } }
     const isLast = state.versionsOf(subject).every(other => other.deleted || other === target)
     return { records: [record, ...(isLast ? tombstonesOfSettings(state, subject) : [])], result: version }
   })
@@ -73,14 +73,19 @@ export async function hardDeleteSubject(call: RegistryCall, subject: string): Pr
 
 /** Returns tombstones for the versions, in order, until one batch is full. */
 export function batchOfTombstones(versions: Iterable<SchemaVersion>): RegistryRecord[] {
-  const records: RegistryRecord[] = []
+  return takeBatch(versions).map(({ subject, version }) => ({ type: 'SCHEMA', subject, version, value: null }))
+}
+
+/** Takes the first entries whose tombstones fill one batch. */
+export function takeBatch<T extends { readonly subject: string }>(entries: Iterable<T>): T[] {
+  const taken: T[] = []
   let bytes = 0
-  for (const { subject, version } of versions) {
-    records.push({ type: 'SCHEMA', subject, version, value: null })
-    bytes += TOMBSTONE_BYTES + Buffer.byteLength(subject)
+  for (const entry of entries) {
+    taken.push(entry)
+    bytes += TOMBSTONE_BYTES + Buffer.byteLength(entry.subject)
     if (bytes >= BATCH_BYTES_MAX) break
   }
-  return records
+  return taken
 }
 
 export async function requireUnreferenced(
@@ -95,10 +100,6 @@ export async function requireUnreferenced(
 function isReferenced(state: RegistryState, version: SchemaVersion): boolean {
   for (const referrer of state.referrersOf(version)) if (!referrer.deleted) return true
   return false
-}
-
-function deletedValueOf({ id, schemaType, schema, references, metadata, ruleSet, md5 }: SchemaVersion): SchemaValue {
-  return { id, schemaType, schema, references, metadata, ruleSet, md5, deleted: true }
 }
 
 function tombstonesOfSettings(state: RegistryState, subject: string): RegistryRecord[] {

@@ -41,7 +41,6 @@ export const errors = {
     new RegistryError(40408, `Subject '${subject}' does not have subject-level compatibility configured`),
   noMode: (subject: string) =>
     new RegistryError(40409, `Subject '${subject}' does not have subject-level mode configured`),
-  methodNotAllowed: () => new RegistryError(405, 'HTTP 405 Method Not Allowed'),
   notAcceptable: () => new RegistryError(406, 'HTTP 406 Not Acceptable'),
   incompatible: (subject: string, reasons: readonly string[]) =>
     new RegistryError(
@@ -51,6 +50,7 @@ export const errors = {
     ),
   unsupportedMediaType: () => new RegistryError(415, 'HTTP 415 Unsupported Media Type'),
   unprocessable: (message: string) => new RegistryError(422, message),
+  unsupported: (what: string) => new RegistryError(422, `Ottla's schema registry does not support ${what}`),
   invalidSchema: (message: string) => new RegistryError(INVALID_SCHEMA, message),
   invalidVersion: (version: string) =>
     new RegistryError(

@@ -1,5 +1,5 @@
 /** Finds a schema by the id or GUID in a record. Soft-deleted versions are included. */
-import { digestOfGuid } from '../../../serde/registry/state/content.js'
+import { digestOfGuid, withFormerContent } from '../../../serde/registry/state/content.js'
 import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
 import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, splitSubject } from '../../../serde/registry/state/subject-name.js'
@@ -27,13 +27,18 @@ function locate(state: RegistryState, id: number, hint: string): SchemaVersion |
   return context === DEFAULT_CONTEXT ? state.schemaOfId(id) : undefined
 }
 
+/**
+ * Finds a version by GUID. For a GUID that only Ottla 0.10.0 has handed out, it returns the schema as that release did.
+ * Records with such a GUID were written without the encoding rules, so a deserializer must not apply them.
+ */
 export async function versionByGuid({ state, access }: RegistryCall, guid: string): Promise<SchemaVersion> {
   const digest = digestOfGuid(guid)
   function* versions(): Generator<SchemaVersion> {
     for (const context of state.contexts()) yield* state.versionsWithDigest(digest, context)
+    for (const context of state.contexts()) yield* state.versionsWithFormerDigest(digest, context)
   }
   const readable = await access.findReadable(state, versions())
-  if (readable !== undefined) return readable
+  if (readable !== undefined) return readable.digest === digest ? readable : { ...withFormerContent(readable), digest }
   const [hidden] = versions()
   throw hidden === undefined ? errors.schemaNotFound(guid) : access.denialOf(hidden)
 }
@@ -43,7 +48,9 @@ export async function idsOfGuid(call: RegistryCall, guid: string): Promise<{ con
   const digest = digestOfGuid(guid)
   const ids = []
   for (const context of state.contexts()) {
-    const found = await access.findReadable(state, state.versionsWithDigest(digest, context))
+    const found =
+      (await access.findReadable(state, state.versionsWithDigest(digest, context))) ??
+      (await access.findReadable(state, state.versionsWithFormerDigest(digest, context)))
     if (found !== undefined) ids.push({ context, id: found.id })
     if (pace.isDue) await pace.pause()
   }

@@ -1,10 +1,10 @@
 /** The list operations. They omit subjects that the caller may not describe. */
 
 import { entryOf } from '../../../base/lists.js'
+import { allRules } from '../../../serde/registry/state/content.js'
 import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, hasPrefix, splitSubject } from '../../../serde/registry/state/subject-name.js'
 import type { RegistryCall } from './call.js'
-import { allRules } from './contract.js'
 import { errors } from './errors.js'
 
 /** A lazy result list. It yields undefined for each non-match, so that the caller can pause during a long search. */
@@ -48,9 +48,11 @@ export function listVersions(
   { state, access }: RegistryCall,
   subject: string,
   selection: DeletedFilter,
+  negatesDeleted: boolean,
 ): Listing<number> {
   access.require('DESCRIBE', subject)
   if (!state.hasSubject(subject, selection !== 'live')) throw errors.subjectNotFound(subject)
+  if (negatesDeleted) return state.versionsOf(subject).map(({ version, deleted }) => (deleted ? -version : version))
   return state.versionsOf(subject).map(({ version, deleted }) => (selects(selection, deleted) ? version : undefined))
 }
 
@@ -90,21 +92,26 @@ export function* listUses(
   for (const subject of [...newest.keys()].sort()) yield newest.get(subject)
 }
 
-export function* listReferringIds({ state, access }: RegistryCall, target: SchemaVersion): Listing<number> {
+export function* listReferringIds(
+  { state, access }: RegistryCall,
+  target: SchemaVersion,
+  includesDeleted: boolean,
+): Listing<number> {
   const ids = new Set<number>()
   for (const { id, subject, deleted } of state.referrersOf(target)) {
     yield undefined
-    if (!deleted && access.allows('DESCRIBE', subject)) ids.add(id)
+    if ((includesDeleted || !deleted) && access.allows('DESCRIBE', subject)) ids.add(id)
   }
   yield* Int32Array.from(ids).sort()
 }
 
-export function* listContexts(call: RegistryCall): Listing<string> {
-  if (call.access.allows('DESCRIBE', null)) return yield* call.state.contexts()
+export function* listContexts(call: RegistryCall, prefix: string): Listing<string> {
+  const matching = call.state.contexts().filter(context => context.startsWith(prefix))
+  if (call.access.allows('DESCRIBE', null)) return yield* matching
   const visible = new Set([DEFAULT_CONTEXT])
   for (const subject of listSubjects(call, ':*:', 'all')) {
     yield undefined
     if (subject !== undefined) visible.add(contextOf(subject))
   }
-  yield* call.state.contexts().filter(context => visible.has(context))
+  yield* matching.filter(context => visible.has(context))
 }

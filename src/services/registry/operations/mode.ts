@@ -1,14 +1,16 @@
 import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subject.js'
-import type { RegistryMode } from '../../../serde/registry/stored/records.js'
+import { contextOf, splitSubject } from '../../../serde/registry/state/subject-name.js'
+import type { RegistryMode, RegistryRecord } from '../../../serde/registry/stored/records.js'
 import { type RegistryCall, write } from './call.js'
-import { batchOfTombstones, requireUnreferenced } from './deletion.js'
+import { batchOfTombstones, requireUnreferenced, takeBatch } from './deletion.js'
 import { errors } from './errors.js'
-import { isOverridden, modeOf } from './settings.js'
+import { modeOf, ownModeOf } from './settings.js'
 
 export function readMode({ state, access }: RegistryCall, scope: string | null, inherits: boolean): RegistryMode {
   access.requireSettings(scope)
-  if (scope !== null && !inherits && !state.modes.has(scope) && !isOverridden(state)) throw errors.noMode(scope)
-  return modeOf(state, scope)
+  const mode = inherits ? modeOf(state, scope) : ownModeOf(state, scope)
+  if (mode === undefined) throw errors.noMode(scope!)
+  return mode
 }
 
 /**
@@ -47,11 +49,39 @@ async function versionsToClear(call: RegistryCall, scope: string | null): Promis
   return versions
 }
 
-/** Deletes the mode of a scope, and returns the old mode. */
-export function deleteMode(call: RegistryCall, scope: string): Promise<RegistryMode> {
+/**
+ * Deletes the mode of a scope, and returns the old mode. For a context, `isRecursive` first deletes the modes of its
+ * subjects. That may take several batches; after a failure, the request can be repeated.
+ */
+export async function deleteMode(
+  call: RegistryCall,
+  scope: string | null,
+  isRecursive: boolean,
+): Promise<RegistryMode | undefined> {
   call.access.require('ALTER_CONFIGS', scope)
-  return write(call, ({ state }) => {
-    if (!state.modes.has(scope) && !isOverridden(state)) throw errors.subjectNotFound(scope)
-    return { records: [{ type: 'MODE', subject: scope, value: null }], result: modeOf(state, scope) }
-  })
+  const tombstoneOf = (subject: string | null): RegistryRecord => ({ type: 'MODE', subject, value: null })
+  for (;;) {
+    const { old, isDone } = await write(call, async call => {
+      const old = ownModeOf(call.state, scope)
+      if (old === undefined && !isRecursive) throw errors.subjectNotFound(scope!)
+      const subjects = isRecursive ? await subjectsWithMode(call, scope) : []
+      const records = takeBatch(subjects).map(({ subject }) => tombstoneOf(subject))
+      const isDone = records.length === subjects.length
+      return { records: isDone ? [...records, tombstoneOf(scope)] : records, result: { old, isDone } }
+    })
+    if (isDone) return old
+  }
+}
+
+/** Lists the subjects with their own mode, if `scope` is a context. Throws unless the caller may change them all. */
+async function subjectsWithMode({ state, access, pace }: RegistryCall, scope: string | null) {
+  const { context, name } = splitSubject(scope ?? '')
+  const found: { readonly subject: string }[] = []
+  for (const subject of name === '' ? state.modes.keys() : []) {
+    if (pace.isDue) await pace.pause()
+    if (!subject || subject === scope || contextOf(subject) !== context) continue
+    access.require('ALTER_CONFIGS', subject)
+    found.push({ subject })
+  }
+  return found
 }

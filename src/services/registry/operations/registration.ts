@@ -1,6 +1,6 @@
 /** Adds a version to a subject, or returns the version that already has the schema. */
 import type { TagChange } from '../../../serde/formats/format.js'
-import { hashContent, isSameContent } from '../../../serde/registry/state/content.js'
+import { hashContent, isSameContent, isSameRuleSet } from '../../../serde/registry/state/content.js'
 import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
 import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subject.js'
 import { contextOf } from '../../../serde/registry/state/subject-name.js'
@@ -11,7 +11,6 @@ import { ANY_ID, ANY_VERSION, isEmpty, type NewSchema, parseCandidate, type Subm
 import { incompatibilities } from './compatibility.js'
 import {
   addsToContracts,
-  allRules,
   checkRuleSet,
   effectiveContract,
   propertyOf,
@@ -30,6 +29,8 @@ export interface Registration extends Submission {
   readonly tagChanges: readonly TagChange[]
   /** Whether to copy the inline tags of the previous version. */
   readonly inheritsTags: boolean
+  /** Whether to skip the compatibility check. */
+  readonly isForced: boolean
 }
 
 /**
@@ -45,6 +46,8 @@ export async function register(call: RegistryCall, registration: Registration): 
   if (known !== undefined && (await access.findReadable(state, [known]))) return known
   access.require('WRITE', subject)
   if (registration.id !== ANY_ID) access.require('ALTER_CONFIGS', null)
+  // Skipping the check needs the same permission as setting the compatibility level to NONE.
+  if (registration.isForced) access.require('ALTER_CONFIGS', subject)
   return write(call, async call => {
     const added = await findUnchanged(call, registration)
     return added === undefined ? decideRegistration(call, registration) : { records: [], result: added }
@@ -87,7 +90,7 @@ export async function decideRegistration(
     if (known !== undefined) return { records: [], result: known }
   }
   if (isImport) return decideImport(state, candidate, version)
-  const reasons = await incompatibilities(call, candidate)
+  const reasons = registration.isForced ? [] : await incompatibilities(call, candidate)
   if (reasons.length > 0) throw errors.incompatible(subject, reasons)
   if (version !== next) throw errors.invalidSchema('Version is not one more than previous version')
   const context = contextOf(subject)
@@ -101,7 +104,7 @@ function completed(call: RegistryCall, registration: Registration, next: number)
   const contract = effectiveContract(registration, previous, configOf(call, registration.subject))
   const isNumbered = registration.version !== ANY_VERSION || propertyOf(contract, VERSION_PROPERTY) !== undefined
   const metadata = isNumbered ? withVersion(contract.metadata, next) : contract.metadata
-  const ruleSet = allRules(contract.ruleSet).length > 0 ? contract.ruleSet : undefined
+  const ruleSet = isSameRuleSet(contract.ruleSet, {}) ? undefined : contract.ruleSet
   return { ...registration, schemaType, schema, references, metadata, ruleSet }
 }
 

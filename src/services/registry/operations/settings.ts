@@ -1,10 +1,11 @@
 /**
  * Resolves a subject's config and mode. As in Confluent's registry, settings are not merged: the subject's own entry
- * applies if it exists, and otherwise its context's entry. The global entry applies only to the default context.
+ * applies if it exists, then its context's entry, and then that of GLOBAL_SCOPE. The entry with the scope null is that
+ * of the default context.
  */
 
 import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
-import { contextOf, qualify } from '../../../serde/registry/state/subject-name.js'
+import { contextOf, GLOBAL_SCOPE, qualify } from '../../../serde/registry/state/subject-name.js'
 import type { CompatibilityLevel, ConfigValue, RegistryMode } from '../../../serde/registry/stored/records.js'
 import type { RegistryCall } from './call.js'
 import { errors } from './errors.js'
@@ -14,7 +15,18 @@ export interface Config extends ConfigValue {
 }
 
 function nearest<T>(entries: ReadonlyMap<string | null, T>, scope: string | null): T | undefined {
-  return entries.get(scope) ?? entries.get(qualify('', contextOf(scope ?? '')) || null)
+  return entries.get(scope) ?? entries.get(qualify('', contextOf(scope ?? '')) || null) ?? entries.get(GLOBAL_SCOPE)
+}
+
+/** Whether a scope without an entry has the registry's defaults as its own settings, instead of having none. */
+function hasDefaults(scope: string | null): boolean {
+  return scope === null || scope === GLOBAL_SCOPE
+}
+
+/** Returns the config that is set for exactly this scope. */
+export function ownConfigOf(call: RegistryCall, scope: string | null): Config | undefined {
+  if (call.state.configs.has(scope)) return configOf(call, scope)
+  return hasDefaults(scope) ? { compatibilityLevel: call.defaultLevel } : undefined
 }
 
 export function configOf({ state, defaultLevel }: RegistryCall, scope: string | null): Config {
@@ -22,8 +34,14 @@ export function configOf({ state, defaultLevel }: RegistryCall, scope: string | 
   return { ...config, compatibilityLevel: config?.compatibilityLevel ?? defaultLevel }
 }
 
-export function isOverridden(state: RegistryState): boolean {
-  return state.modes.get(null) === 'READONLY_OVERRIDE'
+function isOverridden(state: RegistryState): boolean {
+  return nearest(state.modes, null) === 'READONLY_OVERRIDE'
+}
+
+/** Returns the mode that is set for exactly this scope, unless READONLY_OVERRIDE applies. */
+export function ownModeOf(state: RegistryState, scope: string | null): RegistryMode | undefined {
+  if (isOverridden(state)) return 'READONLY_OVERRIDE'
+  return state.modes.get(scope) ?? (hasDefaults(scope) ? 'READWRITE' : undefined)
 }
 
 export function modeOf(state: RegistryState, scope: string | null): RegistryMode {
@@ -31,5 +49,11 @@ export function modeOf(state: RegistryState, scope: string | null): RegistryMode
 }
 
 export function requireWritable(state: RegistryState, scope: string | null): void {
-  if (modeOf(state, scope).startsWith('READONLY')) throw errors.notPermitted(`Subject ${scope} is in read-only mode`)
+  const mode = modeOf(state, scope)
+  if (mode.startsWith('READONLY')) throw errors.notPermitted(`Subject ${scope} is in read-only mode`)
+  if (mode === 'FORWARD') {
+    throw errors.notPermitted(
+      `Subject ${scope} is in the mode FORWARD, which Ottla does not support. Set another mode.`,
+    )
+  }
 }

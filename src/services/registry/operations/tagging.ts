@@ -41,6 +41,7 @@ export function retag(call: RegistryCall, subject: string, number: number, taggi
       normalize: false,
       tagChanges,
       inheritsTags: false,
+      isForced: false,
     })
   })
 }

@@ -12,29 +12,27 @@ import {
   type Metadata,
   MODES,
   type RegistryMode,
+  type RuleList,
   type RuleSet,
 } from '../../../serde/registry/stored/records.js'
 import type { SchemaReference } from '../../../serde/registry/types.js'
 import { ANY_ID, ANY_VERSION } from '../operations/candidate.js'
-import {
-  type Contract,
-  DOMAIN_MODES,
-  MIGRATION_MODES,
-  ruleSetOf,
-  sortedMap,
-  unlessEmpty,
-} from '../operations/contract.js'
+import { type Contract, DOMAIN_MODES, MIGRATION_MODES, sortedMap, unlessEmpty } from '../operations/contract.js'
 import { errors } from '../operations/errors.js'
 import type { Registration } from '../operations/registration.js'
 import type { Tagging } from '../operations/tagging.js'
 import type { BodyField } from './fields.js'
 
+const RULE_ENVIRONMENTS = ['ALL', 'CLIENT', 'GATEWAY', 'SERVER', 'NONE']
+
 const CONFIG_READERS: { readonly [Name in keyof ConfigValue]-?: (field: BodyField) => ConfigValue[Name] } = {
   alias: readAlias,
   normalize: field => field.boolean(),
   validateFields: field => field.boolean(),
+  validateNewSchemas: field => field.boolean(),
   validateRules: field => field.boolean(),
   compatibilityLevel: readLevel,
+  compatibilityPolicy: readPolicy,
   compatibilityGroup: field => field.string() || undefined,
   defaultMetadata: readMetadata,
   overrideMetadata: readMetadata,
@@ -55,6 +53,7 @@ export function readRegistration(body: BodyField, subject: string, normalize: bo
     ...readContract(body),
     tagChanges,
     inheritsTags: body.get('propagateSchemaTags')?.boolean() ?? false,
+    isForced: false,
   }
 }
 
@@ -70,6 +69,7 @@ export function readTagging(body: BodyField): Tagging {
 
 /** Reads a config update. Absent fields are left out. A null field becomes undefined, which clears the setting. */
 export function readConfigChanges(body: BodyField): ConfigValue {
+  if (body.get('aliasForDeks')?.string()) throw errors.unsupported('aliasForDeks, because it has no key registry')
   const changes: Record<string, unknown> = {}
   for (const [name, read] of Object.entries(CONFIG_READERS)) {
     const nameInBody = name === 'compatibilityLevel' ? 'compatibility' : name
@@ -84,7 +84,7 @@ export function readNewMode(body: BodyField): RegistryMode | null {
   const text = body.get('mode')?.string().toUpperCase()
   if (text === undefined && body.has('mode')) return null
   const mode = MODES.find(known => known === text)
-  if (mode === undefined) throw errors.invalidMode()
+  if (mode === undefined || mode === 'FORWARD') throw errors.invalidMode()
   return mode
 }
 
@@ -93,6 +93,12 @@ function readLevel(field: BodyField): CompatibilityLevel {
   const level = COMPATIBILITY_LEVELS.find(known => known === text)
   if (level === undefined) throw errors.invalidLevel()
   return level
+}
+
+function readPolicy(field: BodyField): string | undefined {
+  const policy = field.string().toUpperCase()
+  if (policy !== '' && policy !== 'STRICT') throw errors.unsupported('any compatibilityPolicy but STRICT')
+  return policy || undefined
 }
 
 function readReference(field: BodyField): SchemaReference {
@@ -109,20 +115,27 @@ function readContract(body: BodyField): Contract {
 
 function readMetadata(field: BodyField | undefined): Metadata | undefined {
   if (field === undefined) return undefined
-  return {
+  return field.withUnknown({
     tags: sortedMap(field.get('tags')?.map(tags => sortedSet(readStrings(tags)))),
     properties: sortedMap(field.get('properties')?.map(value => value.string())),
     sensitive: unlessEmpty(sortedSet(readStrings(field.get('sensitive')))),
-  }
+  })
 }
 
 function readRuleSet(field: BodyField | undefined): RuleSet | undefined {
-  return field && ruleSetOf(list => field.get(list)?.list().map(readRule))
+  const rules = (list: RuleList) => unlessEmpty(field?.get(list)?.list().map(readRule))
+  const enableAt = field?.get('enableAt')
+  return field?.withUnknown({
+    migrationRules: rules('migrationRules'),
+    domainRules: rules('domainRules'),
+    encodingRules: rules('encodingRules'),
+    enableAt: enableAt?.string() ? enableAt.oneOf(RULE_ENVIRONMENTS) : undefined,
+  })
 }
 
 function readRule(field: BodyField): DataRule {
   const text = (name: string): string | undefined => field.get(name)?.string() || undefined
-  return {
+  return field.withUnknown({
     name: field.get('name')?.string(),
     doc: text('doc'),
     kind: field.get('kind')?.oneOf(['TRANSFORM', 'CONDITION']) ?? 'TRANSFORM',
@@ -134,7 +147,7 @@ function readRule(field: BodyField): DataRule {
     onSuccess: text('onSuccess'),
     onFailure: text('onFailure'),
     disabled: field.get('disabled')?.boolean() ?? false,
-  }
+  })
 }
 
 function readTagChanges(added: BodyField | undefined, removed: BodyField | undefined): TagChange[] {

@@ -1,4 +1,11 @@
-/** Reads JSON bodies as leniently as Confluent's registry: unknown fields are ignored, and scalars are converted. */
+/** Reads JSON bodies as leniently as Confluent's registry: unknown fields are no error, and scalars are converted. */
+import {
+  type Fields,
+  isEmptyList,
+  isTooDeep,
+  NESTING_MAX,
+  unknownFieldsOf,
+} from '../../../serde/registry/stored/unknown-fields.js'
 import { errors } from '../operations/errors.js'
 
 /** The most items in all lists and maps of one body together. */
@@ -62,6 +69,14 @@ export class BodyField {
     const object = this.#object()
     const names = this.#counted(Object.keys(object))
     return Object.fromEntries(names.map(name => [name, read(this.#child(object[name], `.${name}`))]))
+  }
+
+  /** Returns `known`, with the other fields of this object as they were sent, except nulls and empty lists. */
+  withUnknown<T extends object>(known: T): T {
+    const sent = Object.entries(unknownFieldsOf(this.#object(), Object.keys(known)))
+    const unknown: Fields = Object.fromEntries(this.#counted(sent).filter(([, value]) => !isEmptyList(value)))
+    if (isTooDeep(unknown)) this.#fail(`at most ${NESTING_MAX} levels deep`)
+    return { ...known, ...unknown }
   }
 
   #object(): Record<string, unknown> {

@@ -4,6 +4,7 @@ import { LATEST } from '../../../serde/registry/state/subject.js'
 import {
   ANY_CONTEXT,
   DEFAULT_CONTEXT,
+  GLOBAL_SCOPE,
   isTooLong,
   qualify,
   splitSubject,
@@ -34,6 +35,7 @@ export class Input {
     const name = request.params.context?.replace(/^:|:$/g, '')
     if (name?.includes(':')) throw errors.badRequest('Context name cannot contain a colon')
     this.#context = name === undefined || name.startsWith('.') ? name : `.${name}`
+    if (this.text('format').trim().toLowerCase() === 'logical') throw errors.unsupported('format=logical')
   }
 
   /** Returns the scope of a setting: a subject, a context, or null for the registry. Aliases are not resolved. */
@@ -54,7 +56,8 @@ export class Input {
 
   validSubject(): string {
     const subject = this.subject()
-    if (!isValid(subject) || splitSubject(subject).name === '') throw errors.invalidSubject(subject)
+    if (!isValid(subject) || splitSubject(subject).name === '' || subject.startsWith(GLOBAL_SCOPE))
+      throw errors.invalidSubject(subject)
     return subject
   }
 

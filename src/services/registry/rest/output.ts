@@ -1,10 +1,12 @@
 import { printable } from '../../../runtime/text.js'
 import { guidOfDigest } from '../../../serde/registry/state/content.js'
 import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
+import { unknownFieldsOf } from '../../../serde/registry/stored/unknown-fields.js'
 import type { RegistryCall } from '../operations/call.js'
 import { unlessEmpty } from '../operations/contract.js'
 import { errors } from '../operations/errors.js'
 import type { Listing } from '../operations/listing.js'
+import { targetSubject } from '../operations/references.js'
 import type { Input } from './input.js'
 
 /** The default and the maximum of `limit` in lists of schemas. */
@@ -50,7 +52,8 @@ export function entityOf(stored: SchemaVersion) {
   const { subject, version, id, schemaType, metadata, ruleSet, schema } = stored
   const guid = guidOfDigest(stored.digest)
   const references = unlessEmpty(stored.references)
-  return { subject, version, id, guid, schemaType, references, metadata, ruleSet, schema }
+  const entity = { subject, version, id, guid, schemaType, references, metadata, ruleSet, schema }
+  return { ...entity, ...unknownFieldsOf(stored.unknownFields ?? {}, Object.keys(entity)) }
 }
 
 /** Builds the response for a version, printing its schema as the `format` query parameter requests. */
@@ -68,5 +71,8 @@ export async function describeEntity(call: RegistryCall, input: Input, stored: S
     .filter(({ add }) => wanted.has('*') || add.some(tag => wanted.has(tag)))
     .map(({ entityPath, entityType, add }) => ({ schemaEntity: { entityPath, entityType }, tags: add }))
   const entity = await formatEntity(call, input, stored)
+  if (input.text('referenceFormat') === 'qualified') {
+    entity.references &&= entity.references.map(one => ({ ...one, subject: targetSubject(stored.subject, one) }))
+  }
   return { ...entity, schemaTags: unlessEmpty(schemaTags), ts: stored.timestamp, deleted: stored.deleted }
 }

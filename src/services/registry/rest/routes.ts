@@ -76,7 +76,7 @@ function serverEndpoints({ clusterId }: RegistryRouteOptions): Endpoints {
   return {
     'GET /': () => ({}),
     'POST /': () => ({}),
-    'GET /contexts': (call, input) => page(call, input, listContexts(call)),
+    'GET /contexts': (call, input) => page(call, input, listContexts(call, input.text('contextPrefix'))),
     'GET /v1/metadata/id': () => {
       const clusters = { 'kafka-cluster': clusterId(), 'schema-registry-cluster': 'schema-registry' }
       return { scope: { path: [], clusters } }

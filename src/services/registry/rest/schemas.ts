@@ -10,6 +10,8 @@ import { describeEntity, entityOf, formatEntity, page, SCHEMAS_PER_PAGE } from '
 
 export const schemaEndpoints: Endpoints = {
   'GET /schemas': (call, input) => {
+    const filter = ['resourceType', 'associationType', 'lifecycle'].find(name => input.texts(name).some(Boolean))
+    if (filter !== undefined) throw errors.unsupported(`associations, which the parameter ${filter} needs`)
     const found = listSchemas(call, {
       prefix: input.subjectPrefix(),
       selection: input.selection(),

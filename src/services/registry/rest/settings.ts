@@ -1,5 +1,4 @@
 import { deleteConfig, readConfig, updateConfig } from '../operations/config.js'
-import { errors } from '../operations/errors.js'
 import { deleteMode, readMode, updateMode } from '../operations/mode.js'
 import { readConfigChanges, readNewMode } from './bodies.js'
 import type { Endpoints } from './input.js'
@@ -24,9 +23,7 @@ export const settingsEndpoints: Endpoints = {
     return { mode: body.get('mode')?.string() ?? null }
   },
 
-  'DELETE /mode/:subject?': async (call, input) => {
-    const scope = input.scope()
-    if (scope !== null) return { mode: await deleteMode(call, scope) }
-    throw input.param('subject') === '' ? errors.methodNotAllowed() : errors.invalidSubject(input.param('subject'))
-  },
+  'DELETE /mode/:subject?': async (call, input) => ({
+    mode: await deleteMode(call, input.scope(), input.flag('recursive')),
+  }),
 }

@@ -31,10 +31,11 @@ export const subjectEndpoints: Endpoints = {
   },
 
   'GET /subjects/:subject/versions': (call, input) =>
-    page(call, input, listVersions(call, input.subject(), input.selection())),
+    page(call, input, listVersions(call, input.subject(), input.selection(), input.flag('deletedAsNegative'))),
 
   'POST /subjects/:subject/versions': async (call, input) => {
-    const registered = await register(call, await input.registration(input.validSubject()))
+    const registration = await input.registration(input.validSubject())
+    const registered = await register(call, { ...registration, isForced: input.flag('force') })
     return registrationResponse(await formatEntity(call, input, registered))
   },
 
@@ -48,7 +49,9 @@ export const subjectEndpoints: Endpoints = {
     (await formatEntity(call, input, await versionOfPath(call, input))).schema,
 
   'GET /subjects/:subject/versions/:version/referencedby': async (call, input) =>
-    page(call, input, listReferringIds(call, await versionOfPath(call, input, true)), { limitMax: SCHEMAS_PER_PAGE }),
+    page(call, input, listReferringIds(call, await versionOfPath(call, input, true), input.flag('deleted')), {
+      limitMax: SCHEMAS_PER_PAGE,
+    }),
 
   'POST /subjects/:subject/versions/:version/tags': async (call, input) => {
     const tagging = readTagging(await input.body())

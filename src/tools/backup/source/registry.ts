@@ -2,6 +2,7 @@
  * Saves a schema registry whose topic cannot be read, such as a hosted one. The schemas are read through its API and
  * saved as a `_schemas` topic, so a restore needs no special case.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { buildBatch } from '#protocol/records/build.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import {
@@ -13,6 +14,7 @@ import {
   segment,
   unexpected,
 } from '../../../serde/registry/registry-calls.js'
+import { GLOBAL_SCOPE, qualify } from '../../../serde/registry/state/subject-name.js'
 import { decodeRecord } from '../../../serde/registry/stored/decode.js'
 import { encodeRecord } from '../../../serde/registry/stored/encode.js'
 import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
@@ -63,11 +65,15 @@ export async function readRegistry(registry: RegistryAccess): Promise<RegistryRe
   const contexts = new Set(subjects.flatMap(subject => /^:(\.[^:]+):/.exec(subject)?.[1] ?? []))
   const versions = (await mapInGroups(subjects, subject => readSchemas(registry, subject))).flat()
   const settings = await mapInGroups([null, ...subjects], subject => readSettings(registry, subject))
+  const scopes = [GLOBAL_SCOPE, ...[...contexts].map(context => qualify('', context))]
+  // Not every registry has settings for contexts, and a user who may read all subjects may lack access to them.
+  const shared = await mapInGroups(scopes, scope => readSettings(registry, scope).catch(nullFor(400, 403, 422)))
   return [
     ...[...contexts].map(context => ({ type: 'CONTEXT', context, exists: true }) as const),
     // Sort by id, so that each schema comes after those that it refers to.
     ...versions.sort((a, b) => a.id - b.id).map(({ record }) => record),
     ...settings.flat(),
+    ...shared.flatMap(records => records ?? []),
   ]
 }
 
@@ -78,14 +84,18 @@ async function readSchemas(registry: RegistryAccess, subject: string) {
     const path = `/subjects/${segment(subject)}/versions/${version}?deleted=true`
     const schema = await getSchema(registry, path).catch(nullFor(404))
     if (schema === null) continue
-    const value = { ...schema, subject, version, deleted: !live.has(version) }
+    // The registry derives `guid` and `schemaTags` from the schema, so they are not stored.
+    const value = { ...schema, guid: undefined, schemaTags: undefined, subject, version, deleted: !live.has(version) }
     found.push({ id: Number(schema.id), record: recordOf({ keytype: 'SCHEMA', subject, version, magic: 1 }, value) })
   }
   return found
 }
 
 async function readSettings(registry: RegistryAccess, subject: string | null): Promise<RegistryRecord[]> {
-  const config = await callRegistry<object | null>(registry, 'GET', configPath(subject)).catch(nullFor(404))
+  // Without its own config, the default context reports the registry's default, although that of GLOBAL_SCOPE applies.
+  const path = configPath(subject) + (subject === null ? '?defaultToGlobal=true' : '')
+  const config = await callRegistry<object | null>(registry, 'GET', path).catch(nullFor(404))
+  if (subject === GLOBAL_SCOPE && isDeepStrictEqual(config, { compatibilityLevel: 'BACKWARD' })) return []
   return config === null ? [] : [recordOf({ keytype: 'CONFIG', subject, magic: 0 }, { ...config, subject })]
 }
 

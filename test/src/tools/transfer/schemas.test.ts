@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { guidOfDigest, hashContent } from '#src/serde/registry/state/content.js'
+import { decodeRecord } from '#src/serde/registry/stored/decode.js'
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
+import { SchemaFollower } from '#src/tools/mirror/schema-follower.js'
 import { planSchemas } from '#src/tools/transfer/schemas.js'
 import { openSchemasWriter } from '#src/tools/transfer/schemas-writer.js'
 import { numberedSchema } from '../../../support/registry/registry-request.js'
@@ -63,4 +65,19 @@ test('a plan that its own records do not satisfy is written once', async t => {
     /has no effect/,
   )
   assert.equal(writer.reader.log.offset, 1)
+})
+
+test('encoding rules and records of unknown types pass through a restore and a mirror', async t => {
+  const [restored, mirrored] = await Promise.all([startRegistry(t), startRegistry(t)])
+  const ruleSet = { encodingRules: [{ name: 'e', type: 'ENCRYPT_PAYLOAD', disabled: false }], enableAt: 'ALL' }
+  const association = (subject: string) =>
+    decodeRecord(JSON.stringify({ keytype: 'ASSOC', subject }), '{"frozen":true}', 0) as RegistryRecord
+  const backup = [saved('orders-value', 1, 1, { ruleSet }), association('orders-value'), association('other-value')]
+  await (await planSchemas(restored.client, backup, wanted('orders'))).apply()
+  const follower = new SchemaFollower({ client: restored.client, registry: null }, mirrored.client, t.signal)
+  assert.deepEqual(await follower.sync(), [])
+  assert.deepEqual((await mirrored.call('GET', '/schemas/ids/1')).ruleSet, ruleSet)
+  const { reader } = await openSchemasWriter(mirrored.client)
+  await reader.read()
+  assert.deepEqual([...reader.log.state.unknownRecords.values()], [backup[1]])
 })

@@ -73,6 +73,9 @@ test('the ACLs of topics apply to their subjects', async context => {
       await register(200, 'producer', 'orders-key', wrapper('Key', 'R', 'money'))
       await send(200, 'producer', 'PUT /config/orders-key', { compatibility: 'BACKWARD' })
       await send(403, 'producer', 'PUT /config/orders-key', { compatibility: 'NONE' })
+      await send(403, 'producer', 'POST /subjects/orders-key/versions?force=true', { schema: '"int"' })
+      await send(403, 'owner', 'PUT /mode/:.__GLOBAL:', { mode: 'READONLY' })
+      await send(403, 'owner', 'DELETE /mode?recursive=true')
       await send(404, 'producer', 'GET /config/orders-key')
       await send(403, 'producer', 'DELETE /subjects/orders-key')
     },

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { test } from 'node:test'
-import { avroRecord, type Json, RegistryApi } from '../../../../support/registry/registry-api.js'
+import { guidOfDigest } from '#src/serde/registry/state/content.js'
+import { avroRecord, type Json, RegistryApi, schemaRecord } from '../../../../support/registry/registry-api.js'
 
 const rules = (expr: string, ...names: string[]) => ({ domainRules: names.map(name => ({ name, type: 'CEL', expr })) })
 const rulesOf = ({ ruleSet }: Json) => ruleSet.domainRules.map(({ name, expr }: Json) => `${name} ${expr}`)
@@ -56,4 +58,53 @@ test('an empty rule set ends the inheritance of rules, and otherwise equals none
   assert.equal(plain.ruleSet, undefined)
   assert.equal((await api.register('b', '"long"')).id, plain.id)
   assert.equal((await api.ok('POST /subjects/b', { schema: '"long"', ruleSet: {} })).id, plain.id)
+})
+
+const ENCRYPT = { name: 'e', kind: 'TRANSFORM', mode: 'WRITEREAD', type: 'ENCRYPT_PAYLOAD', disabled: false }
+const guidOf = (hashed: string) => guidOfDigest(createHash('md5').update(hashed).digest('binary'))
+
+test("encoding rules and enableAt are kept, inherited and found, and are part of Confluent's GUID", async () => {
+  const api = new RegistryApi()
+  const ruleSet = { encodingRules: [ENCRYPT], enableAt: 'CLIENT' }
+  await api.register('a', '"int"')
+  const { guid, version } = await api.register('a', '"int"', { ruleSet })
+  assert.deepEqual([guid, version], [guidOf('"int"\x01eTRANSFORMWRITEREADENCRYPT_PAYLOADCLIENT'), 2])
+  assert.deepEqual((await api.ok(`GET /schemas/guids/${guid}`)).ruleSet, ruleSet)
+  assert.deepEqual((await api.register('a', '"long"')).ruleSet, ruleSet)
+  assert.equal((await api.ok('GET /schemas?ruleType=ENCRYPT_PAYLOAD')).length, 2)
+  const edited = await api.ok('POST /subjects/a/versions/3/tags', { newVersion: 4, rulesToRemove: ['e'] })
+  assert.deepEqual(edited.ruleSet, { enableAt: 'CLIENT' })
+
+  await api.ok('PUT /config/b', { defaultRuleSet: ruleSet, overrideRuleSet: { enableAt: 'ALL' } })
+  assert.deepEqual((await api.register('b', '"int"')).ruleSet, { ...ruleSet, enableAt: 'ALL' })
+  const refuse = (ruleSet: object) => api.code('POST /subjects/c/versions', { schema: '"int"', ruleSet })
+  assert.equal(await refuse({ encodingRules: [{ ...ENCRYPT, mode: 'UPGRADE' }] }), 42210)
+  assert.equal(await refuse({ encodingRules: [ENCRYPT], domainRules: [ENCRYPT] }), 42210)
+  assert.equal(await refuse({ enableAt: 'SOMEWHERE' }), 400)
+})
+
+test('the GUID that 0.10.0 gave to a schema with encoding rules still finds it, without these rules', async () => {
+  const api = new RegistryApi()
+  api.state.replay(schemaRecord('a', 1, 7, { schema: '"int"', ruleSet: { encodingRules: [ENCRYPT] } }))
+  const former = guidOf('"int"\x01')
+  const { guid, ruleSet } = await api.ok(`GET /schemas/guids/${former}`)
+  assert.deepEqual([guid, ruleSet], [former, {}])
+  assert.deepEqual(await api.ok(`GET /schemas/guids/${former}/ids`), [{ context: '.', id: 7 }])
+  assert.notEqual((await api.ok('GET /schemas/ids/7')).guid, former)
+  await api.ok('DELETE /subjects/a')
+  await api.ok('DELETE /subjects/a?permanent=true')
+  assert.equal(await api.code(`GET /schemas/guids/${former}`), 40403)
+})
+
+test('unknown fields of rules and metadata are kept, and distinguish versions', async () => {
+  const api = new RegistryApi()
+  const contract = { metadata: { owner: 'x' }, ruleSet: { encodingRules: [{ ...ENCRYPT, order: 1 }], later: [{}] } }
+  await api.register('a', '"int"', { metadata: {}, ruleSet: { encodingRules: [ENCRYPT], later: [], other: null } })
+  assert.equal((await api.register('a', '"int"', { metadata: {}, ruleSet: { encodingRules: [ENCRYPT] } })).version, 1)
+  assert.equal((await api.register('a', '"int"', contract)).version, 2)
+  await api.ok('PUT /config/a', { defaultMetadata: {}, defaultRuleSet: {} })
+  const { metadata, ruleSet } = await api.register('a', '"long"')
+  assert.deepEqual({ metadata, ruleSet }, contract)
+  const deep = JSON.parse(`${'['.repeat(200)}${']'.repeat(200)}`)
+  assert.equal(await api.code('POST /subjects/a/versions', { schema: '"long"', ruleSet: { deep } }), 400)
 })
