@@ -8,6 +8,7 @@ import {
   type ResolvedReference,
   type SchemaType,
 } from '../formats/format.js'
+import { findEncryptionRule, refuseEncoding } from './encryption.js'
 import {
   getList,
   getSchema,
@@ -31,11 +32,18 @@ export class SchemaCache {
   readonly #entries = new Map<string, { readonly schema: ParsedSchema; readonly length: number }>()
   #length = 0
 
-  async parse(type: SchemaType, text: string, references: readonly ResolvedReference[]): Promise<ParsedSchema> {
+  /** Parses a schema. With the name of an `encryptionRule`, the result decodes but refuses to encode. */
+  async parse(
+    type: SchemaType,
+    text: string,
+    references: readonly ResolvedReference[],
+    encryptionRule?: string,
+  ): Promise<ParsedSchema> {
     const format = await loadFormat(type)
-    const source = JSON.stringify([type, text, references])
+    const source = JSON.stringify([type, text, references, encryptionRule])
     const hash = createHash('sha256').update(source).digest('base64')
     const entry = this.#entries.get(hash) ?? { schema: format.parse(text, { references }), length: source.length }
+    if (encryptionRule !== undefined) refuseEncoding(entry.schema, encryptionRule)
     if (!this.#entries.delete(hash)) this.#length += entry.length
     this.#entries.set(hash, entry)
     for (const [oldest, { length }] of this.#entries) {
@@ -144,7 +152,7 @@ export class SchemaLookup {
       }
     }
     await visit(root)
-    return this.#parsed.parse(type, root.schema, resolved)
+    return this.#parsed.parse(type, root.schema, resolved, findEncryptionRule(root, resolved))
   }
 
   async #get(path: string): Promise<RegisteredSchema> {

@@ -2,6 +2,7 @@
 import { Failure, usage } from '../../../kafka-client/failure.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { type PartChoice, RecordCodec } from '../../../serde/record-codec.js'
+import { refusesEncoding } from '../../../serde/registry/encryption.js'
 import { registeredId } from '../../../serde/registry/register.js'
 import { nullFor } from '../../../serde/registry/registry-calls.js'
 import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup.js'
@@ -56,6 +57,7 @@ export async function codecOf(session: AdminSession, flags: CodecFlags, topic: s
 export async function openWritingCodec(session: AdminSession, flags: CodecFlags, topic: string): Promise<RecordCodec> {
   const registry = await session.registry()
   const { parsed, ...choices } = await readChoices(flags, registry !== null)
+  const lookup = new SchemaLookup(registry, parsed)
   for (const part of PARTS) {
     const { file } = choices[part]
     if (registry === null || file === undefined) continue
@@ -68,9 +70,11 @@ export async function openWritingCodec(session: AdminSession, flags: CodecFlags,
           `${path}\`, or add --no-registry to write ${part}s without a schema id`,
       )
     }
-    choices[part] = { ...choices[part], schemaId }
+    const registered = schemaId === undefined ? undefined : await lookup.byId(schemaId, subject)
+    const schema = registered !== undefined && refusesEncoding(registered) ? registered : file.schema
+    choices[part] = { ...choices[part], schema, schemaId }
   }
-  return new RecordCodec(topic, new SchemaLookup(registry, parsed), choices)
+  return new RecordCodec(topic, lookup, choices)
 }
 
 async function readChoices(flags: CodecFlags, hasRegistry: boolean) {

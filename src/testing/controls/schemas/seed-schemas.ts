@@ -5,8 +5,9 @@
 import { dirname } from 'node:path'
 import type { TextInput } from '../../../serde/files/record-input.js'
 import { hashSchema } from '../../../serde/files/stored-schema.js'
-import { FormatError } from '../../../serde/formats/format.js'
+import { FormatError, type ParsedSchema } from '../../../serde/formats/format.js'
 import type { PartChoice } from '../../../serde/record-codec.js'
+import { refusesEncoding } from '../../../serde/registry/encryption.js'
 import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import type { Part } from '../../../serde/types.js'
 import type { TopicRecords } from '../data/record-input.js'
@@ -27,6 +28,9 @@ const AUTO: PartChoice = { decoding: 'auto' }
 /** A placeholder for schema ids, used until the schemas are registered. */
 const PLACEHOLDER_ID = 1
 
+/** The id and the schema with which the records of a version are encoded. */
+type WriterOf = (version: SeedVersion) => { readonly schemaId: number; readonly schema: ParsedSchema }
+
 /** Reads the schemas and encodes the records. Rejects with TypeError. */
 export async function withSchemas({ schemas, ...seed }: GivenSeed): Promise<Seed> {
   const folder = seed.file === null ? '.' : dirname(seed.file)
@@ -35,19 +39,32 @@ export async function withSchemas({ schemas, ...seed }: GivenSeed): Promise<Seed
   for (const input of seed.records) {
     topics.push(new SeedTopic(input, await readChoices(input.options, input.optionsPlace, folder), subjects))
   }
-  const encodeAll = async (idOf: (version: SeedVersion) => number): Promise<TopicRecords[]> => {
+  const encodeAll = async (writerOf: WriterOf): Promise<TopicRecords[]> => {
     const encoded: TopicRecords[] = []
-    for (const topic of topics) encoded.push(await topic.encode(idOf))
+    for (const topic of topics) encoded.push(await topic.encode(writerOf))
     return encoded
   }
-  const records = await encodeAll(() => PLACEHOLDER_ID)
+  const used = new Set<SeedVersion>()
+  const records = await encodeAll(version => {
+    used.add(version)
+    return { schemaId: PLACEHOLDER_ID, schema: version.file.schema }
+  })
   if (schemas === undefined) return { ...seed, records, schemas: null }
   const register: SeedSchemas['register'] = async (operation, registry) => {
     const retrying = retryingRegistry(operation, registry)!
     const request: RegistryAccess['request'] = (...call) =>
       retrying.request(...call).finally(() => operation.restartTimeout())
     const registered = await registerSubjects({ request }, subjects)
-    return encodeAll(version => registered.get(version)!.id)
+    // A version may have inherited an encryption rule from an earlier version, or from a config of the registry.
+    const encrypted = new Map<SeedVersion, ParsedSchema>()
+    for (const version of used) {
+      const schema = await lookupIn({ request }).byId(registered.get(version)!.id, version.subject)
+      if (refusesEncoding(schema)) encrypted.set(version, schema)
+    }
+    return encodeAll(version => ({
+      schemaId: registered.get(version)!.id,
+      schema: encrypted.get(version) ?? version.file.schema,
+    }))
   }
   return { ...seed, records, schemas: { register, topics: topics.filter(each => each.hasIds).map(each => each.name) } }
 }
@@ -77,7 +94,7 @@ class SeedTopic {
     return this.#input.topic
   }
 
-  encode(idOf: (version: SeedVersion) => number): Promise<TopicRecords> {
+  encode(writerOf: WriterOf): Promise<TopicRecords> {
     const known = { key: new Map<SeedVersion, PartChoice>(), value: new Map<SeedVersion, PartChoice>() }
     return encodeRecords(this.#input, lookupIn(null), (input, part, hasIdHeader): EncodingPlan => {
       const chosen = this.#choices[part]
@@ -88,8 +105,8 @@ class SeedTopic {
         return { input, choice }
       }
       this.hasIds = true
-      const schemaId = idOf(version)
-      const choice = known[part].get(version) ?? { schema: version.file.schema, schemaId, message: chosen?.message }
+      const { schemaId, schema } = writerOf(version)
+      const choice = known[part].get(version) ?? { schema, schemaId, message: chosen?.message }
       known[part].set(version, choice)
       return { input: hasIdHeader ? input : withSchemaId(input, schemaId), choice }
     })
