@@ -4,12 +4,13 @@ import { type TopicConfig, topicConfigOf } from '../config/topic-config.js'
 import { changeWarnings } from '../config/warnings.js'
 import { INTERNAL_TOPICS } from '../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
-import { type MetadataImage, ResourceType } from '../metadata/image.js'
+import { type ConfigResource, type MetadataImage, ResourceType } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import type { PartitionConfig } from '../replication/partition/partition-config.js'
 import { ThrottledReplicas } from '../replication/replication-quota.js'
 import type { Logger } from '../runtime/ports.js'
 import { listenersProblem } from './network/listener-changes.js'
+import { findOverriddenSettings, MIN_ISR_OF_TOPICS } from './overridden-settings.js'
 
 /**
  * Maintains the current configuration: the static options, overridden by the dynamic ones in the metadata. This
@@ -19,6 +20,8 @@ export class DynamicConfig implements MetadataSubscriber {
   readonly name = 'dynamic options'
   #current: BrokerConfig
   #image: MetadataImage | null = null
+  /** The warnings about overridden settings that have been logged and still apply. */
+  #overridden: readonly string[] = []
   readonly #logger: Logger
   readonly #onChange: (config: BrokerConfig) => void
 
@@ -41,6 +44,25 @@ export class DynamicConfig implements MetadataSubscriber {
   }
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
+    this.#apply(delta, image)
+    const mayOverride = ({ type, name }: ConfigResource) => type === ResourceType.BROKER || MIN_ISR_OF_TOPICS.has(name)
+    if (delta.configs.some(mayOverride)) this.#warnOfOverridden(image)
+  }
+
+  #warnOfOverridden({ configs }: MetadataImage): void {
+    const { node, staticConfig, clusterConfig, brokerConfig } = this.#current
+    const minIsrOf = (topic: string) => configs.of(ResourceType.TOPIC, topic).get('min.insync.replicas')
+    const found = findOverriddenSettings({ nodeId: node.nodeId, staticConfig, clusterConfig, brokerConfig, minIsrOf })
+    const lines = found.map(
+      ({ setting, winner, commands }) =>
+        `${setting} in this node's configuration is overridden by ${winner}, which is stored in the cluster. ` +
+        `To apply the configured value, run: ${commands.join(' && ')}`,
+    )
+    for (const line of lines) if (!this.#overridden.includes(line)) this.#logger.warn({}, line)
+    this.#overridden = lines
+  }
+
+  #apply(delta: MetadataDelta, image: MetadataImage): void {
     const isFirst = this.#image === null
     this.#image = image
     if (!delta.configs.some(({ type }) => type === ResourceType.BROKER)) {

@@ -1,8 +1,10 @@
 /** Finds options that brokers accept at startup, but that conflict with each other or the cluster size. */
 
+import { groupBy, unique } from '../../base/lists.js'
+import { type ConfigLayers, findOverriddenSettings } from '../../broker/overridden-settings.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
-import { abridged, counted } from '../../runtime/text.js'
+import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { type Finding, firstFew, newWarning } from './finding.js'
 import type { ReplicaOverview } from './partitions.js'
 
@@ -57,6 +59,20 @@ export function* brokerOptionFindings(
       problem: `Broker ${id} has message.max.bytes=${batch}, but closes connections at requests above ${request} bytes.`,
       fix: `Lower message.max.bytes, or set on broker ${id}:`,
       settings: { 'socket.request.max.bytes': String(Math.min(2 * batch, 2 ** 31 - 1)) },
+    })
+  }
+}
+
+/** Reports each durability setting of the brokers' static configuration that a stored value overrides. */
+export function* overriddenSettingFindings(brokers: readonly ConfigLayers[]): Generator<Finding> {
+  const all = brokers.flatMap(layers => findOverriddenSettings(layers).map(one => ({ ...one, nodeId: layers.nodeId })))
+  for (const same of groupBy(all, ({ setting, winner }) => `${setting} ${winner}`).values()) {
+    const { setting, winner } = same[0]!
+    const nodes = nodesText(same.map(({ nodeId }) => nodeId))
+    yield newWarning('overridden-setting', {
+      problem: `${setting} in the configuration of ${nodes} is overridden by ${winner}, which is stored in the cluster.`,
+      fix: 'If the stored value is right, correct the file, flag or environment variable. Otherwise run:',
+      commands: unique(same.flatMap(({ commands }) => commands)),
     })
   }
 }

@@ -1,10 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
-import {
-  DescribeConfigs,
-  type DescribeConfigsRequest,
-  type DescribeConfigsResponse,
-} from '#protocol/messages/describe-configs.js'
+import { DescribeConfigs, type DescribeConfigsRequest } from '#protocol/messages/describe-configs.js'
 import { batches } from '../../base/lists.js'
+import { type ConfigLayers, MIN_ISR_OF_TOPICS } from '../../broker/overridden-settings.js'
+import type { NamedValue } from '../../config/alter.js'
+import { CONFIG_SOURCES } from '../../config/describe.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import type { BrokerLink } from './connect.js'
@@ -19,6 +18,22 @@ export async function brokerOptions(link: BrokerLink, nodeId: number): Promise<C
   const [result] = await describe(link, resources)
   if (result?.errorCode === ErrorCode.NONE) return valuesOf(result)
   return result?.errorMessage?.includes('Unexpected broker id') ? 'other broker' : 'hidden'
+}
+
+/** Reads where a broker's options come from. The layers are empty if the user may not read them. */
+export async function configLayers(link: BrokerLink, nodeId: number): Promise<ConfigLayers> {
+  const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys: null }]
+  const [result] = await describe(link, resources, true)
+  const synonyms = result?.configs.flatMap(config => config.synonyms) ?? []
+  const layer = (wanted: number) => valuesOf({ configs: synonyms.filter(({ source }) => source === wanted) })
+  const minIsr = await minIsrOfTopics(link, [...MIN_ISR_OF_TOPICS.keys()])
+  return {
+    nodeId,
+    staticConfig: layer(CONFIG_SOURCES.staticBroker),
+    clusterConfig: layer(CONFIG_SOURCES.dynamicDefaultBroker),
+    brokerConfig: layer(CONFIG_SOURCES.dynamicBroker),
+    minIsrOf: topic => minIsr.get(topic),
+  }
 }
 
 /** Reads each topic's min.insync.replicas. Omits topics whose options the user may not read. */
@@ -36,15 +51,15 @@ export async function minIsrOfTopics(link: BrokerLink, topics: readonly string[]
 }
 
 /** Sends DescribeConfigs. Returns no results if a proxy or hosted service lacks that API. */
-async function describe({ peer }: BrokerLink, resources: DescribeConfigsRequest['resources']) {
+async function describe({ peer }: BrokerLink, resources: DescribeConfigsRequest['resources'], includeSynonyms = false) {
   try {
-    return (await peer.send(DescribeConfigs, 1, { resources })).results
+    return (await peer.send(DescribeConfigs, 1, { resources, includeSynonyms })).results
   } catch (error) {
     if (error instanceof UnsupportedVersionError) return []
     throw error
   }
 }
 
-function valuesOf({ configs }: DescribeConfigsResponse['results'][number]): ConfigMap {
+function valuesOf({ configs }: { readonly configs: readonly NamedValue[] }): ConfigMap {
   return new Map(configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])))
 }

@@ -15,9 +15,10 @@ import { abridged, counted } from '../../runtime/text.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
 import { examineBackups } from './backups.js'
 import { balanceFindings } from './balance.js'
-import { brokerOptionFindings } from './broker-options.js'
+import { brokerOptionFindings, overriddenSettingFindings } from './broker-options.js'
 import { CLIENT_ID, type ExaminedClient, type Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
+import { configLayers } from './configs.js'
 import { type BrokerLink, connect } from './connect.js'
 import { examineCopies } from './copies.js'
 import { diskFindings } from './disks.js'
@@ -209,6 +210,9 @@ class Examination {
     const { finalizedFeatures } = await peer.send(ApiVersions, version, software)
     const features = finalizedFeatures.filter(each => each.maxVersionLevel > 0).map(({ name }) => name)
     this.findings.push(...clientOptionFindings(this.#visit.options, this.#anyOptions(), features))
+    const readable = this.#brokers.filter(({ link, options }) => link?.peer.isClosed === false && options !== null)
+    const layers = await Promise.all(readable.map(({ link, nodeId }) => configLayers(link!, nodeId)))
+    this.findings.push(...overriddenSettingFindings(layers))
     if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
     this.findings.push(...brokerOptionFindings(this.#options, this.#overview))
     if (this.#options.size === 0)

@@ -33,6 +33,7 @@ export const FINDING_IDS = [
   'replication-factor',
   'min-isr',
   'broker-options',
+  'overridden-setting',
   'client-options',
   'disk-offline',
   'disk-full',

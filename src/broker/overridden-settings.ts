@@ -1,0 +1,118 @@
+/**
+ * Finds the durability settings of a node's static configuration that do not apply, because the cluster stores another
+ * value. The node's log and `ottla doctor` both report them.
+ */
+
+import { unitMsOf } from '../config/durations.js'
+import type { ConfigMap } from '../config/layers.js'
+import { type BrokerOptionName, brokerSynonyms, findOption } from '../config/options.js'
+import { parseValue } from '../config/values.js'
+import { SHARE_TOPIC, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
+
+const MIN_ISR = 'min.insync.replicas'
+
+/** The dynamic options that decide whether records survive a failure, and for how long they are kept. */
+const DURABILITY_OPTIONS: readonly BrokerOptionName[] = [
+  MIN_ISR,
+  'unclean.leader.election.enable',
+  'log.flush.interval.messages',
+  'log.flush.interval.ms',
+  'log.retention.ms',
+  'log.retention.bytes',
+  'log.local.retention.ms',
+  'log.local.retention.bytes',
+  'log.remote.copy.lag.ms',
+  'log.remote.copy.lag.bytes',
+  'log.roll.ms',
+  'log.segment.bytes',
+  'log.segment.delete.delay.ms',
+  'log.cleanup.policy',
+  'log.cleaner.delete.retention.ms',
+  'log.cleaner.min.compaction.lag.ms',
+  'log.cleaner.max.compaction.lag.ms',
+  'log.message.timestamp.type',
+  'producer.id.expiration.ms',
+  'transaction.partition.verification.enable',
+]
+
+/** The options that are stored as min.insync.replicas of an internal topic when that topic is created. */
+export const MIN_ISR_OF_TOPICS: ReadonlyMap<string, BrokerOptionName> = new Map([
+  [TRANSACTION_TOPIC, 'transaction.state.log.min.isr'],
+  [SHARE_TOPIC, 'share.coordinator.state.topic.min.isr'],
+])
+
+export interface ConfigLayers {
+  readonly nodeId: number
+  /** The options from the properties file, the flags and the environment. */
+  readonly staticConfig: ConfigMap
+  readonly clusterConfig: ConfigMap
+  readonly brokerConfig: ConfigMap
+  /** Returns min.insync.replicas of an internal topic, or undefined if it is unknown. */
+  minIsrOf(topic: string): string | number | undefined
+}
+
+export interface OverriddenSetting {
+  /** The static setting, such as 'log.retention.hours=24'. */
+  readonly setting: string
+  /** What applies instead, such as 'the cluster default log.retention.ms=1000'. */
+  readonly winner: string
+  /** The commands that make the static value apply. */
+  readonly commands: readonly string[]
+}
+
+export function findOverriddenSettings(layers: ConfigLayers): OverriddenSetting[] {
+  return [
+    ...DURABILITY_OPTIONS.flatMap(name => findDynamicOverride(layers, name) ?? []),
+    ...[...MIN_ISR_OF_TOPICS].flatMap(([topic, name]) => findTopicOverride(layers, topic, name) ?? []),
+  ]
+}
+
+function findDynamicOverride(layers: ConfigLayers, name: string): OverriddenSetting | null {
+  const { nodeId, staticConfig, clusterConfig, brokerConfig } = layers
+  const staticName = brokerSynonyms(name).find(synonym => staticConfig.has(synonym))
+  if (staticName === undefined) return null
+  const wanted = normalize(staticName, staticConfig.get(staticName)!)
+  const [ofBroker, ofCluster] = [brokerConfig.get(name), clusterConfig.get(name)]
+  const differs = (text: string | undefined) => text !== undefined && normalize(name, text) !== wanted
+  const applied = ofBroker ?? ofCluster
+  if (!differs(applied)) return null
+
+  // The cluster default of min.insync.replicas cannot be removed while eligible leader replicas are enabled.
+  const clusterCommand = name === MIN_ISR ? `set --cluster ${name}=${wanted}` : `unset --cluster ${name}`
+  // Change the cluster default first, so that it never applies to this broker in between.
+  const commands = [
+    ...(differs(ofCluster) ? [clusterCommand] : []),
+    ...(ofBroker === undefined ? [] : [`unset --broker ${nodeId} ${name}`]),
+  ]
+  const kind = ofBroker === undefined ? 'the cluster default' : 'the per-broker value'
+  return {
+    setting: `${staticName}=${staticConfig.get(staticName)!.trim()}`,
+    winner: `${kind} ${name}=${normalize(name, applied!)}`,
+    commands: commands.map(command => `ottla configs ${command}`),
+  }
+}
+
+/** Reports only a static value that is higher. A lower one is usually left over from when the cluster was smaller. */
+function findTopicOverride(
+  { staticConfig, minIsrOf }: ConfigLayers,
+  topic: string,
+  name: string,
+): OverriddenSetting | null {
+  const [wanted, stored] = [Number(staticConfig.get(name)), Number(minIsrOf(topic))]
+  if (!(wanted > stored)) return null
+  return {
+    setting: `${name}=${wanted}`,
+    winner: `${MIN_ISR}=${stored} of topic ${topic}`,
+    commands: [`ottla configs set --topic ${topic} ${MIN_ISR}=${wanted}`],
+  }
+}
+
+/** Writes a value so that equal settings have equal text, whatever their unit, case or order. */
+function normalize(name: string, text: string): string {
+  const parsed = parseValue(name, findOption('broker', name)!, text)
+  if (!parsed.ok) return text
+  const { value } = parsed
+  if (Array.isArray(value)) return value.toSorted().join(',')
+  if (typeof value !== 'number' || unitMsOf(name) === 1) return parsed.text
+  return String(value < 0 ? -1 : value * unitMsOf(name))
+}
