@@ -206,7 +206,6 @@ export const topicOptions = {
   }),
   'errors.deadletterqueue.group.enable': boolean(false, 'Whether share groups may use this topic for dead letters.', {
     importance: 'MEDIUM',
-    effective: false,
   }),
   'confluent.key.schema.validation': schemaValidation('key'),
   'confluent.key.subject.name.strategy': subjectNameStrategy('key'),

@@ -1,4 +1,5 @@
 import type { NamedValue } from './alter.js'
+import { AUTHORIZER_OPTIONS } from './authorizer.js'
 import type { BrokerConfig } from './broker-config.js'
 import { closestName } from './closest-name.js'
 import type { ConfigMap } from './layers.js'
@@ -63,6 +64,22 @@ export function changeWarnings(scope: OptionScope, changes: readonly NamedValue[
     const warning = isUnknown ? startWarning(name, value) : noEffectWarning(scope, name, value)
     return warning === null ? [] : [warning]
   })
+}
+
+export interface NoEffect {
+  readonly reason: string | null
+  /** Whether only a dynamic value is sure to have no effect. */
+  readonly mayApplyAtStart: boolean
+}
+
+/** Explains that an option has no effect, whatever its value. Returns null if it has one. */
+export function findNoEffect(scope: OptionScope, name: string): NoEffect | null {
+  const option = scope === 'broker' ? brokerOptionOf(name) : findOption(scope, name)
+  // The options of config providers and of tiered storage plugins are in no table, and are read at the start.
+  if (option === null) return scope === 'broker' ? { reason: 'the option is not known', mayApplyAtStart: true } : null
+  if (AUTHORIZER_OPTIONS.includes(name)) return { reason: 'only its value at the start applies', mayApplyAtStart: true }
+  if (option.effective !== false) return null
+  return { reason: whyInapplicable(listenerBaseName(name) ?? name), mayApplyAtStart: false }
 }
 
 /** The warning for an option that is not effective yet; null if it is effective or has its default value. */

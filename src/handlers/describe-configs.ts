@@ -23,6 +23,7 @@ import { ResourceType } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 import { configDenial } from '../security/acl/config-resources.js'
 import type { BrokerLoggers } from './support/broker-loggers.js'
+import { reportNoEffects } from './support/no-effect-tag.js'
 import { RepeatedItems } from './support/repeated-items.js'
 
 export interface DescribeConfigsServices {
@@ -91,7 +92,7 @@ export const describeConfigs = handler(
       known.set(keyList, result)
       return result
     })
-    return { throttleTimeMs: 0, results: [...results, ...denied] }
+    return { throttleTimeMs: 0, results: [...results, ...denied], ...reportNoEffects(request) }
   },
 )
 

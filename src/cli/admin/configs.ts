@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
+import { type ConfigWarning, readConfigWarnings } from '../../kafka-client/admin/config-warnings.js'
 import {
   type ConfigChange,
   type ConfigTarget,
@@ -10,11 +11,12 @@ import {
   withOptionHint,
 } from '../../kafka-client/admin/configs.js'
 import { type QuotaOwner, quotaResource } from '../../kafka-client/admin/quotas.js'
+import { Survey } from '../../kafka-client/admin/survey.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, missing, suggestion, usage } from '../../kafka-client/failure.js'
 import { getTopics } from '../../kafka-client/partitions.js'
 import type { AdminSession } from './session.js'
-import { counted, table } from './table.js'
+import { type Columns, counted, table } from './table.js'
 
 interface ResourceOptions extends QuotaOwner {
   readonly topic?: string
@@ -25,20 +27,49 @@ interface ResourceOptions extends QuotaOwner {
   readonly dryRun?: boolean
 }
 
+type Warnings = ReadonlyMap<string, ConfigWarning>
+
 const HIDDEN = '(hidden)'
 
 export async function list(session: AdminSession, options: ResourceOptions, names: readonly string[]): Promise<void> {
-  const entries = await (await findResource(session.client, options)).read()
+  const resource = await findResource(session.client, options)
+  const entries = await resource.read()
   const known = entries.map(({ name }) => name)
   for (const name of names) if (!known.includes(name)) throw missing('option', name, known)
   const rows = entries.filter(({ name, source }) =>
     names.length > 0 ? names.includes(name) : options.all || source !== 'default',
   )
-  await session.showTable(rows, {
+  const warnings = await findWarnings(session, resource, rows)
+  // With --all, the table marks the many built-in values without effect, and that is enough.
+  for (const { name, source } of rows) {
+    if (source !== 'default' && warnings.has(name)) session.terminal.note(`Warning: ${warnings.get(name)!.text}`)
+  }
+  await session.showTable(withWarnings(rows, warnings), {
     NAME: row => row.name,
     SOURCE: row => row.source,
     VALUE: row => (row.sensitive ? HIDDEN : row.value),
+    ...noteColumn(warnings),
   })
+}
+
+async function findWarnings(
+  { client, terminal }: AdminSession,
+  { resource }: ConfigTarget,
+  settings: readonly (ConfigChange & { readonly source: string })[],
+): Promise<Warnings> {
+  if (resource === undefined) return new Map()
+  const survey = new Survey(client)
+  const warnings = await readConfigWarnings(survey, ...resource, settings)
+  for (const gap of survey.gaps) terminal.note(`Warning: ${gap} It may ignore or override these options.`)
+  return warnings
+}
+
+function withWarnings<Row extends { readonly name: string }>(rows: readonly Row[], warnings: Warnings): Row[] {
+  return rows.map(row => (warnings.has(row.name) ? { ...row, warning: warnings.get(row.name)!.text } : row))
+}
+
+function noteColumn(warnings: Warnings): Columns<{ readonly name: string }> {
+  return warnings.size === 0 ? {} : { NOTE: ({ name }) => warnings.get(name)?.kind ?? null }
 }
 
 export function set(session: AdminSession, options: ResourceOptions, pairs: readonly string[]): Promise<void> {
@@ -67,7 +98,7 @@ async function change(
   await resource.change(changes, true).catch(error => {
     throw options.topic === undefined ? error : withOptionHint(error, changes)
   })
-  const rows = changes.map(({ name, value }) => {
+  const changed = changes.map(({ name, value }) => {
     const entry = entries.get(name)
     // Brokers have checked the names to set, which include unlisted internal options. They accept any name to unset.
     const isUnknown = entry === undefined && value === null
@@ -76,7 +107,16 @@ async function change(
     return { name, previous: entry?.value ?? null, value: isSecret && value !== null ? HIDDEN : value }
   })
   if (options.cluster || options.broker !== undefined) await warnOfUnknown(session, resource, changes)
-  const lines = table(rows, { NAME: row => row.name, PREVIOUS: row => row.previous, VALUE: row => row.value })
+  const settings = changes.filter(({ value }) => value !== null).map(one => ({ ...one, source: resource.source }))
+  const warnings = await findWarnings(session, resource, settings)
+  for (const { text } of warnings.values()) session.terminal.note(`Warning: ${text}`)
+  const rows = withWarnings(changed, warnings)
+  const lines = table(rows, {
+    NAME: row => row.name,
+    PREVIOUS: row => row.previous,
+    VALUE: row => row.value,
+    ...noteColumn(warnings),
+  })
   const what = `${counted(rows.length, 'option')} of ${resource.subject}`
   const mayDelete = rows.some(
     row => (row.value !== null || entries.get(row.name)?.source === resource.source) && mayDeleteRecords(row),
@@ -85,7 +125,10 @@ async function change(
   const action = `change ${what}${mayDelete ? ', which may delete records' : ''}`
   if ((mayDelete || options.dryRun) && !(await session.confirm(action, rows, lines))) return
   await resource.change(changes, false)
-  await session.show(rows, [...lines, `Changed ${what}.`])
+  const ignored = [...warnings].filter(([, { kind }]) => kind === 'no effect').map(([name]) => name)
+  const but =
+    ignored.length === 0 ? '' : `, but ${ignored.join(', ')} ${ignored.length === 1 ? 'has' : 'have'} no effect`
+  await session.show(rows, [...lines, `Changed ${what}${but}.`])
 }
 
 /**

@@ -4,6 +4,7 @@ import { calendarAdvice } from '../../config/amounts.js'
 import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import { timeHint } from '../../kafka-client/admin/beyond-end.js'
+import { readTopicWarnings } from '../../kafka-client/admin/config-warnings.js'
 import { type ConfigEntry, toPlainValue, topicConfigs } from '../../kafka-client/admin/configs.js'
 import { type CopyState, explainCopy, readCopyStates, toCopyState } from '../../kafka-client/admin/copy-states.js'
 import {
@@ -147,6 +148,8 @@ export async function create(session: AdminSession, options: CreateOptions, name
     try {
       await untilUsable(session, name, await createTopic(session.client, name, { ...options, config }))
       if (isTiered) session.terminal.note(await tieringText(session, name))
+      for (const text of await readTopicWarnings(session.client, name, config))
+        session.terminal.note(`Warning: ${text}`)
       return { topic: name, created: true }
     } catch (error) {
       if (options.ifNotExists && hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) return { topic: name, created: false }

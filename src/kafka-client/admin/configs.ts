@@ -26,6 +26,8 @@ export interface ConfigChange {
 /** A topic, broker, group, quota entity or cluster whose options can be read and changed. */
 export interface ConfigTarget {
   readonly subject: string
+  /** The type and name of the resource. Quota entities have none. */
+  readonly resource?: readonly [type: ConfigTargetType, name: string]
   /** The `ConfigEntry.source` of options that are set on this resource and not inherited. */
   readonly source: string
   read(): Promise<readonly ConfigEntry[]>
@@ -45,7 +47,7 @@ export interface DocumentedResource extends ConfigTarget {
   readDocumented(): Promise<DocumentedEntry[]>
 }
 
-const RESOURCE_TYPES = { topic: 2, broker: 4, cluster: 4, group: 32 } as const
+export const RESOURCE_TYPES = { topic: 2, broker: 4, cluster: 4, group: 32 } as const
 const SOURCES: Readonly<Record<number, string>> = {
   1: 'topic',
   2: 'broker',
@@ -79,6 +81,7 @@ export function configResource(client: Client, source: ConfigTargetType, resourc
   }
   return {
     subject,
+    resource: [source, resourceName],
     source,
     read: async () => entriesOf(await describe(false)),
     readDocumented: async () => sortedBy((await describe(true)).configs.map(documented), ({ name }) => name),

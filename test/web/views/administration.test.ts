@@ -63,6 +63,14 @@ test('the consent to delete records applies only to the value for which it was g
   assert.equal((await submitted({ isChanged: true })).mayDeleteRecords, true)
 })
 
+test('the dialog of an option without effect says so', async () => {
+  const warning = { kind: 'no effect', text: 'num.io.threads has no effect on Ottla nodes.' } as const
+  const setting = { name: 'num.io.threads', value: '8', source: 'default', overridden: [] }
+  const option = { ...setting, sensitive: false, isReadOnly: false, description: null, warning }
+  await show(EditDialog, { resource: { type: 'cluster', name: '' }, option, onClose })
+  see(warning.text)
+})
+
 test('the next message of a group may be deleted, held back, or not found in time', async () => {
   for (const [outcome, skipped, text, link, address] of [
     ['found', ['deleted'], 'auto.offset.reset', 'Open offset 9', /message=0-9$/],

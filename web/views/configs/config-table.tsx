@@ -82,6 +82,11 @@ function columnsOf(type: ConfigType, start: (action: Action) => void): Column<Co
   const valueCell = (row: ConfigOption) => (
     <div class="option-value">
       <Value of={row} isSecret={row.sensitive} />
+      {row.warning && (
+        <div>
+          <Badge tone={row.source === 'default' ? 'neutral' : 'warning'}>{row.warning.kind}</Badge>
+        </div>
+      )}
       {row.source !== 'default' && row.overridden[0] && row.overridden[0].value !== row.value && !row.sensitive && (
         <div class="hint optional">
           overrides {row.overridden[0].name !== row.name && `${row.overridden[0].name} `}

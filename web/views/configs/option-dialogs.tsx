@@ -22,6 +22,7 @@ export function OptionFacts({ option }: { option: ConfigOption }) {
   return (
     <>
       {option.description && <p class="muted">{option.description}</p>}
+      {option.warning && <Notice tone="warning" title={option.warning.text} />}
       <Facts of={{ Current: current, Overrides: overridden.length > 0 ? overridden : undefined }} />
     </>
   )
@@ -42,8 +43,9 @@ function useChange(resource: Props<unknown>['resource'], option: string, value: 
       value,
       mayDeleteRecords,
     })
-    if (isChanged) notify(`${value === null ? 'Reset' : 'Changed'} ${option}.`)
-    else setHeldBack(change)
+    if (!isChanged) setHeldBack(change)
+    else if (consequence) notify(`Saved. ${consequence}`, 'warning')
+    else notify(`${value === null ? 'Reset' : 'Changed'} ${option}.`)
     setWarning(consequence)
     return isChanged
   }

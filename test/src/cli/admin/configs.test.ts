@@ -48,6 +48,39 @@ test('an option that the brokers know but do not list gets no warning', async ()
   assert.match((await run('configs set --cluster auto.balance.enabled=true --dry-run')).stderr, /know no option/)
 })
 
+test('an option without effect is stored, and each form of the commands says so', async () => {
+  for (const [resource, name, value] of [
+    ['--cluster', 'num.io.threads', '12'],
+    ['--broker 1', 'listener.name.plaintext.num.network.threads', '4'],
+    ['--topic orders', 'preallocate', 'true'],
+    ['--group jobs', 'streams.num.warmup.replicas', '1'],
+  ]) {
+    const warning = new RegExp(`${name} has no effect on Ottla nodes`)
+    const set = `configs set ${resource} ${name}=${value}`
+    assert.match((await run(`${set} --dry-run`)).stderr, warning)
+    assert.match((await json(`${set} --dry-run`))[0].warning, warning)
+    assert.match(await ok(set), new RegExp(`Changed 1 option of .*, but ${name} has no effect`))
+    assert.match((await json(set))[0].warning, warning)
+    assert.match(await ok(`configs list ${resource}`), new RegExp(`^${name} .* no effect$`, 'm'))
+    assert.match((await json(`configs list ${resource} ${name}`))[0].warning, warning)
+    assert.equal((await run(`configs unset ${resource} ${name}`)).stderr, '')
+  }
+  assert.match((await run('configs set --cluster super.users=User:bob --dry-run')).stderr, /has no effect/)
+  assert.match((await run('topics create reserved -c preallocate=true')).stderr, /preallocate has no effect/)
+  assert.equal((await run('configs set --topic reserved errors.deadletterqueue.group.enable=true')).stderr, '')
+})
+
+test('a cluster default that a per-broker value overrides gets a warning', async () => {
+  await ok('configs set --broker 1 log.cleaner.backoff.ms=7')
+  const warning = /does not apply to broker 1.*ottla configs unset --broker 1 log.cleaner.backoff.ms$/m
+  assert.equal((await run('configs set --cluster log.cleaner.backoff.ms=7')).stderr, '')
+  assert.match((await run('configs set --cluster log.cleaner.backoff.ms=8')).stderr, warning)
+  assert.match((await json('configs list --cluster log.cleaner.backoff.ms'))[0].warning, warning)
+  await ok('configs unset --broker 1 log.cleaner.backoff.ms')
+  assert.equal((await run('configs list --cluster')).stderr, '')
+  await ok('configs unset --cluster log.cleaner.backoff.ms')
+})
+
 test('mistakes are explained', async () => {
   for (const words of ['set retention.sm=1', 'unset retention.sm', 'list retention.sm']) {
     await fails(`configs ${words} --topic orders`, 1, /Did you mean 'retention.ms'/)

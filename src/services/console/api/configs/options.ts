@@ -1,6 +1,7 @@
 import { HttpError } from '../../../../base/http.js'
 import { sortedBy } from '../../../../base/lists.js'
 import { findOption } from '../../../../config/options.js'
+import { readConfigWarnings } from '../../../../kafka-client/admin/config-warnings.js'
 import { configResource } from '../../../../kafka-client/admin/configs.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
@@ -19,7 +20,12 @@ export async function readOptions(client: Client, type: ConfigType, name: string
     'The broker does not respond.',
   )
   const all = type === 'cluster' ? withUnset(own, await optionsOfAnyBroker(survey)) : own
-  const options = all.map(one => ({ ...one, description: one.description && plainText(one.description) }))
+  const warnings = await readConfigWarnings(survey, type, name, all)
+  const options = all.map(one => ({
+    ...one,
+    description: one.description && plainText(one.description),
+    ...(warnings.has(one.name) && { warning: warnings.get(one.name)! }),
+  }))
   return { options, gaps: survey.gaps }
 }
 

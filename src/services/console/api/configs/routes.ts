@@ -1,5 +1,6 @@
 import { sortedBy } from '../../../../base/lists.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../../../config/tiering/tiering-settings.js'
+import { readConfigWarnings } from '../../../../kafka-client/admin/config-warnings.js'
 import {
   configResource,
   mayDeleteRecords,
@@ -63,5 +64,7 @@ async function change(request: HttpRequest, { client }: ConsoleContext): Promise
     // The broker may normalize the value, so treat any change from the previous value as success.
     return own !== undefined && (own.sensitive || own.value === value || own.value !== previous)
   })
-  return { isChanged: true }
+  const settings = value === null ? [] : [{ name: option, value, source: type }]
+  const warning = (await readConfigWarnings(new Survey(client), type, name, settings)).get(option)
+  return { isChanged: true, ...(warning && { warning: warning.text }) }
 }

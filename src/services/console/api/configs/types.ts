@@ -15,6 +15,8 @@ export interface ConfigOption extends Setting {
   readonly description: string | null
   /** The settings that this value overrides, highest precedence first. */
   readonly overridden: readonly Setting[]
+  /** Present if the option has no effect, or if it is a cluster default that a per-broker value overrides. */
+  readonly warning?: { readonly kind: 'no effect' | 'overridden'; readonly text: string }
 }
 
 export interface ConfigListing {
@@ -25,6 +27,9 @@ export interface ConfigListing {
 export interface ConfigOutcome {
   /** False if the change was refused because it may delete records. Set `mayDeleteRecords` to confirm it. */
   readonly isChanged: boolean
-  /** An extra warning for the confirmation dialog, if the change would destroy more than this topic's records. */
+  /**
+   * After a change: why the new value does not apply. Otherwise an extra warning for the confirmation dialog, if the
+   * change would destroy more than this topic's records.
+   */
   readonly warning?: string
 }

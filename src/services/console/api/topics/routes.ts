@@ -1,5 +1,6 @@
 import { HttpError } from '../../../../base/http.js'
 import { parseProperties } from '../../../../config/properties.js'
+import { readTopicWarnings } from '../../../../kafka-client/admin/config-warnings.js'
 import { configResource, toPlainValue, withOptionHint } from '../../../../kafka-client/admin/configs.js'
 import { deletedBy, deleteRecords, keptBy, planEmptying } from '../../../../kafka-client/admin/delete-records.js'
 import { tieredTopics, turnOn } from '../../../../kafka-client/admin/tier-options.js'
@@ -66,7 +67,9 @@ async function create(request: HttpRequest, context: ConsoleContext): Promise<To
   if (!parsed.ok) throw new HttpError(400, 'configs: expected one name=value on each line')
   const options = [...parsed.properties].map(([name, text]) => [name, toPlainValue(name, text)] as const)
   const count = await createTopic(context.client, topic, { ...counts, config: options })
-  return untilUsable(context, topic, count)
+  const { warning } = await untilUsable(context, topic, count)
+  const ofConfigs = await readTopicWarnings(context.client, topic, options)
+  return { warning: warning ?? (ofConfigs.length === 0 ? null : `Created ${topic}. ${ofConfigs.join(' ')}`) }
 }
 
 async function addPartitions(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {

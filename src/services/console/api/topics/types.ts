@@ -69,7 +69,7 @@ export interface TopicDetail {
 }
 
 export interface TopicChange {
-  /** A warning for the user if the change succeeded, but some partitions have no ready leader yet. */
+  /** A warning for the user if the change succeeded, but a partition has no leader yet or a config has no effect. */
   readonly warning: string | null
 }
 

@@ -87,3 +87,14 @@ test('times and sizes may have units, also for a new topic', async () => {
   await admin.ok('topics', { topic: 'units', configs: 'retention.bytes=1KiB' })
   assert.equal((await read({ type: 'topic', name: 'units' }, 'retention.bytes')).value, '1024')
 })
+
+test('an option without effect has a warning in the list and after a change', async () => {
+  const text = 'num.io.threads has no effect on Ottla nodes.'
+  for (const resource of [CLUSTER, BROKER]) {
+    assert.deepEqual((await read(resource, 'num.io.threads')).warning, { kind: 'no effect', text })
+    assert.deepEqual(await set(resource, 'num.io.threads', '12'), { isChanged: true, warning: text })
+  }
+  assert.equal((await read(BROKER, 'super.users')).warning, undefined)
+  const created = await admin.ok<{ warning: string }>('topics', { topic: 'reserved', configs: 'preallocate=true' })
+  assert.match(created.warning, /preallocate has no effect/)
+})
