@@ -2,6 +2,7 @@ import { resolve } from 'node:path'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { deferred } from '#storage/control-flow.js'
 import type { BrokerConfig } from '../config/broker-config.js'
+import { AuditLog } from '../request/audit/audit-log.js'
 import type { Millis } from '../runtime/ports.js'
 import { type BoundListener, NodeIdentity } from './network/identity.js'
 import { withinMemory } from './network/serving.js'
@@ -90,7 +91,8 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts & Brok
       return identity.listeners
     },
     start: async () => {
-      running = new Node(config, { ...ports, logger }, identity, fail)
+      // The audit log bypasses the NodeLogger, because a controller also makes changes while its node starts or stops.
+      running = new Node(config, { ...ports, logger }, identity, new AuditLog(ports.clock, ports.logger), fail)
       clusterId = running.clusterId
       await Promise.race([running.start(), Promise.race([failed, ended]).then(error => Promise.reject(error))])
       if (phase === 'starting') phase = 'running'

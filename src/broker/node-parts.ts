@@ -4,6 +4,7 @@ import type { MetadataPublisher } from '../metadata/publisher.js'
 import type { RaftDriver } from '../raft/driver.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
 import type { SetAsideKeeper } from '../replication/set-aside/keeper.js'
+import type { AuditLog } from '../request/audit/audit-log.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Network } from '../runtime/ports.js'
@@ -29,6 +30,7 @@ export interface NodeParts {
   readonly toBrokers: Network
   readonly security: Pick<NodeSecurity, 'ofListener' | 'tls' | 'toControllers'>
   readonly authorizer: Authorizer | null
+  readonly audit: Pick<AuditLog, 'write'>
   readonly publisher: MetadataPublisher
   readonly directories: NodeDirectories
   readonly watches: DirectoryWatches

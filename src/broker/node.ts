@@ -17,6 +17,8 @@ import { PeerError } from '../peers/peer.js'
 import type { RaftDriver } from '../raft/driver.js'
 import { awaitClose, DirectoryWatches } from '../replication/health/directory-watches.js'
 import { SetAsideKeeper } from '../replication/set-aside/keeper.js'
+import type { AuditLog } from '../request/audit/audit-log.js'
+import { RequestAudit } from '../request/audit/request-audit.js'
 import type { RequestContext } from '../request/request-context.js'
 import { BufferPool } from '../runtime/buffer-pool.js'
 import { MemoryBudget } from '../runtime/memory-budget.js'
@@ -57,6 +59,7 @@ export class Node {
   readonly #config: BrokerConfig
   readonly #ports: BrokerPorts
   readonly #identity: NodeIdentity
+  readonly #audit: AuditLog
   readonly #fail: (error: Error) => void
   readonly #directories: NodeDirectories
   readonly #watches: DirectoryWatches
@@ -88,10 +91,17 @@ export class Node {
   #leaving: Promise<void> | null = null
 
   /** Opens the log directories and the metadata log, and creates all parts. If opening fails, nothing stays open. */
-  constructor(config: BrokerConfig, ports: BrokerPorts, identity: NodeIdentity, fail: (error: Error) => void) {
+  constructor(
+    config: BrokerConfig,
+    ports: BrokerPorts,
+    identity: NodeIdentity,
+    audit: AuditLog,
+    fail: (error: Error) => void,
+  ) {
     this.#config = config
     this.#ports = ports
     this.#identity = identity
+    this.#audit = audit
     this.#fail = fail
     this.#budget = new MemoryBudget(ports.flightBytesMax)
     expectNoTieredLogs(config, ports.disk)
@@ -223,6 +233,7 @@ export class Node {
     }
     for (const channel of this.#channels) channel.close()
     await this.#server.close()
+    this.#audit.flush()
     this.#security.close()
     this.#publisher.close()
     await this.#broker?.closeReplicas()
@@ -237,6 +248,7 @@ export class Node {
     this.#quorum.abandon()
     for (const channel of this.#channels) channel.close()
     void this.#server.close()
+    this.#audit.flush()
     this.#security.close()
     this.#controller?.close()
     this.#publisher.close()
@@ -473,11 +485,18 @@ export class Node {
       resolver: this.#ports.network,
       forwarder: this.#forwarder,
       authorizer: this.#authorizer,
+      audit: this.#makeRequestAudit(),
       innerRequests: this.#requests,
       ...(deadBrokers === null ? {} : { heartbeatWatch: deadBrokers }),
     }
     // The cast is safe: a controller-only node serves no API that needs the broker's services.
     return this.#broker === null ? (ofAll as unknown as NodeServices) : { ...ofAll, ...this.#broker.services }
+  }
+
+  #makeRequestAudit(): RequestAudit {
+    const { clock, logger } = this.#ports
+    const authorizer = this.#authorizer
+    return new RequestAudit({ log: this.#audit, image: this.#image, config: this.#options, authorizer, clock, logger })
   }
 
   #makeParts(): NodeParts {
@@ -488,6 +507,7 @@ export class Node {
       toBrokers: this.#security.toBrokers,
       security: this.#security,
       authorizer: this.#authorizer,
+      audit: this.#audit,
       ports: this.#ports,
       publisher: this.#publisher,
       directories: this.#directories,

@@ -31,6 +31,8 @@ export interface RequestContext {
   readonly connection?: ClientConnection
   /** The request came inside an Envelope. */
   readonly isForwarded: boolean
+  /** Tells the audit log that the active controller has answered this part of the request, and so has logged it. */
+  readonly onForwarded?: (request: unknown, response: object) => void
   /** The id of the connection, unique within this process; OWN_PROCESS for a request that a node sends to itself. */
   readonly connectionId: number
   /**

@@ -3,6 +3,7 @@ import type { Tagged } from '../base/private-tag.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { Logger } from '../runtime/ports.js'
 import type { ServedApi } from './api-table.js'
+import type { RequestAudit } from './audit/request-audit.js'
 import { applyCopyFence, COPY_FENCE_TAG } from './copy-fence.js'
 import { errorResponse } from './error-response.js'
 import { authorizerOf, type Handler, permissionsOf } from './handler.js'
@@ -11,6 +12,11 @@ import type { RequestContext } from './request-context.js'
 /** Counts the requests whose handler failed. */
 export interface ErrorCounter {
   errors: number
+}
+
+/** The runner finds the audit log among the services of a node. */
+interface AuditServices {
+  readonly audit?: RequestAudit
 }
 
 /**
@@ -30,6 +36,23 @@ export class RequestRunner {
 
   /** Calls the handler and returns its response, or a promise of it. A failure becomes an error response. */
   run<Services>(
+    served: ServedApi<Services>,
+    services: Services,
+    body: unknown,
+    context: RequestContext,
+    counter: ErrorCounter,
+  ): object | Promise<object> {
+    const audited = (services as AuditServices | undefined)?.audit?.begin(served.api, body, context) ?? null
+    if (audited === null) return this.#handle(served, services, body, context, counter)
+    const finish = (response: object): object => {
+      audited.finish(response)
+      return response
+    }
+    const response = this.#handle(served, services, body, audited.context, counter)
+    return response instanceof Promise ? response.then(finish) : finish(response)
+  }
+
+  #handle<Services>(
     { api, handler }: ServedApi<Services>,
     services: Services,
     body: unknown,

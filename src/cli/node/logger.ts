@@ -1,5 +1,6 @@
 import pino from 'pino'
 import type { BrokerLoggers } from '../../handlers/support/broker-loggers.js'
+import { AUDIT_COMPONENT } from '../../request/audit/audit-log.js'
 import type { Logger } from '../../runtime/ports.js'
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
@@ -33,8 +34,10 @@ export async function createLogger(
   const root = format === 'text' ? await prettyLogger(level, output) : jsonLogger(level, output)
   // Track the child loggers: pino copies the level when it creates a child, so a change must be applied to each.
   const children = new Set<pino.Logger>([root])
-  const wrap = (logger: pino.Logger): Logger => {
-    children.add(logger)
+  const wrap = (logger: pino.Logger, isAudit = false): Logger => {
+    // The audit log keeps the level of the start, so that a client cannot silence it.
+    if (isAudit) logger.level = level
+    else children.add(logger)
     return {
       trace: (fields, message) => logger.trace(fields, message),
       debug: (fields, message) => logger.debug(fields, message),
@@ -42,7 +45,7 @@ export async function createLogger(
       warn: (fields, message) => logger.warn(fields, message),
       error: (fields, message) => logger.error(fields, message),
       fatal: (fields, message) => logger.fatal(fields, message),
-      child: fields => wrap(logger.child(fields)),
+      child: fields => wrap(logger.child(fields), 'component' in fields && fields.component === AUDIT_COMPONENT),
     }
   }
   const loggers: BrokerLoggers = {

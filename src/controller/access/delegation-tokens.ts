@@ -2,13 +2,12 @@
  * Creates, renews and expires delegation tokens (KIP-48). Renewing or expiring a token moves its expiry time, but never
  * beyond the maximum that was fixed at its creation. All times are wall-clock times.
  */
-import { timingSafeEqual } from 'node:crypto'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { DelegationToken } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import type { Millis } from '../../runtime/ports.js'
-import { isTokenExpired, tokenHmac, tokenSecretOf } from '../../security/delegation-token.js'
+import { findTokenByHmac, isTokenExpired, tokenHmac, tokenSecretOf } from '../../security/delegation-token.js'
 import type { Command, CommandResult, ControllerContext } from '../command.js'
 
 /** Any user may create tokens, so both the token count and the total principal length per token are limited. */
@@ -84,17 +83,11 @@ function availability({ config, image }: ControllerContext): ErrorCode {
   return isSupported ? ErrorCode.NONE : ErrorCode.UNSUPPORTED_VERSION
 }
 
-/** Caches the HMAC of each token. A token object belongs to one node, whose secret never changes. */
-const hmacs = new WeakMap<DelegationToken, Buffer>()
-
 function findToken(context: ControllerContext, hmac: Uint8Array): DelegationToken {
   const errorCode = availability(context)
   if (errorCode !== ErrorCode.NONE) throw new ApiError(errorCode)
-  for (const token of context.image.delegationTokens.tokens.values()) {
-    let own = hmacs.get(token)
-    if (own === undefined) hmacs.set(token, (own = tokenHmac(tokenSecretOf(context.config)!, token.tokenId)))
-    if (own.length === hmac.length && timingSafeEqual(own, hmac)) return token
-  }
+  const token = findTokenByHmac(context.image.delegationTokens, context.config, hmac)
+  if (token !== null) return token
   throw new ApiError(ErrorCode.DELEGATION_TOKEN_NOT_FOUND)
 }
 

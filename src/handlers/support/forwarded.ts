@@ -51,9 +51,14 @@ export function forwarded<Services, SplitServices = unknown>(
           return outcome.response
         }
       }
-      if (split === undefined) return forwarder.forward(api, context, request, deadline)
+      const forward = async (part: object): Promise<object> => {
+        const response = await forwarder.forward(api, context, part, deadline)
+        context.onForwarded?.(part, response)
+        return response
+      }
+      if (split === undefined) return forward(request)
       const { forController, forThisNode, merge } = split(request, services, permissionsOf(services, api, context))
-      const remote = forController === null ? null : await forwarder.forward(api, context, forController, deadline)
+      const remote = forController === null ? null : await forward(forController)
       const local = forThisNode === null ? null : await inner.handle(services, forThisNode, context)
       return merge(remote, local)
     },

@@ -61,6 +61,7 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
       hasRegistry: registry !== null,
       nodeId: config.node.nodeId,
       isReadOnly: config.get('console.read.only'),
+      audit: () => parts.broker()?.parts?.audit,
       logger,
     })
   })

@@ -1,6 +1,7 @@
 import { ErrorCode, errorName, isRetriable } from '#protocol/errors.js'
 import { HttpError } from '../../base/http.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
+import type { AuditLog } from '../../request/audit/audit-log.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import type { Logger } from '../../runtime/ports.js'
 import { checkOrigin } from '../http/access.js'
@@ -9,9 +10,11 @@ import { type HttpRequest, json, type Route } from '../http/route.js'
 import type { ServerTls } from '../http/secure-server.js'
 import { type HttpServer, startHttpServer } from '../http/server.js'
 import { assetRoutes } from './assets.js'
+import { auditConsoleRequest } from './audit.js'
 import { ConsoleLogins, type PersonalLogin, type SharedLogin } from './logins.js'
 import type { ConsoleRoute } from './route.js'
 import { consoleRoutes } from './routes.js'
+import type { User } from './user.js'
 
 /** The settings of the console's Kafka clients. */
 export const CLIENT = { clientId: 'ottla-console', timeoutMs: 10_000 } as const
@@ -23,6 +26,8 @@ export interface ConsoleOptions extends HttpAddress {
   /** The id of the node that serves the console. Null for the standalone `ottla console`. */
   readonly nodeId: number | null
   readonly isReadOnly: boolean
+  /** Returns the audit log of the node, if it runs. The standalone `ottla console` has none. */
+  readonly audit?: () => Pick<AuditLog, 'write'> | undefined
   readonly logger: Logger
 }
 
@@ -71,10 +76,9 @@ function sessionRoutes(logins: ConsoleLogins, { hasRegistry, nodeId, isReadOnly 
   ]
 }
 
-function forUsers(route: ConsoleRoute, logins: ConsoleLogins, { isReadOnly }: ConsoleOptions): Route {
+function forUsers(route: ConsoleRoute, logins: ConsoleLogins, { isReadOnly, audit }: ConsoleOptions): Route {
   const { method, path, isReading = method === 'GET' } = route
-  const handle: Route['handle'] = async request => {
-    const user = await logins.userOf(request)
+  const serve = async (request: HttpRequest, user: User | null) => {
     if (user === null) throw notLoggedIn()
     if (isReadOnly && !isReading) throw new HttpError(403, 'This console is read-only.')
     const context = await user.context()
@@ -86,6 +90,11 @@ function forUsers(route: ConsoleRoute, logins: ConsoleLogins, { isReadOnly }: Co
       if (context.signal.aborted) throw new HttpError(503, 'The node has restarted.')
       throw error instanceof Failure ? new HttpError(statusOf(error), error.message) : error
     }
+  }
+  const handle: Route['handle'] = async request => {
+    const user = await logins.userOf(request)
+    const response = serve(request, user)
+    return isReading ? response : auditConsoleRequest(audit?.(), route, request, user, response)
   }
   return { method, path, handle }
 }

@@ -64,7 +64,8 @@ export class Logins {
   callerOf(principal: Principal, clientAddress: string): Caller {
     const session = { principal, clientAddress, securityProtocol: this.#listener.securityProtocol, mechanism: null }
     const { authorizer } = this.#parts()
-    return { principal, permissions: authorizer?.permissionsOf(session, 'SchemaRegistry') ?? ALL_PERMISSIONS }
+    const permissions = authorizer?.permissionsOf(session, 'SchemaRegistry') ?? ALL_PERMISSIONS
+    return { principal, clientAddress, permissions }
   }
 
   /** Checks credentials. Returns null if they are wrong. Rejects with HttpError if they cannot be checked now. */
@@ -188,6 +189,7 @@ async function exchange(
 /** The user who sent an HTTP request, with the permissions from the broker's ACLs. */
 export interface Caller {
   readonly principal: Principal
+  readonly clientAddress?: string
   /** The user's permissions. Without an authorizer, this is ALL_PERMISSIONS. */
   readonly permissions: Permissions
 }

@@ -6,6 +6,7 @@ import { type HttpRequest, type HttpResponse, json } from '../http/route.js'
 import { Router } from '../http/router.js'
 import { type HttpServer, startHttpServer } from '../http/server.js'
 import { listenAs, type ServiceParts } from '../http/service.js'
+import { withAudit } from './audit.js'
 import { openRegistry, type Registry } from './registry.js'
 import { REGISTRY_JSON } from './rest/media-types.js'
 
@@ -13,7 +14,7 @@ import { REGISTRY_JSON } from './rest/media-types.js'
 export class RegistryServer {
   readonly #parts: ServiceParts
   readonly #runs = new Map<Broker, { readonly registry: Registry; readonly router: Router }>()
-  /** The users of in-process requests, keyed by the request's signal. These requests need no login. */
+  /** The users of requests, keyed by the request's signal. In-process requests bring theirs, and need no login. */
   readonly #callers = new WeakMap<AbortSignal, Caller>()
   #server: HttpServer | null = null
 
@@ -45,10 +46,16 @@ export class RegistryServer {
     this.#runs.get(broker)?.registry.close()
     this.#runs.delete(broker)
     if (!broker.isServing) return
-    const identify = async (request: HttpRequest): Promise<Caller> =>
-      this.#callers.get(request.signal) ?? this.#parts.logins.identify(request)
+    const identify = async (request: HttpRequest): Promise<Caller> => {
+      const caller = this.#callers.get(request.signal) ?? (await this.#parts.logins.identify(request))
+      this.#callers.set(request.signal, caller)
+      return caller
+    }
     const registry = openRegistry({ broker, identify })
-    this.#runs.set(broker, { registry, router: new Router(registry.routes) })
+    const routes = registry.routes.map(route =>
+      withAudit(route, broker.parts!.audit, ({ signal }) => this.#callers.get(signal)),
+    )
+    this.#runs.set(broker, { registry, router: new Router(routes) })
   }
 
   /** Handles a request from within this process, whose caller is already identified. */

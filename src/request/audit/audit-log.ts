@@ -1,0 +1,122 @@
+import { entryOf } from '../../base/lists.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import { printable } from '../../runtime/text.js'
+
+/** The `component` of all lines of the audit log. */
+export const AUDIT_COMPONENT = 'audit'
+/** The result of a change that was made. Any other result names an error. */
+export const SUCCESS = 'OK'
+
+/** The principal of an HTTP client that has not logged in, although it must. */
+export const NOT_LOGGED_IN = '<not logged in>'
+
+const WINDOW_MS: Millis = 10_000
+/** The lines that each action may write in one window, for changes that were made and for those that failed. */
+const SUCCESSES_MAX = 2000
+const FAILURES_MAX = 100
+/** Longer texts are cut. The longest topic name fits, with its type. */
+const TEXT_LENGTH_MAX = 300
+/** A change with more details continues on further lines, so that a long list cannot hide one of its entries. */
+const DETAILS_PER_LINE = 50
+/** The number of principals that a line about omitted lines names. */
+const PRINCIPALS_MAX = 10
+
+/** The sender of an administrative request. */
+export interface Actor {
+  readonly principal: string
+  /** The IP address of the client. Null for a request that a node has sent to itself. */
+  readonly client: string | null
+  readonly clientId?: string | null
+}
+
+/** A change to one object, or an attempt at one. It must not contain a secret. */
+export interface AuditedChange {
+  /** The type and name of the object, such as 'topic orders'. */
+  readonly object: string
+  readonly details?: readonly string[]
+  readonly result: string
+}
+
+/** Counts the lines of one action and outcome in the current window. */
+interface Allowance {
+  readonly action: string
+  readonly isSuccess: boolean
+  written: number
+  leftOut: number
+  readonly principals: Set<string>
+}
+
+/**
+ * Writes one line for each administrative change, at a bounded rate.
+ *
+ * Each action has one allowance for successes and another for failures. So neither refused requests, which any client
+ * can send, nor a flood of other changes can use up the lines of a deletion.
+ */
+export class AuditLog {
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #allowances = new Map<string, Allowance>()
+  #windowEnd: Millis = -Infinity
+  /** Reports the omitted lines at the end of the window. Null while no line is omitted. */
+  #timer: Timer | null = null
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock
+    this.#logger = logger.child({ component: AUDIT_COMPONENT })
+  }
+
+  /** `action` must come from a fixed set, never from the client, because each action has its own allowances. */
+  write(action: string, actor: Actor, { object, details = [], result }: AuditedChange): void {
+    const isSuccess = result === SUCCESS
+    for (let at = 0; at === 0 || at < details.length; at += DETAILS_PER_LINE) {
+      if (!this.#admit(action, isSuccess, actor)) continue
+      const fields = {
+        action,
+        object: plain(object),
+        ...(details.length > 0 && { details: details.slice(at, at + DETAILS_PER_LINE).map(plain) }),
+        principal: plain(actor.principal),
+        ...(actor.client !== null && { client: plain(actor.client) }),
+        ...(actor.clientId && { clientId: plain(actor.clientId) }),
+        result,
+      }
+      this.#logger.info(fields, isSuccess ? 'administrative change' : 'administrative change failed')
+    }
+  }
+
+  /** Ends the window, and reports the lines that were omitted in it. */
+  flush(): void {
+    this.#timer?.cancel()
+    this.#timer = null
+    for (const { action, isSuccess, leftOut, principals } of this.#allowances.values()) {
+      if (leftOut === 0) continue
+      const fields = { action, linesLeftOut: leftOut, principals: [...principals] }
+      this.#logger.warn(fields, `the audit log left out lines about ${isSuccess ? 'successful' : 'failed'} changes`)
+    }
+    this.#allowances.clear()
+    this.#windowEnd = -Infinity
+  }
+
+  #admit(action: string, isSuccess: boolean, { principal }: Actor): boolean {
+    const now = this.#clock.now()
+    if (now >= this.#windowEnd) {
+      this.flush()
+      this.#windowEnd = now + WINDOW_MS
+    }
+    const create = () => ({ action, isSuccess, written: 0, leftOut: 0, principals: new Set<string>() })
+    const allowance = entryOf(this.#allowances, `${action} ${isSuccess}`, create)
+    if (allowance.written < (isSuccess ? SUCCESSES_MAX : FAILURES_MAX)) {
+      allowance.written++
+      return true
+    }
+    allowance.leftOut++
+    if (allowance.principals.size < PRINCIPALS_MAX) allowance.principals.add(plain(principal))
+    this.#timer ??= this.#clock.at(this.#windowEnd, () => this.flush())
+    return false
+  }
+}
+
+/** Escapes the control characters in a user's text, and limits its length. */
+function plain(text: string): string {
+  const escaped = printable(text.slice(0, TEXT_LENGTH_MAX + 1))
+  return escaped.length > TEXT_LENGTH_MAX ? `${escaped.slice(0, TEXT_LENGTH_MAX)}...` : escaped
+}

@@ -1,0 +1,238 @@
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
+import { CreateAcls } from '#protocol/messages/create-acls.js'
+import { CreateDelegationToken } from '#protocol/messages/create-delegation-token.js'
+import { DeleteAcls } from '#protocol/messages/delete-acls.js'
+import { DeleteGroups } from '#protocol/messages/delete-groups.js'
+import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { ExpireDelegationToken } from '#protocol/messages/expire-delegation-token.js'
+import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import { Metadata } from '#protocol/messages/metadata.js'
+import { OffsetCommit } from '#protocol/messages/offset-commit.js'
+import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
+import { startBroker, startCluster } from '#src/index.js'
+import { Client } from '#src/kafka-client/client.js'
+import { accessOfFile } from '#src/kafka-client/dial-security.js'
+import { ALL_ACLS, allow } from '../../../support/acls.js'
+import { connectTo } from '../../../support/cluster-client.js'
+import { guardedRequests, servedAs } from '../../../support/guarded-requests.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { startVirtualNode } from '../../../support/virtual-node.js'
+import { bearer, webCall } from '../../../support/web-call.js'
+import { commandsFor } from '../../cli/admin/run.js'
+
+type Logger = ReturnType<typeof keepingLogger>
+
+/** Removes all lines from the logger, and returns those of the audit log as text. */
+function takeAudit(logger: Logger): string[] {
+  const lines = logger.lines.splice(0)
+  assert.deepEqual(
+    lines.filter(({ level }) => level === 'error'),
+    [],
+  )
+  return lines
+    .filter(({ message }) => message.startsWith('administrative change'))
+    .map(({ fields }) => fields as Record<string, string>)
+    .map(({ action, object, details, principal, client, result }) =>
+      [action, object, details && `[${details}]`, principal, client, result].filter(Boolean).join(' '),
+    )
+}
+
+const logger = keepingLogger()
+const kafka = await startCluster({
+  brokers: 1,
+  logger,
+  console: true,
+  registry: true,
+  users: { admin: 'admin-secret', guest: 'guest-secret' },
+  superUsers: ['admin'],
+  acls: [],
+  options: { 'delegation.token.secret.key': 'key-secret' },
+})
+/** This broker is no controller, so it must forward. */
+const broker = await kafka.addNode()
+const [admin, guest] = [await logIn('admin'), await logIn('guest')]
+after(() => {
+  for (const client of [admin, guest]) client.close()
+  return kafka.close()
+})
+
+async function logIn(user: string): Promise<Client> {
+  const properties = `security.protocol=SASL_PLAINTEXT
+sasl.mechanism=PLAIN
+sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="${user}" password="${user}-secret";`
+  const settings = await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 })
+  const client = new Client({ ...settings, security: await accessOfFile(user, Buffer.from(properties)) }, () => {})
+  await client.metadata([])
+  return client
+}
+
+test('a change is logged once with its real client, whether it is forwarded, automatic or refused', async () => {
+  for (const nodeId of [1, broker.nodeId]) {
+    takeAudit(logger)
+    await admin.toBroker(nodeId, Metadata, { topics: [{ name: 'orders' }], allowAutoTopicCreation: true })
+    for (const client of [guest, admin]) {
+      await client.toBroker(nodeId, DeleteTopics, {
+        topics: [{ name: 'orders', topicId: ZERO_UUID }],
+        timeoutMs: 30_000,
+      })
+    }
+    assert.deepEqual(takeAudit(logger), [
+      'CreateTopics topic orders [partitions=1,replicationFactor=1] User:admin 127.0.0.1 OK',
+      'DeleteTopics topic orders User:guest 127.0.0.1 TOPIC_AUTHORIZATION_FAILED',
+      'DeleteTopics topic orders User:admin 127.0.0.1 OK',
+    ])
+  }
+})
+
+test('each part of a split request is logged once, without secret values, and a dry run is not', async () => {
+  const set = (name: string, value: string) => ({ name, value, configOperation: 0 })
+  const ofCluster = [set('log.retention.ms', '5000'), set('my.plugin', 'hush')]
+  const ofBroker = [
+    set('listener.name.x.ssl.key.password', 'hush'),
+    set('sasl.oauthbearer.jwks.endpoint.url', 'https://me:hush@idp.invalid/keys'),
+    set('message.max.bytes', 'hush'),
+  ]
+  const resources = [
+    { resourceType: 4, resourceName: '', configs: ofCluster },
+    { resourceType: 4, resourceName: '2', configs: ofBroker },
+    { resourceType: 8, resourceName: '2', configs: [set('root', 'INFO')] },
+  ]
+  takeAudit(logger)
+  for (const validateOnly of [true, false])
+    await admin.toBroker(2, IncrementalAlterConfigs, { resources, validateOnly })
+  assert.deepEqual(
+    takeAudit(logger).map(line => line.replace(/^\w+ | User:admin 127.0.0.1/g, '')),
+    [
+      'cluster [log.retention.ms=5000,my.plugin=(hidden)] OK',
+      `broker 2 [${ofBroker.map(({ name }) => `${name}=(hidden)`)}] INVALID_REQUEST`,
+      'broker-logger 2 [root=INFO] OK',
+    ],
+  )
+})
+
+test('a token is named by its id, and a deleted ACL by itself instead of its filter', async () => {
+  takeAudit(logger)
+  const { tokenId, hmac } = await admin.toBroker(2, CreateDelegationToken, { renewers: [], maxLifetimeMs: -1 })
+  await admin.toBroker(2, ExpireDelegationToken, { hmac, expiryTimePeriodMs: -1 })
+  await admin.toBroker(2, CreateAcls, { creations: [allow('bob', 'READ', 'TOPIC', 'pay*')] })
+  await admin.toBroker(2, DeleteAcls, { filters: [{ ...ALL_ACLS, principalFilter: 'User:bob' }] })
+  const acl = 'topic pay [principal=User:bob,host=*,operation=READ,permission=ALLOW,pattern=PREFIXED]'
+  assert.deepEqual(
+    takeAudit(logger).map(line => line.replace(' User:admin 127.0.0.1 OK', '')),
+    [
+      `CreateDelegationToken token ${tokenId} [owner=User:admin]`,
+      `ExpireDelegationToken token ${tokenId} [expiryTimePeriodMs=-1]`,
+      `CreateAcls ${acl}`,
+      `DeleteAcls ${acl}`,
+    ],
+  )
+})
+
+test('the refusal of every administrative API is logged with its error, and other requests log nothing', async () => {
+  await kafka.createTopics({ guarded: 1 })
+  const topicId = (await admin.toAny(Metadata, { topics: [{ name: 'guarded' }] })).topics[0]!.topicId
+  const actions = new Set<string>()
+  for (const guarded of guardedRequests([{ name: 'guarded', topicId }])) {
+    const served = servedAs(guarded).find(({ kind }) => kind === 'broker')
+    if (served === undefined || guarded.to !== undefined || guarded.api.includes('Telemetry')) continue
+    takeAudit(logger)
+    await guest.toBroker(2, served.api, { ...guarded.request, validateOnly: false })
+    for (const line of takeAudit(logger)) {
+      assert.match(line, new RegExp(`^${guarded.api} .* User:guest 127.0.0.1 ${guarded.error}$`))
+      assert.doesNotMatch(line, /undefined/)
+      actions.add(guarded.api)
+    }
+  }
+  // That is every audited API except LeaveGroup, whose request here is that of a member.
+  assert.equal(actions.size, 28, [...actions].join())
+})
+
+test('the registry and the console log their changes with the user and the address of the HTTP client', async () => {
+  const url = `${kafka.registryUrl}/subjects/a%0Ab`
+  await webCall(`${url}/versions`, { auth: 'admin:admin-secret' }, { schema: '"int"' })
+  await kafka.createTopics({ shown: 1 })
+  const { key } = (
+    await webCall(`${kafka.consoleUrl}/api/session`, {}, { username: 'admin', password: 'admin-secret' })
+  ).body
+  takeAudit(logger)
+  const auth = 'admin:admin-secret'
+  await webCall(`${kafka.registryUrl}/subjects/s/versions`, { auth }, { schema: '"string"' })
+  await webCall(`${kafka.registryUrl}/subjects/s`, { auth }, { schema: '"string"' })
+  await webCall(`${kafka.registryUrl}/config/s`, { auth, method: 'PUT' }, { compatibility: 'NONE' })
+  await webCall(url, { auth: 'admin:wrong', method: 'DELETE' })
+  await webCall(`${kafka.consoleUrl}/api/subject?subject=s&permanent=false`, { ...bearer(key), method: 'DELETE' })
+  await webCall(`${kafka.consoleUrl}/api/topic?topic=shown&id=x`, { method: 'DELETE' })
+  assert.deepEqual(
+    takeAudit(logger).map(line => line.replace(/id=\d+(,version=1)?/, 'id')),
+    [
+      'RegisterSchema subject s [id] User:admin 127.0.0.1 OK',
+      'SetRegistryConfig subject s [compatibility=NONE] User:admin 127.0.0.1 OK',
+      'DeleteSubject subject a\\nb <not logged in> 127.0.0.1 HTTP 401',
+      'DeleteSubject subject s [permanent=false] User:admin 127.0.0.1 OK',
+      'Console DELETE /api/subject subject s User:admin 127.0.0.1 OK',
+      'Console DELETE /api/topic topic shown <not logged in> 127.0.0.1 HTTP 401',
+    ],
+  )
+})
+
+test('successful changes have their details, and a consumer that keeps committing is logged three times', async () => {
+  const logger = keepingLogger()
+  await using plain = await startBroker({ logger, topics: ['t'] })
+  const { ok } = commandsFor(plain)
+  const take = () => takeAudit(logger).map(line => line.replace(' User:ANONYMOUS 127.0.0.1 OK', ''))
+  assert.deepEqual(take(), ['CreateTopics topic t [partitions=1,replicationFactor=1] Node:1 OK'])
+  await ok('produce t', { input: 'a\nb\n' })
+  await ok('groups reset-offsets g --topic t --to 1 --yes')
+  await ok('topics alter t --partitions 2 --yes')
+  await ok('configs set --user bob producer_byte_rate=5')
+  await ok('users set bob --mechanism SCRAM-SHA-512', { input: 'hush' })
+  await ok('topics truncate t --before 2 -p 0 --yes')
+  const peer = await connectTo(plain.bootstrapServers)
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset: 2, committedMetadata: 'hush' }] }]
+  for (let count = 0; count < 10; count++) await peer.send(OffsetCommit, 8, { groupId: 'own', memberId: '', topics })
+  await peer.send(DeleteGroups, 2, { groupsNames: ['g'] })
+  await peer.send(AlterPartitionReassignments, 0, {
+    topics: [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [1] }] }],
+  })
+  peer.close()
+  assert.deepEqual(
+    take().filter(line => !line.includes('__consumer_offsets')),
+    [
+      'OffsetCommit group g [t-0=1]',
+      'CreatePartitions topic t [partitions=2]',
+      'AlterClientQuotas user bob [producer_byte_rate=5]',
+      'AlterUserScramCredentials user bob [set SCRAM-SHA-512]',
+      'DeleteRecords topic t [partition 0 before offset 2]',
+      ...Array.from({ length: 3 }, () => 'OffsetCommit group own [t-0=2]'),
+      'DeleteGroups group g',
+      'AlterPartitionReassignments topic t [partition 0 to brokers 1]',
+    ],
+  )
+})
+
+test("the address of a client survives the Envelope, and a coordinator's markers are not logged", async context => {
+  const { connect, ask, logger } = await startVirtualNode(context)
+  const client = connect('10.0.0.7')
+  await ask(client, Metadata, 12, { topics: [{ name: 't' }], allowAutoTopicCreation: true })
+  const markers = [
+    {
+      producerId: 7,
+      producerEpoch: 0,
+      coordinatorEpoch: 0,
+      transactionResult: false,
+      topics: [{ name: 't', partitionIndexes: [0] }],
+    },
+  ]
+  for (const clientId of ['markers-2', 'broker-2-txn-marker-sender', 'tool']) {
+    client.clientId = clientId
+    await ask(client, WriteTxnMarkers, 1, { markers })
+  }
+  assert.deepEqual(takeAudit(logger), [
+    'CreateTopics topic t [partitions=1,replicationFactor=1] User:ANONYMOUS 10.0.0.7 OK',
+    'WriteTxnMarkers producer 7 [abort t-0] User:ANONYMOUS 10.0.0.7 OK',
+  ])
+})
