@@ -16,6 +16,7 @@ export const cleanedSuffix = '.cleaned'
 export const swapSuffix = '.swap'
 
 export const epochCheckpointName = 'leader-epoch-checkpoint'
+export const abortedCheckpointName = 'txnindex-checkpoint'
 export const metadataTopic = '__cluster_metadata'
 export const partitionMetadataName = 'partition.metadata'
 

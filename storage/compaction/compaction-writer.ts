@@ -91,6 +91,8 @@ export class CompactionWriter {
     segment.changeSuffix('')
     const bases = new Set(old.slice(1).map(one => one.baseOffset))
     state.snapshots.discard(offset => bases.has(offset), this.#nowMs)
+    if (old.some(one => one.hasAbortedIndex)) state.abortedCheckpoint.noteChange()
+    state.abortedCheckpoint.update()
     state.folder.namesChanged()
     state.markModified()
     segment.close()

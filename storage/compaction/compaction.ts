@@ -152,7 +152,7 @@ class Compaction {
     const dirty = this.#segmentsFrom(firstDirtyOffset).filter(segment => segment.baseOffset < firstUncleanableOffset)
     transactions.add(await this.#abortedIn(firstDirtyOffset, firstUncleanableOffset))
     for (const [index, segment] of dirty.entries()) {
-      const start = await this.#read([segment], () => segment.offsetIndex.lookup(firstDirtyOffset))
+      const start = await this.#read([segment], () => segment.positionBefore(firstDirtyOffset))
       const isMapped = await this.#walk(segment, start, at => this.#mapBatch(at, transactions))
       if (!isMapped) return
       map.latestOffset = Math.max(map.latestOffset, (dirty[index + 1]?.baseOffset ?? firstUncleanableOffset) - 1)

@@ -1,4 +1,5 @@
 import { type Disk, isMissing } from '../disk.js'
+import type { AbortedDigest } from '../segment/aborted-index.js'
 
 /*
  * The text format of checkpoint files. Numbers are decimal, lines end with \n:
@@ -6,7 +7,8 @@ import { type Disk, isMissing } from '../disk.js'
  *   0                       version
  *   2                       number of entries
  *   topic 0 42              entry of an offset checkpoint: topic, partition, offset
- *   other 3 0               (in leader-epoch-checkpoint: epoch, start offset)
+ *   other 3 0               (in leader-epoch-checkpoint: epoch, start offset;
+ *                            in txnindex-checkpoint: base offset, number of entries, checksum)
  */
 
 export const recoveryPointCheckpointName = 'recovery-point-offset-checkpoint'
@@ -80,6 +82,18 @@ export function parseEpochCheckpoint(name: string, content: Buffer): [epoch: num
 
 export function formatEpochCheckpoint(epochs: readonly number[], startOffsets: readonly number[]): Buffer {
   return formatLines(epochs.map((epoch, index) => `${epoch} ${startOffsets[index]}`))
+}
+
+/** Reads `txnindex-checkpoint`. Treats a missing file as empty, and throws if it is malformed. */
+export function readAbortedCheckpoint(disk: Disk, path: string): Map<number, AbortedDigest> {
+  const rows = disk.exists(path) ? parseLines(path, disk.readFile(path).toString('utf8'), 3) : []
+  return new Map(
+    rows.map(([base, count, checksum]) => [Number(base), { count: Number(count), checksum: Number(checksum) }]),
+  )
+}
+
+export function formatAbortedCheckpoint(digests: readonly (readonly [baseOffset: number, AbortedDigest])[]): Buffer {
+  return formatLines(digests.map(([baseOffset, { count, checksum }]) => `${baseOffset} ${count} ${checksum}`))
 }
 
 /** The topic id in a `partition.metadata`; null if the file is missing, is empty or contains no topic id. */

@@ -33,7 +33,7 @@ export interface LogDirectoryOptions {
   readonly path: string
   /** Called once, when an I/O error takes the directory offline. */
   readonly onFailure?: (directory: LogDirectory, error: Error) => void
-  /** Called with the path of a malformed file and the reason, after its content was rebuilt from the records. */
+  /** Called with the path of a lost or damaged file and the reason, when its content is rebuilt from the records. */
   readonly onRestored?: (path: string, why: string) => void
   /** A record is assumed to stay in the page cache until this many newer bytes are appended. Default: 1 GiB. */
   readonly recentBytesMax?: number
@@ -508,7 +508,6 @@ export class LogDirectory {
       logEndOffset: startOffset,
       recoveryPoint: startOffset,
       snapshots: [],
-      isClean: false,
     })
     state.folder.writeTopicId(options.topicId)
     state.folder.folderChanged()

@@ -104,6 +104,7 @@ export class Appender {
       if (pieces === 1) segment.file.appendFrom(this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
       else segment.file.append(this.#views())
       for (const transaction of this.#aborted) segment.aborted.append(transaction)
+      if (this.#aborted.length > 0) state.abortedCheckpoint.noteChange()
     } catch (error) {
       this.#undo(segment)
       throw environment.fail(`appending to ${segment.file.path}`, error)

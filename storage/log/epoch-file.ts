@@ -10,7 +10,7 @@ import type { LogState } from './log-state.js'
 /** How much of a segment is read at a time to find its leader epochs. */
 const REPLAY_BYTES = 64 * 1024
 
-/** The file `leader-epoch-checkpoint` of a log. It is read on first use, and rebuilt from the batches if malformed. */
+/** The file `leader-epoch-checkpoint` of a log. It is read on first use, and rebuilt if malformed or lost. */
 export class EpochFile {
   readonly #log: LogState
   #history: EpochHistory | null = null
@@ -89,8 +89,7 @@ export class EpochFile {
     let history: EpochHistory
     try {
       history = new EpochHistory(readEpochCheckpoint(this.#log.environment.disk, path))
-      // A log with remote records always has synced epochs, so an empty history means that the file was lost.
-      if (history.count === 0 && this.#log.hasRemotePart) throw new Error(`${path} is missing or has no epochs`)
+      if (history.count === 0 && this.#mustHaveEpochs()) throw new Error(`${path} is missing or has no epochs`)
       history.truncateEnd(endOffset)
       history.truncateStart(this.#log.logStartOffset)
     } catch (error) {
@@ -99,9 +98,21 @@ export class EpochFile {
         throw new ColdRead(path, () => this.#log.scanOnce(() => this.#rebuildOffLoop(path, (error as Error).message)))
       }
       history = this.#rebuild()
+      this.#log.markModified()
       this.#log.environment.onRestored(path, (error as Error).message)
     }
     return history
+  }
+
+  /**
+   * Whether the log has remote records, or batches with a leader epoch. During recovery the log ends at the recovery
+   * point so far, and the epochs below that point were synced.
+   */
+  #mustHaveEpochs(): boolean {
+    const { hasRemotePart, localStartOffset, logEndOffset, segments } = this.#log
+    if (hasRemotePart || logEndOffset <= localStartOffset) return hasRemotePart
+    const last = segments.findLast(segment => segment.size > 0 && segment.baseOffset < logEndOffset)
+    return last !== undefined && last.epochBefore(logEndOffset) >= 0
   }
 
   /** Rebuilds the leader epochs from local batches. `PartitionLog.prependEpochs` adds those of remote segments. */
@@ -128,6 +139,7 @@ export class EpochFile {
     if (isOver()) return
     history.truncateStart(this.#log.logStartOffset)
     this.#history = history
+    this.#log.markModified()
     this.#log.environment.onRestored(path, why)
   }
 

@@ -17,7 +17,7 @@ export interface LogEnvironmentOptions {
   /** The error with which the directory starts offline, if it could not be opened. */
   readonly failure?: Error | null
   readonly onFailure: (error: Error) => void
-  /** Called after the content of a malformed file was rebuilt from the records. */
+  /** Called after the content of a lost or damaged file was rebuilt from the records. */
   readonly onRestored: (path: string, why: string) => void
   /** Writes and syncs the present recovery points of all logs of the directory. */
   readonly checkpointRecoveryPoints: () => void

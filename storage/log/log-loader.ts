@@ -12,6 +12,7 @@ import {
 } from '../file-names.js'
 import { type LogPlace, Segment } from '../segment/segment.js'
 import { setAllAside } from '../set-aside/dropped-records.js'
+import { repairIndexes } from './index-repair.js'
 import type { LogConfig } from './log-config.js'
 import type { LogEnvironment } from './log-environment.js'
 import { LogState } from './log-state.js'
@@ -60,8 +61,8 @@ interface FolderContent {
 }
 
 /**
- * Opens one log. After a clean shutdown this reads only file names, sizes and the end of the last segment. After a
- * crash, LogRecovery checks all batches beyond the recovery point. Yields between pieces of work.
+ * Opens one log. After a clean shutdown this reads only file names, sizes, transaction indexes and the end of the last
+ * segment. After a crash, LogRecovery checks all batches beyond the recovery point. Yields between pieces of work.
  */
 export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, void> {
   const { environment, isClean } = options
@@ -69,13 +70,12 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   let content = listFolder(environment, options.path)
   const notes: string[] = []
   if (content.leftovers.length > 0) {
-    removeLeftovers(environment, place, content, notes)
+    removeLeftovers(options, place, content, notes)
     content = listFolder(environment, options.path)
   }
   removeOrphans(environment, options.path, content)
   const segments = yield* openSegments(options, place, content)
   if (segments.length === 0) segments.push(newSegment(environment, place, options.logStartOffset, options.nowMs))
-  const missing = isClean ? yield* rebuildMissingIndexes(options.config, segments, content, notes) : []
   // A tiered log may start before its first local segment, so rely on the checkpoint alone. A start offset that is too
   // low is corrected later, but one that is too high would make the leader delete remote segments.
   const firstOffset = options.config.tiering == null ? segments[0]!.baseOffset : 0
@@ -91,9 +91,11 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     logEndOffset: 0,
     recoveryPoint: options.recoveryPoint,
     snapshots: content.snapshots.sort((left, right) => left - right),
-    isClean,
   })
-  const recovery = yield* findLogEnd(state, options, notes, missing)
+  const unindexed = new Set(segments.filter(segment => segment.size > 0 && lacksIndex(content, segment)))
+  yield* repairIndexes(state, { unindexed, recoveryPoint: isClean ? Infinity : options.recoveryPoint, notes })
+  const recovery = yield* findLogEnd(state, options, notes)
+  state.abortedCheckpoint.update()
   removeStraySnapshots(state)
   for (const segment of state.segments) segment.closeIdleFiles()
   return { state, recovery }
@@ -113,15 +115,8 @@ function* findLogEnd(
   state: LogState,
   options: LoadLogOptions,
   notes: string[],
-  missing: readonly Segment[],
 ): Generator<void, RecoveryReport | null, void> {
   let from = options.isClean ? Infinity : options.recoveryPoint
-  for (const segment of state.segments) {
-    if (options.isClean && segment.hasAbortedIndex && !segment.aborted.isValid()) {
-      notes.push(`${segment.pathOf(txnIndexSuffix)} is damaged`)
-      from = Math.min(from, segment.baseOffset)
-    }
-  }
   if (from === Infinity) {
     try {
       state.logEndOffset = readEndOffset(state.active)
@@ -137,7 +132,7 @@ function* findLogEnd(
   } else {
     state.recoveryPoint = state.logEndOffset
     state.checkpointedRecoveryPoint = options.recoveryPoint
-    if (notes.length > 0 || missing.length > 0) report = emptyReport(state, notes)
+    if (notes.length > 0) report = emptyReport(state, notes)
   }
   if (state.logEndOffset < options.logStartOffset) {
     resetToStart(state, options)
@@ -196,12 +191,13 @@ function filesOf(content: FolderContent, offset: number): SegmentFiles {
  * This function deletes the `.cleaned` files and any `.swap` files at the same or a higher offset, which are
  * incomplete. The other `.swap` files replace the segments that they cover.
  */
-function removeLeftovers(environment: LogEnvironment, place: LogPlace, content: FolderContent, notes: string[]): void {
+function removeLeftovers(options: LoadLogOptions, place: LogPlace, content: FolderContent, notes: string[]): void {
+  const { environment } = options
   const { disk } = environment
   const cleaned = content.leftovers.filter(name => name.endsWith(cleanedSuffix))
   const firstCleaned = Math.min(...cleaned.map(offsetOfName), Infinity)
   const swaps = content.leftovers.filter(name => name.endsWith(swapSuffix) && offsetOfName(name) < firstCleaned)
-  for (const name of content.leftovers) if (!swaps.includes(name)) disk.remove(`${place.path}/${name}`)
+  for (const name of content.leftovers) if (!swaps.includes(name)) removeLater(options, name)
   if (swaps.length === 0) return
   let from = Infinity
   let to = -1
@@ -209,21 +205,43 @@ function removeLeftovers(environment: LogEnvironment, place: LogPlace, content: 
     const baseOffset = offsetOfName(name)
     const size = Math.max(0, disk.fileSize(`${place.path}/${name}`))
     const hasAbortedIndex = swaps.includes(`${offsetName(baseOffset)}${txnIndexSuffix}${swapSuffix}`)
-    const options = { environment, place, baseOffset, size, createdMs: 0, hasAbortedIndex, suffix: swapSuffix }
-    const segment = new Segment(options)
+    const segment = new Segment({
+      environment,
+      place,
+      baseOffset,
+      size,
+      createdMs: 0,
+      hasAbortedIndex,
+      suffix: swapSuffix,
+    })
     from = Math.min(from, baseOffset)
     to = Math.max(to, segment.readNextOffset())
     segment.close()
   }
   for (const { name } of disk.list(place.path)) {
     const offset = offsetOfName(name)
-    if (!name.endsWith(swapSuffix) && offset >= from && offset < to) disk.remove(`${place.path}/${name}`)
+    if (!name.endsWith(swapSuffix) && offset >= from && offset < to) removeLater(options, name)
   }
   for (const name of swaps) {
     disk.rename(`${place.path}/${name}`, `${place.path}/${name.slice(0, -swapSuffix.length)}`)
   }
   disk.syncDirectory(place.path)
   notes.push(`Completed an interrupted compaction: ${swaps.join(', ')}`)
+}
+
+/**
+ * Removes a file in the background, because appends would wait for a removal in the folder's write queue. The file
+ * first gets the suffix `.deleted`, so that the removal cannot hit a new file that compaction writes under its name.
+ */
+function removeLater({ environment, path: folder, nowMs }: LoadLogOptions, name: string): void {
+  const path = `${folder}/${name}`
+  const deleted = name.endsWith(deletedSuffix) ? path : path + deletedSuffix
+  // Temporary files are small, so a rename would be no faster.
+  if (name.endsWith('.tmp')) environment.disk.remove(path)
+  else {
+    if (deleted !== path) environment.disk.rename(path, deleted)
+    environment.removals.add(deleted, nowMs, false)
+  }
 }
 
 /** Removes index files whose segment has no `.log` file. */
@@ -264,23 +282,9 @@ export function newSegment(environment: LogEnvironment, place: LogPlace, baseOff
   return segment
 }
 
-function* rebuildMissingIndexes(
-  config: LogConfig,
-  segments: readonly Segment[],
-  content: FolderContent,
-  notes: string[],
-): Generator<void, Segment[], void> {
-  const rebuilt: Segment[] = []
-  for (const segment of segments) {
-    const files = content.segments.get(segment.baseOffset)
-    if (files === undefined || segment.size === 0 || (files.hasIndex && files.hasTimeIndex)) continue
-    const end = yield* segment.rebuildIndexes(config.indexIntervalBytes)
-    segment.seal()
-    notes.push(`Rebuilt the missing indexes of ${segment.pathOf(logSuffix)}`)
-    if (end < segment.size) notes.push(segment.damaged(end).message)
-    rebuilt.push(segment)
-  }
-  return rebuilt
+function lacksIndex(content: FolderContent, segment: Segment): boolean {
+  const { hasIndex, hasTimeIndex } = content.segments.get(segment.baseOffset)!
+  return !hasIndex || !hasTimeIndex
 }
 
 /**

@@ -2,6 +2,7 @@ import { loadProducerState } from '../producers/producer-loader.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import { SnapshotFiles } from '../producers/snapshot-files.js'
 import type { LogPlace, Segment } from '../segment/segment.js'
+import { AbortedCheckpoint } from './aborted-checkpoint.js'
 import { EpochFile } from './epoch-file.js'
 import type { EpochHistory } from './epoch-history.js'
 import type { LogConfig } from './log-config.js'
@@ -23,8 +24,6 @@ export interface LogStateOptions {
   readonly recoveryPoint: number
   /** The offsets of the snapshot files, ascending. */
   readonly snapshots: number[]
-  /** The previous process shut down cleanly. */
-  readonly isClean: boolean
 }
 
 /**
@@ -42,6 +41,7 @@ export class LogState {
   readonly folder: LogFolder
   readonly snapshots: SnapshotFiles
   readonly epochFile = new EpochFile(this)
+  readonly abortedCheckpoint = new AbortedCheckpoint(this)
   /** The first offset of the log; at most `logEndOffset`. `moveStart` raises it, and only a truncation lowers it. */
   logStartOffset: number
   /** The offset after the last readable record. The Appender raises it, and only a truncation lowers it. */
@@ -63,8 +63,6 @@ export class LogState {
   #truncations = 0
   #isModified = false
   #isClosed = false
-  /** Whether the files are unchanged since a clean shutdown. If so, a missing snapshot means no producers. */
-  #isClean: boolean
   /** Whether the log is tiered, or was tiered earlier in this process. */
   #wasTiered: boolean
   /** The producer state, which includes staged batches. Null before its first use and after a truncation. */
@@ -84,7 +82,6 @@ export class LogState {
     this.recoveryPoint = options.recoveryPoint
     this.checkpointedRecoveryPoint = options.recoveryPoint
     this.#config = options.config
-    this.#isClean = options.isClean
     this.#wasTiered = this.isTiered
     this.resetSegments(options.segments)
   }
@@ -254,12 +251,11 @@ export class LogState {
   /** Discards the producer state in memory. It is loaded again when needed. */
   forgetProducers(): void {
     this.#producers = null
-    this.#isClean = false
   }
 
   /** The state of the producers at `endOffset`. */
   loadProducers(endOffset: number): ProducerState {
-    return loadProducerState(this, endOffset, this.#isClean)
+    return loadProducerState(this, endOffset)
   }
 }
 

@@ -166,8 +166,10 @@ export class LogReader {
 
   /** Returns an upper bound of the offsets in the located slice. */
   offsetBehind({ segment, position, length, firstBatchOffset }: ReadLocation): number {
-    const { segments, logEndOffset } = this.#state
-    const known = segment!.offsetIndex.offsetBehind(position + length)
+    const { segments, logEndOffset, abortedCheckpoint } = this.#state
+    // The bound selects the aborted transactions of a fetch. One that is too low would show their records.
+    const mustBeRight = abortedCheckpoint.hasAborted
+    const known = segment!.offsetBehind(position + length, mustBeRight)
     if (known !== -1) return known
     return segments[this.#state.segmentIndexOf(firstBatchOffset) + 1]?.baseOffset ?? logEndOffset
   }

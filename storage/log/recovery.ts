@@ -1,6 +1,6 @@
 import { CURRENT_MAGIC, hasProducerId, isControl, magic } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { indexSuffix, logSuffix, timeIndexSuffix } from '../file-names.js'
+import { logSuffix } from '../file-names.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import {
   baseOffsetAt,
@@ -11,7 +11,7 @@ import {
   leaderEpochAt,
   maxTimestampAt,
 } from '../segment/any-batch.js'
-import type { FoundBatch, Segment } from '../segment/segment.js'
+import type { Segment } from '../segment/segment.js'
 import { setEndAside } from '../set-aside/dropped-records.js'
 import type { EpochEntry } from './epoch-history.js'
 import { LogError } from './log-error.js'
@@ -50,7 +50,6 @@ export class LogRecovery {
   readonly #notes: string[]
   readonly #isWhole: boolean
   readonly #nowMs: number
-  readonly #found: FoundBatch = { position: 0, size: 0, baseOffset: 0 }
   #buffer = Buffer.alloc(0)
   /** The leader epochs that the checkpoint file held before recovery. */
   #knownEpochs: readonly EpochEntry[] = []
@@ -78,7 +77,6 @@ export class LogRecovery {
     const first = Math.max(0, state.segmentIndexOf(this.#recoveryPoint - 1))
     state.forgetProducers()
     state.markUnsynced()
-    yield* this.#indexFlushedSegments(first)
     let truncated: RecoveryReport['truncated'] = null
     let previousEnd = Infinity
     for (let index = first; index < state.segments.length; index++) {
@@ -97,6 +95,7 @@ export class LogRecovery {
       if (index < state.segments.length - 1) segment.seal()
     }
     this.#undoJump(previousEnd)
+    if (state.segments.slice(first).some(segment => segment.hasAbortedIndex)) state.abortedCheckpoint.noteChange()
     state.recoveryPoint = Math.min(this.#recoveryPoint, state.logEndOffset)
     if (state.epochFile.isLoaded) state.epochs.truncateStart(state.logStartOffset)
     if (this.#producers !== null) {
@@ -112,18 +111,6 @@ export class LogRecovery {
       scannedBytes: this.#scannedBytes,
       truncated,
       notes: this.#notes,
-    }
-  }
-
-  /** Rebuilds missing indexes of segments below the recovery point. */
-  *#indexFlushedSegments(first: number): Generator<void, void, void> {
-    const { config, environment, segments } = this.#state
-    for (const segment of segments.slice(0, first)) {
-      const isWhole = [indexSuffix, timeIndexSuffix].every(suffix => environment.disk.exists(segment.pathOf(suffix)))
-      if (segment.size === 0 || isWhole) continue
-      yield* segment.rebuildIndexes(config.indexIntervalBytes)
-      segment.seal()
-      this.#notes.push(`Rebuilt the missing indexes of ${segment.pathOf(logSuffix)}`)
     }
   }
 
@@ -285,41 +272,11 @@ export class LogRecovery {
       if (!isValid || lastOffsetAt(header, 0) !== indexedOffset) continue
       // Remove this index entry too, because the scan starts at this batch and rebuilds the index from there.
       index.file.truncate(slot)
-      this.#trustTimes(segment, indexedOffset)
-      this.#findMaxTimestamp(segment, position)
+      segment.timeIndex.file.truncate(segment.timeIndex.countValid(indexedOffset))
+      segment.rescanMaxTimestamp(position)
       return position
     }
     return this.#resetIndexes(segment)
-  }
-
-  /** Removes entries at the end of the time index that do not match a batch: a crash may have damaged them. */
-  #trustTimes(segment: Segment, endOffset: number): void {
-    const times = segment.timeIndex
-    const { cursor } = this.#state.environment
-    times.file.truncate(times.countValid(endOffset))
-    for (let last = times.count - 1; last >= 0; last--) {
-      const offset = times.offsetAt(last)
-      const timestamp = times.timestampAt(last)
-      const isFound = segment.find(offset, this.#found) && lastOffsetAt(cursor.buffer, cursor.at) === offset
-      if (isFound && maxTimestampAt(cursor.buffer, cursor.at) === timestamp) return
-      times.file.truncate(last)
-    }
-  }
-
-  /** Computes the max timestamp by scanning past the last time index entry, since a crash may have lost entries. */
-  #findMaxTimestamp(segment: Segment, end: number): void {
-    const times = segment.timeIndex
-    const last = times.count - 1
-    let timestamp = last < 0 ? -1 : times.timestampAt(last)
-    let offset = last < 0 ? segment.baseOffset : times.offsetAt(last)
-    const cursor = this.#state.environment.cursor
-    cursor.start(segment.file, segment.offsetIndex.lookup(offset), end)
-    while (cursor.next()) {
-      if (maxTimestampAt(cursor.buffer, cursor.at) <= timestamp) continue
-      timestamp = maxTimestampAt(cursor.buffer, cursor.at)
-      offset = lastOffsetAt(cursor.buffer, cursor.at)
-    }
-    segment.setTimestamps(timestamp, offset, 0)
   }
 
   #resetIndexes(segment: Segment): number {

@@ -1,6 +1,7 @@
 /** Reads closed segments with their indexes, epochs and producer state, so that tiered storage can copy them. */
 import { readInt32, readInt64 } from '#protocol/records/batch.js'
 import { formatEpochCheckpoint } from '../directory/checkpoint.js'
+import { indexSuffix } from '../file-names.js'
 import { snapshotAt } from '../producers/producer-loader.js'
 import type { Segment } from '../segment/segment.js'
 import { LogError } from './log-error.js'
@@ -96,7 +97,8 @@ async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promi
   const { segment } = source
   const read = async (): Promise<IndexFiles> => {
     const abortedBytes = await source.lookUp(() => {
-      void [segment.offsetIndex.count, segment.timeIndex.count]
+      // Loading the max timestamp checks the ends of the indexes.
+      void [segment.maxTimestamp, segment.offsetIndex.count, segment.timeIndex.count]
       return segment.hasAbortedIndex ? segment.aborted.size : 0
     })
     const [offsetIndex, timeIndex, transactionIndex] = await source.run(() =>
@@ -110,8 +112,7 @@ async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promi
   }
   const files = await read()
   if (areValid(files, nextOffset - segment.baseOffset, segment.size)) return files
-  await source.run(() => segment.rebuildOffLoop())
-  await source.lookUp(() => segment.seal())
+  await source.run(() => segment.rebuildOffLoop(indexSuffix))
   return read()
 }
 

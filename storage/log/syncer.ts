@@ -115,6 +115,7 @@ export class Syncer {
     const state = this.#state
     if (state.environment.failure !== null) throw state.environment.offlineError()
     if (state.isClosed) throw state.closedError()
+    state.abortedCheckpoint.update()
     // The active segment may begin after a gap. Its base offset is then no recovery point without its first batch.
     isWhole ||= state.segments.at(-2)?.isWide(state.active.baseOffset) === true
     this.#target = isWhole ? state.logEndOffset : state.active.baseOffset

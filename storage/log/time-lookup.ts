@@ -26,9 +26,7 @@ export function offsetForTime(
     const wanted = { timestamp, isExact: false, offsetMin: logStartOffset }
     const startIn = (segment: Segment): number => {
       if (segment.isRemoved || state.isClosed || segment.largestTimestamp < timestamp) return -1
-      const slot = segment.timeIndex.slotOf(timestamp)
-      const indexed = slot < 0 ? segment.baseOffset : segment.timeIndex.offsetAt(slot)
-      return segment.offsetIndex.lookup(Math.max(indexed, logStartOffset))
+      return segment.positionForTime(timestamp, logStartOffset)
     }
     for (const segment of [...state.segments]) {
       if (segment.isKnownOlderThan(timestamp)) continue
@@ -55,7 +53,7 @@ export function offsetOfMaxTimestamp(state: LogState, runJob?: RunBatchJob): Pro
       greatest = timestamp
     }
     const isGone = (): boolean => latest.isRemoved || state.isClosed
-    const from = await io.read(() => (isGone() ? -1 : latest.offsetIndex.lookup(latest.maxTimestampOffset)))
+    const from = await io.read(() => (isGone() ? -1 : latest.positionBefore(latest.maxTimestampOffset)))
     const isBatch = (buffer: Buffer, at: number) => maxTimestampAt(buffer, at) === greatest
     const wanted = { timestamp: greatest, isExact: true, offsetMin: -Infinity }
     return from === -1 ? null : findRecord(state, latest, from, isBatch, wanted, runJob)

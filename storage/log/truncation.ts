@@ -135,6 +135,7 @@ function removeSegmentsAbove(state: LogState, offset: number): void {
 }
 
 function finishTruncation(state: LogState, appender: Appender): void {
+  if (state.abortedCheckpoint.hasAborted) state.abortedCheckpoint.noteChange()
   state.markModified()
   state.forgetProducers()
   appender.forget()

@@ -18,10 +18,10 @@ const INLINE_REPLAY_BYTES_MAX = 256 * 1024
 
 /**
  * Loads the producer state at `endOffset`. Starts from the newest snapshot at or below that offset, rereads the batches
- * just before the snapshot for duplicate detection, and then replays all later batches. `isClean` says whether the
- * files are unchanged since a clean shutdown.
+ * just before the snapshot for duplicate detection, and then replays all later batches. Without a usable
+ * snapshot, it replays the whole log.
  */
-export function loadProducerState(log: LogState, endOffset: number, isClean: boolean): ProducerState {
+export function loadProducerState(log: LogState, endOffset: number): ProducerState {
   // Skip the replay for the metadata log, whose batches have no producer ids.
   if (log.topic === metadataTopic) return new ProducerState(endOffset)
   const state = log.snapshots.load(endOffset)
@@ -29,8 +29,6 @@ export function loadProducerState(log: LogState, endOffset: number, isClean: boo
     recallBatches(log, state)
     return replay(log, state, endOffset)
   }
-  // A clean shutdown always writes a snapshot. If none exists, the log predates producer ids.
-  if (isClean) return new ProducerState(endOffset)
   return replay(log, new ProducerState(log.localStartOffset), endOffset)
 }
 
@@ -61,12 +59,14 @@ export async function snapshotAt(log: LogState, offset: number, isOver: () => bo
 /** Applies the batches between the end of `state` and `endOffset`. */
 function replay(log: LogState, state: ProducerState, endOffset: number): ProducerState {
   if (state.endOffset >= endOffset) return state
+  // Closing the log then writes a snapshot, so that the next start need not repeat the replay.
+  log.markModified()
   const parts = log.segments
     .slice(Math.max(0, log.segmentIndexOf(state.endOffset)))
     .filter(segment => segment.baseOffset < endOffset)
     .map(segment => ({
       segment,
-      position: segment.baseOffset < state.endOffset ? segment.offsetIndex.lookup(state.endOffset) : 0,
+      position: segment.baseOffset < state.endOffset ? segment.positionBefore(state.endOffset) : 0,
     }))
   const bytes = parts.reduce((sum, { segment, position }) => sum + segment.size - position, 0)
   if (bytes > INLINE_REPLAY_BYTES_MAX && log.environment.io.mustNotWait) {
@@ -124,11 +124,10 @@ function recallBatches(log: LogState, state: ProducerState): void {
   const segment = log.segments[log.segmentIndexOf(end - 1)]
   if (state.count === 0 || segment === undefined || end <= segment.baseOffset) return
   const known = new ProducerState(segment.baseOffset)
-  const { offsetIndex } = segment
-  const endPosition = offsetIndex.lookup(end)
+  const endPosition = segment.positionBefore(end)
   let position = endPosition
   for (let back = 64; endPosition - position < RECALLED_BYTES_MIN && position > 0; back *= 4) {
-    position = back < end - segment.baseOffset ? offsetIndex.lookup(end - back) : 0
+    position = back < end - segment.baseOffset ? segment.positionBefore(end - back) : 0
   }
   const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
   cursor.start(segment.file, position, segment.size)

@@ -57,9 +57,9 @@ export class SnapshotFiles {
     this.#offsets = [offset]
   }
 
-  /** Reads the newest snapshot that is not above `endOffset`. Removes damaged snapshots on the way. */
+  /** Reads the newest usable snapshot that is not above `endOffset`. Removes damaged snapshots on the way. */
   load(endOffset: number): ProducerState | null {
-    const { disk } = this.#log.environment
+    const { disk, onRestored } = this.#log.environment
     for (let index = this.#offsets.length - 1; index >= 0; index--) {
       const offset = this.#offsets[index]!
       if (offset > endOffset) continue
@@ -68,13 +68,25 @@ export class SnapshotFiles {
       const state = disk.exists(path) ? decodeSnapshot(disk.readFile(path), offset) : null
       if (state !== null) {
         this.#intact.add(offset)
-        return state
+        return this.#mayMissMarkers(state, endOffset) ? null : state
       }
       this.#intact.delete(offset)
       disk.remove(path)
       this.#offsets.splice(index, 1)
+      this.#log.markModified()
+      onRestored(path, 'the producer snapshot is damaged')
     }
     return null
+  }
+
+  /**
+   * Whether compaction or retention may have removed the marker of a transaction that is open in the snapshot. A replay
+   * from that snapshot would keep the transaction open for ever.
+   */
+  #mayMissMarkers(snapshot: ProducerState, endOffset: number): boolean {
+    const { cleanedOffset, hasRemotePart, segments } = this.#log
+    const completeFrom = Math.max(segments[0]!.baseOffset, hasRemotePart ? 0 : cleanedOffset)
+    return snapshot.endOffset < Math.min(completeFrom, endOffset) && snapshot.firstUnstableOffset(Infinity) !== Infinity
   }
 
   pathOf(offset: number): string {

@@ -38,7 +38,7 @@ export function encodeSnapshot(state: ProducerState): Buffer {
   return buffer
 }
 
-/** Reads the snapshot of `offset`; null if it is damaged. */
+/** Reads the snapshot of `offset`; null if it is damaged, or has batches from that offset on. */
 export function decodeSnapshot(buffer: Buffer, offset: number): ProducerState | null {
   if (buffer.length < HEADER_BYTES || readInt16(buffer, 0) !== VERSION) return null
   if (readInt32(buffer, 2) >>> 0 !== crc32c(buffer, CRC_START, buffer.length)) return null
@@ -51,6 +51,7 @@ export function decodeSnapshot(buffer: Buffer, offset: number): ProducerState | 
     const epoch = readInt16(buffer, at + 8)
     const lastOffset = readInt64(buffer, at + 14)
     const timestamp = readInt64(buffer, at + 26)
+    if (lastOffset >= offset) return null
     entry.epoch = epoch
     if (lastOffset >= 0) {
       entry.addBatch(epoch, readInt32(buffer, at + 10), lastOffset, readInt32(buffer, at + 22), timestamp)

@@ -1,4 +1,5 @@
 import { readInt16, readInt64, writeInt16, writeInt64 } from '#protocol/records/batch.js'
+import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import type { File } from '../disk.js'
 import { txnIndexSuffix } from '../file-names.js'
 import type { AbortedTransaction } from '../log/log-types.js'
@@ -9,6 +10,14 @@ const VERSION = 0
 /** How many entries are read at a time. */
 const CHUNK_ENTRIES = 256
 
+/** Describes the first `count` entries of an index. `checksum` is the sum of their CRC-32Cs, modulo 2^32. */
+export interface AbortedDigest {
+  readonly count: number
+  readonly checksum: number
+}
+
+const EMPTY: AbortedDigest = { count: 0, checksum: 0 }
+
 /**
  * The aborted transactions whose marker is in a segment, in the order of the markers. The file is created with its
  * first entry.
@@ -18,6 +27,8 @@ const CHUNK_ENTRIES = 256
  * ```
  */
 export class AbortedIndex {
+  /** The digest of all entries. For a file that existed before, `verify` computes it. */
+  digest = EMPTY
   readonly #home: IndexOwner
   readonly #baseOffset: number
   #file: File | null = null
@@ -29,13 +40,9 @@ export class AbortedIndex {
   }
 
   append(transaction: AbortedTransaction): void {
-    const entry = Buffer.allocUnsafe(ENTRY_BYTES)
-    writeInt16(entry, 0, VERSION)
-    writeInt64(entry, 2, transaction.producerId)
-    writeInt64(entry, 10, transaction.firstOffset)
-    writeInt64(entry, 18, transaction.lastOffset)
-    writeInt64(entry, 26, transaction.lastStableOffset)
+    const entry = encodeEntry(transaction)
     this.#open().appendFrom(entry, 0, ENTRY_BYTES)
+    this.digest = withEntry(this.digest, entry, 0)
     this.#isDirty = true
   }
 
@@ -55,26 +62,43 @@ export class AbortedIndex {
 
   /** Removes the transactions whose marker is at or after `offset`. */
   truncateTo(offset: number): void {
-    let kept = 0
-    this.#forEach(transaction => {
+    let kept = EMPTY
+    this.#forEach((transaction, chunk, at) => {
       if (transaction.lastOffset >= offset) return false
-      kept++
+      kept = withEntry(kept, chunk, at)
       return true
     })
+    this.digest = kept
     const file = this.#open()
-    if (kept * ENTRY_BYTES === file.size) return
-    file.truncate(kept * ENTRY_BYTES)
+    if (kept.count * ENTRY_BYTES === file.size) return
+    file.truncate(kept.count * ENTRY_BYTES)
     this.#isDirty = true
   }
 
-  /** Whether the file contains only valid entries. */
-  isValid(): boolean {
-    let count = 0
-    this.#forEach(() => {
-      count++
+  /** Reads the whole file. Returns whether all entries are valid, and begin with those that `expected` describes. */
+  verify(expected = EMPTY): boolean {
+    let digest = EMPTY
+    let isMatch = expected.count === 0
+    this.#forEach((_, chunk, at) => {
+      digest = withEntry(digest, chunk, at)
+      if (digest.count === expected.count) isMatch = digest.checksum === expected.checksum
       return true
     })
-    return count * ENTRY_BYTES === this.#open().size
+    this.digest = digest
+    return isMatch && digest.count * ENTRY_BYTES === this.#open().size
+  }
+
+  /** Replaces the file atomically and durably, unless it has exactly these entries. Returns whether it did. */
+  replace(transactions: readonly AbortedTransaction[]): boolean {
+    const { disk } = this.#home
+    const path = this.#home.pathOf(txnIndexSuffix)
+    const entries = transactions.map(encodeEntry)
+    const content = Buffer.concat(entries)
+    this.digest = entries.reduce((digest, entry) => withEntry(digest, entry, 0), EMPTY)
+    this.close()
+    if (disk.exists(path) && disk.readFile(path).equals(content)) return false
+    disk.replaceFile(path, content)
+    return true
   }
 
   get size(): number {
@@ -114,7 +138,7 @@ export class AbortedIndex {
   }
 
   /** Visits the entries in order, up to the first invalid one: a crash may have damaged the end. */
-  #forEach(visit: (transaction: AbortedTransaction) => boolean): void {
+  #forEach(visit: (transaction: AbortedTransaction, chunk: Buffer, at: number) => boolean): void {
     const file = this.#open()
     let last = this.#baseOffset - 1
     for (let position = 0; position + ENTRY_BYTES <= file.size; position += CHUNK_ENTRIES * ENTRY_BYTES) {
@@ -129,8 +153,22 @@ export class AbortedIndex {
         const { firstOffset, lastOffset } = transaction
         if (readInt16(chunk, at) !== VERSION || lastOffset <= last || firstOffset >= lastOffset) return
         last = lastOffset
-        if (!visit(transaction)) return
+        if (!visit(transaction, chunk, at)) return
       }
     }
   }
+}
+
+function encodeEntry(transaction: AbortedTransaction): Buffer {
+  const entry = Buffer.allocUnsafe(ENTRY_BYTES)
+  writeInt16(entry, 0, VERSION)
+  writeInt64(entry, 2, transaction.producerId)
+  writeInt64(entry, 10, transaction.firstOffset)
+  writeInt64(entry, 18, transaction.lastOffset)
+  writeInt64(entry, 26, transaction.lastStableOffset)
+  return entry
+}
+
+function withEntry({ count, checksum }: AbortedDigest, buffer: Buffer, at: number): AbortedDigest {
+  return { count: count + 1, checksum: (checksum + crc32c(buffer, at, at + ENTRY_BYTES)) >>> 0 }
 }

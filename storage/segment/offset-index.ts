@@ -71,8 +71,8 @@ export class OffsetIndex {
     return slot < 0 ? 0 : this.positionAt(slot)
   }
 
-  /** Returns the offset of the first index entry at or after the file `position`; -1 if there is none. */
-  offsetBehind(position: number): number {
+  /** The index of the first entry at or after the file `position`; `count` if there is none. */
+  slotBehind(position: number): number {
     let low = 0
     let high = this.file.count
     while (low < high) {
@@ -80,7 +80,7 @@ export class OffsetIndex {
       if (this.positionAt(middle) < position) low = middle + 1
       else high = middle
     }
-    return low < this.file.count ? this.offsetAt(low) : -1
+    return low
   }
 
   /** Removes the entries of batches whose last offset is at least `offset`. */

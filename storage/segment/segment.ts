@@ -5,7 +5,7 @@ import type { LogEnvironment } from '../log/log-environment.js'
 import type { AbortedTransaction } from '../log/log-types.js'
 import { movedError } from '../system/path-steps.js'
 import { AbortedIndex } from './aborted-index.js'
-import { baseOffsetAt, lastOffsetAt, maxTimestampAt } from './any-batch.js'
+import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from './any-batch.js'
 import { HeaderCursor } from './header-cursor.js'
 import { type ScannedBatch, scanHeaders } from './header-scan.js'
 import { IndexDraft } from './index-draft.js'
@@ -48,6 +48,8 @@ const DEFAULT_INDEX_INTERVAL_BYTES = 4096
 const REBUILD_BYTES = 64 * 1024
 /** An index rebuild yields after scanning this many bytes. */
 const REBUILD_STEP_BYTES = 4 * 1024 * 1024
+/** If a batch begins further than this after the last entry of the offset index, the index has lost entries. */
+const UNINDEXED_BYTES_MAX = 4 * 1024 * 1024
 
 /**
  * One segment: a log file and its indexes. Files are opened on demand, so an idle segment holds no descriptors.
@@ -55,6 +57,8 @@ const REBUILD_STEP_BYTES = 4 * 1024 * 1024
  * After a truncation or a compaction, a new segment can have the same base offset and thus the same file names,
  * including the `.deleted` names. So `giveUpFiles` must be called before a segment's files are removed or replaced. It
  * keeps the old segment from opening the new segment's files.
+ *
+ * The offset and time indexes have no checksums, so an entry is compared with its batch before it is relied on.
  */
 export class Segment implements IndexOwner {
   readonly baseOffset: number
@@ -86,6 +90,10 @@ export class Segment implements IndexOwner {
   #maxTimestamp = Number.NaN
   #maxTimestampOffset = -1
   #firstTimestamp = Number.NaN
+  /** Whether the ends of the indexes were written by this process, or have been compared with the batches. */
+  #areEndsChecked: boolean
+  /** Whether this process has written all entries of the offset index. */
+  #isIndexOwn: boolean
 
   constructor(options: SegmentOptions) {
     this.#environment = options.environment
@@ -96,6 +104,8 @@ export class Segment implements IndexOwner {
     this.createdMs = options.createdMs
     this.#hasAbortedIndex = options.hasAbortedIndex
     this.#suffix = options.suffix ?? ''
+    this.#areEndsChecked = options.size === 0
+    this.#isIndexOwn = options.size === 0
   }
 
   get disk(): Disk {
@@ -145,9 +155,9 @@ export class Segment implements IndexOwner {
   loadForTruncation(offset: number): void {
     if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
     this.offsetIndex.slotOf(offset - 1)
-    if (this.#hasAbortedIndex) this.aborted.isValid()
+    if (this.#hasAbortedIndex) this.aborted.verify()
     const kept = this.timeIndex.countBelow(offset)
-    const cursor = this.#cursorAt(kept === 0 ? 0 : this.offsetIndex.lookup(this.timeIndex.offsetAt(kept - 1)))
+    const cursor = this.#cursorAt(kept === 0 ? 0 : this.positionBefore(this.timeIndex.offsetAt(kept - 1)))
     while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset);
   }
 
@@ -249,28 +259,105 @@ export class Segment implements IndexOwner {
     return next
   }
 
-  /**
-   * Returns a cursor at or before the batch that contains `offset`, using the nearest index entry. Rebuilds the index
-   * if that entry does not point to a matching batch. Small files are scanned from the start instead.
-   */
+  /** Returns a cursor at or before the batch that contains `offset`. Rebuilds the indexes if their entry is wrong. */
   #cursorNear(offset: number): HeaderCursor {
-    if (this.size <= this.#environment.scratch.length) return this.#cursorAt(0)
-    const slot = this.offsetIndex.slotOf(offset)
-    if (slot < 0) return this.#cursorAt(0)
+    const cursor = this.#cursorByIndex(offset)
+    if (cursor !== null) return cursor
+    this.#repairIndexes(indexSuffix)
+    return this.#cursorAt(this.offsetIndex.lookup(offset))
+  }
+
+  /** Like `#cursorNear`, but returns null if the index entry is wrong. Small files are scanned from the start. */
+  #cursorByIndex(offset: number): HeaderCursor | null {
+    const slot = this.size <= this.#environment.scratch.length ? -1 : this.offsetIndex.slotOf(offset)
+    return slot < 0 ? this.#cursorAt(0) : this.#cursorAtEntry(slot)
+  }
+
+  /** Returns a cursor at the batch of an entry of the offset index; null if there is no such batch. */
+  #cursorAtEntry(slot: number): HeaderCursor | null {
     const indexedOffset = this.offsetIndex.offsetAt(slot)
     const position = this.offsetIndex.positionAt(slot)
     const cursor = this.#cursorAt(position)
-    if (position >= 0 && cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) === indexedOffset) {
-      cursor.stepBack()
-      return cursor
+    if (position < 0 || !cursor.next() || lastOffsetAt(cursor.buffer, cursor.at) !== indexedOffset) return null
+    cursor.stepBack()
+    return cursor
+  }
+
+  /** Returns a position from which to scan for `offset`. It is 0 if the index is wrong there. Changes no index. */
+  positionBefore(offset: number): number {
+    return this.#isIndexOwn ? this.offsetIndex.lookup(offset) : (this.#cursorByIndex(offset)?.position ?? 0)
+  }
+
+  /** Returns a position from which to scan for `timestamp`, among the batches from `offsetMin` on. */
+  positionForTime(timestamp: number, offsetMin: number): number {
+    let slot = this.timeIndex.slotOf(timestamp)
+    if (slot >= 0 && !this.#isTimeEntryRight(slot)) {
+      this.#repairIndexes(timeIndexSuffix)
+      slot = this.timeIndex.slotOf(timestamp)
     }
+    return this.positionBefore(Math.max(slot < 0 ? this.baseOffset : this.timeIndex.offsetAt(slot), offsetMin))
+  }
+
+  /**
+   * Returns the offset of the first index entry at or after `position`; -1 if there is none. With `mustBeRight`, an
+   * entry from an earlier process is compared with its batch, which costs a read.
+   */
+  offsetBehind(position: number, mustBeRight: boolean): number {
+    const slot = this.offsetIndex.slotBehind(position)
+    if (slot === this.offsetIndex.count) return -1
+    return mustBeRight && !this.#isIndexOwn && this.#cursorAtEntry(slot) === null ? -1 : this.offsetIndex.offsetAt(slot)
+  }
+
+  /** The leader epoch of the last batch below `offset`; -1 if there is no such batch, or if it has no epoch. */
+  epochBefore(offset: number): number {
+    let epoch = -1
+    const cursor = this.#cursorAt(this.positionBefore(offset - 1))
+    while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset)
+      epoch = leaderEpochAt(cursor.buffer, cursor.at)
+    return epoch
+  }
+
+  /** Whether a batch ends at the offset of a time index entry, and has the entry's timestamp. */
+  #isTimeEntryRight(slot: number): boolean {
+    const offset = this.timeIndex.offsetAt(slot)
+    const timestamp = this.timeIndex.timestampAt(slot)
+    for (const cursor = this.#cursorAt(this.positionBefore(offset)); cursor.next(); ) {
+      const lastOffset = lastOffsetAt(cursor.buffer, cursor.at)
+      if (lastOffset >= offset) return lastOffset === offset && maxTimestampAt(cursor.buffer, cursor.at) === timestamp
+    }
+    return false
+  }
+
+  /**
+   * Compares the last entries of the sealed indexes with the last batches, and returns the suffix of an index that is
+   * wrong. A time index that has lost its end would make retention delete the segment too early.
+   */
+  #findWrongEnd(): string | null {
+    const { count, lastTimestamp } = this.timeIndex
+    const cursor = this.#cursorByIndex(Infinity)
+    if (cursor === null) return indexSuffix
+    for (const from = cursor.position; cursor.next(); ) {
+      if (cursor.position - from > UNINDEXED_BYTES_MAX) return indexSuffix
+      if (maxTimestampAt(cursor.buffer, cursor.at) > lastTimestamp) return timeIndexSuffix
+    }
+    return count === 0 || this.#isTimeEntryRight(count - 1) ? null : timeIndexSuffix
+  }
+
+  /** Rebuilds both indexes, because the one with this suffix is wrong. Throws ColdRead if it must not block. */
+  #repairIndexes(suffix: string): void {
+    const path = this.pathOf(suffix)
     if (this.#environment.io.mustNotWait) {
-      // Load the time index now, so that the rebuild does not block on loading it.
-      void this.timeIndex.count
-      throw new ColdRead(this.pathOf(indexSuffix), () => this.rebuildOffLoop())
+      // Load the indexes now, so that the rebuild does not block on loading them.
+      void [this.offsetIndex.count, this.timeIndex.count]
+      throw new ColdRead(path, () => this.rebuildOffLoop(suffix))
     }
     for (const _ of this.rebuildIndexes(DEFAULT_INDEX_INTERVAL_BYTES));
-    return this.#cursorAt(this.offsetIndex.lookup(offset))
+    this.#finishRepair(suffix)
+  }
+
+  #finishRepair(suffix: string): void {
+    this.seal()
+    this.#environment.onRestored(this.pathOf(suffix), 'it does not match the batches')
   }
 
   /**
@@ -281,6 +368,7 @@ export class Segment implements IndexOwner {
     this.offsetIndex.file.truncate(0)
     this.timeIndex.file.truncate(0)
     this.setTimestamps(-1, this.baseOffset, 0)
+    this.#isIndexOwn = true
     const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(REBUILD_BYTES))
     cursor.start(this.file, 0, this.size)
     for (let yieldAt = REBUILD_STEP_BYTES; cursor.next(); ) {
@@ -293,8 +381,8 @@ export class Segment implements IndexOwner {
     return cursor.position
   }
 
-  /** Rebuilds the offset and time indexes off the event loop. Has no effect if a truncation intervenes. */
-  rebuildOffLoop(): Promise<void> {
+  /** Like `#repairIndexes`, but off the event loop. Has no effect if a truncation intervenes. */
+  rebuildOffLoop(suffix: string): Promise<void> {
     const rebuild = async (): Promise<void> => {
       const draft = new IndexDraft(this.baseOffset, DEFAULT_INDEX_INTERVAL_BYTES)
       const { truncations } = this
@@ -308,6 +396,8 @@ export class Segment implements IndexOwner {
       for (const cursor = this.#cursorAt(end); cursor.next(); ) draft.add(cursor)
       draft.writeTo(this.offsetIndex, this.timeIndex)
       this.setTimestamps(draft.maxTimestamp, draft.maxTimestampOffset, draft.bytesSinceEntry)
+      this.#isIndexOwn = true
+      this.#finishRepair(suffix)
     }
     return (this.#rebuilding ??= rebuild().finally(() => {
       this.#rebuilding = null
@@ -336,10 +426,9 @@ export class Segment implements IndexOwner {
     // Keep `syncedSize` below the new size, so that the next sync does not skip the truncated file.
     this.syncedSize = Math.min(this.syncedSize, position - 1)
     this.#isTruncationUnsynced = true
-    this.#bytesSinceIndexEntry = 0
     this.#maxTimestamp = Number.NaN
     if (position === 0) this.#firstTimestamp = Number.NaN
-    this.#rescanMaxTimestamp()
+    this.rescanMaxTimestamp(position)
   }
 
   get isTruncationUnsynced(): boolean {
@@ -371,6 +460,7 @@ export class Segment implements IndexOwner {
     this.#maxTimestamp = maxTimestamp
     this.#maxTimestampOffset = maxTimestampOffset
     this.#bytesSinceIndexEntry = bytesSinceIndexEntry
+    this.#areEndsChecked = true
   }
 
   get aborted(): AbortedIndex {
@@ -487,26 +577,32 @@ export class Segment implements IndexOwner {
     this.#timeIndex?.file.close()
     this.#timeIndex = null
     this.#abortedIndex?.close()
-    this.#abortedIndex = null
   }
 
   /** Reads the max timestamp from the time index's last entry, which is written when the segment rolls or closes. */
   #loadMaxTimestamp(): void {
+    const wrong = this.#areEndsChecked ? null : this.#findWrongEnd()
+    if (wrong !== null) this.#repairIndexes(wrong)
+    this.#areEndsChecked = true
     const count = this.timeIndex.count
     this.#maxTimestampOffset = count === 0 ? this.baseOffset : this.timeIndex.offsetAt(count - 1)
     this.#maxTimestamp = count === 0 ? -1 : this.timeIndex.timestampAt(count - 1)
   }
 
-  /** Recomputes the max timestamp after a truncation, by scanning the batches past the last time index entry. */
-  #rescanMaxTimestamp(): void {
-    this.#loadMaxTimestamp()
-    if (this.size === 0) return
-    const cursor = this.#cursorAt(this.offsetIndex.lookup(this.#maxTimestampOffset))
-    while (cursor.next()) {
-      const timestamp = maxTimestampAt(cursor.buffer, cursor.at)
-      if (timestamp <= this.#maxTimestamp) continue
-      this.#maxTimestamp = timestamp
-      this.#maxTimestampOffset = lastOffsetAt(cursor.buffer, cursor.at)
+  /**
+   * Recomputes the max timestamp of the batches before the position `end`, after a truncation or a crash. Drops wrong
+   * entries at the end of the time index, and scans the batches after its last entry.
+   */
+  rescanMaxTimestamp(end: number): void {
+    const times = this.timeIndex
+    while (times.count > 0 && !this.#isTimeEntryRight(times.count - 1)) times.file.truncate(times.count - 1)
+    let timestamp = times.count === 0 ? -1 : times.timestampAt(times.count - 1)
+    let offset = times.count === 0 ? this.baseOffset : times.offsetAt(times.count - 1)
+    for (const cursor = this.#cursorAt(this.positionBefore(offset)); cursor.next() && cursor.position < end; ) {
+      if (maxTimestampAt(cursor.buffer, cursor.at) <= timestamp) continue
+      timestamp = maxTimestampAt(cursor.buffer, cursor.at)
+      offset = lastOffsetAt(cursor.buffer, cursor.at)
     }
+    this.setTimestamps(timestamp, offset, 0)
   }
 }

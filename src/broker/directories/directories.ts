@@ -42,7 +42,7 @@ export function openDirectories(
   const clusterId = formatIfNew(config, ports, paths)
   const { disk, clock, logger } = ports
   const onRestored = (file: string, reason: string): void =>
-    logger.warn({ file, reason }, 'cannot read a checkpoint file: rebuilding its content from the log')
+    logger.warn({ file, reason }, 'a file is missing or damaged: rebuilding its content from the log')
   const io = { mode, buffers, now: () => clock.now(), wallTime: () => clock.wallTime() }
   const opened: LogDirectory[] = []
   const offline = (path: string, error: Error): LogDirectory => {

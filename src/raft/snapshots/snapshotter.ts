@@ -54,6 +54,7 @@ export class SnapshotGenerator {
     this.#options = options
     this.#countedOffset = (options.snapshots.latest?.endOffset ?? 0) - 1
     this.#lastTime = options.clock.now()
+    this.#removeSegmentsIn(0)
   }
 
   setSource(source: SnapshotSource): void {
@@ -181,6 +182,7 @@ export class SnapshotGenerator {
     const oldest = found instanceof Promise ? await found : found
     if (oldest === null || this.#isClosed || !log.advanceStart(oldest.endOffset)) return
     log.deleteOldSegments(clock.wallTime(), this.#options.highWatermark())
+    this.#removeSegmentsIn(log.config.fileDeleteDelayMs)
     const paths = snapshots.forgetBefore(oldest)
     logger.info(
       { ...oldest, removed: paths.length },
@@ -195,5 +197,19 @@ export class SnapshotGenerator {
       }
     })
     this.#options.onCleaned()
+  }
+
+  /** Removes the files of deleted segments. A broker does that only for `log.dirs`, and a controller has no broker. */
+  #removeSegmentsIn(delayMs: Millis): void {
+    const { clock, log, logger } = this.#options
+    const { removals } = log.state.environment
+    const dueMs = clock.wallTime() + delayMs
+    if (removals.nextDueMs > dueMs) return
+    clock.at(clock.now() + delayMs, () => {
+      if (this.#isClosed) return
+      removals
+        .removeDue(dueMs)
+        .catch(error => logger.warn({ error: String(error) }, 'cannot delete old metadata segments'))
+    })
   }
 }

@@ -227,10 +227,14 @@ test('old snapshots and the log before them are deleted above the size limit, an
   assert(files().some(name => name.endsWith('.checkpoint.deleted')))
   await node.clock.advance(60_000)
   assert.deepEqual(
-    files().filter(name => name.endsWith('.checkpoint.deleted')),
+    files().filter(name => name.endsWith('.deleted')),
     [],
   )
+  const leftover = `${partitionPath}/${'0'.repeat(20)}.log.deleted`
+  node.disk.replaceFile(leftover, Buffer.alloc(1))
   const next = await restart(node, { limits, segmentBytes: 2000 })
+  await next.clock.advance(1)
+  assert(!next.disk.exists(leftover))
   assert.equal(next.faults.length, 0)
   assert.equal(next.driver.leader.epoch, 2)
   assert(next.witness.events[0]?.startsWith('snapshot'))

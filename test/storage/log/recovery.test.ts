@@ -172,6 +172,7 @@ test('leftovers are removed: temporary files, indexes without batches, unfinishe
     disk.open(`${folder}/${name}`, { create: true })
   }
   const next = rig(config, disk)
+  await next.directory.removals.removeDue(startMs)
   assert.deepEqual(names(disk, folder), before)
   checkLog(next.log)
   assert.deepEqual(next.report.recoveries, [])

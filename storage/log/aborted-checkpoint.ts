@@ -1,0 +1,52 @@
+import { formatAbortedCheckpoint, readAbortedCheckpoint } from '../directory/checkpoint.js'
+import { abortedCheckpointName } from '../file-names.js'
+import type { AbortedDigest } from '../segment/aborted-index.js'
+import type { LogState } from './log-state.js'
+
+/**
+ * The file `txnindex-checkpoint` of a log. A `.txnindex` has no checksum, and most segments rightly have none, so only
+ * a scan of all batches could tell that one is lost or changed. This file lists the digest of each, so that the start
+ * can tell without a scan. A log that never had an aborted transaction has no such file.
+ *
+ * The file only decides which segments are scanned. It needs no sync: if it is outdated, because of a crash or because
+ * Kafka has used the directory, the scan finds the index intact.
+ */
+export class AbortedCheckpoint {
+  /** Whether a transaction index may have changed since the file was written. */
+  #isOutdated = false
+  /** Whether the log has had a transaction index since it was opened. */
+  hasAborted = false
+  readonly #log: LogState
+
+  constructor(log: LogState) {
+    this.#log = log
+  }
+
+  /** Call this when a transaction index has changed. The next sync of the log then writes the file. */
+  noteChange(): void {
+    this.#isOutdated = true
+    this.hasAborted = true
+  }
+
+  /** Returns the digests by base offset. A missing or malformed file lists none. */
+  read(): ReadonlyMap<number, AbortedDigest> {
+    try {
+      return readAbortedCheckpoint(this.#log.environment.disk, this.#log.pathOf(abortedCheckpointName))
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== undefined) throw error
+      return new Map()
+    }
+  }
+
+  /** Writes the file if it is outdated. Reads nothing, because the digests are in memory since the log was opened. */
+  update(): void {
+    if (!this.#isOutdated) return
+    const { environment, segments } = this.#log
+    const indexed = segments.filter(segment => segment.hasAbortedIndex && segment.aborted.digest.count > 0)
+    const path = this.#log.pathOf(abortedCheckpointName)
+    const content = formatAbortedCheckpoint(indexed.map(segment => [segment.baseOffset, segment.aborted.digest]))
+    if (indexed.length === 0) environment.disk.remove(path)
+    else environment.disk.writeFile(path, content)
+    this.#isOutdated = false
+  }
+}

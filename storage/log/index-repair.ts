@@ -1,0 +1,95 @@
+import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { logSuffix, txnIndexSuffix } from '../file-names.js'
+import type { ProducerState } from '../producers/producer-state.js'
+import { isIntactAt } from '../segment/any-batch.js'
+import { HeaderCursor } from '../segment/header-cursor.js'
+import type { Segment } from '../segment/segment.js'
+import type { LogState } from './log-state.js'
+import type { AbortedTransaction } from './log-types.js'
+
+/** How much of a segment is read at a time. */
+const CHUNK_BYTES = 64 * 1024
+/** How many bytes are scanned before other work may run. */
+const YIELD_BYTES = 4 * 1024 * 1024
+
+export interface RepairOptions {
+  /** The segments that lack an offset index or a time index. */
+  readonly unindexed: ReadonlySet<Segment>
+  /** Recovery is about to rebuild the indexes from this offset on. Infinity after a clean shutdown. */
+  readonly recoveryPoint: number
+  readonly notes: string[]
+}
+
+/**
+ * Rebuilds missing indexes, and transaction indexes that may be wrong, while a log is opened. It reads no batch of
+ * other segments, and never changes a batch.
+ *
+ * A transaction index is suspect if it is malformed or does not match `txnindex-checkpoint`. If the checkpoint does not
+ * list it, it is also suspect when another index of its segment is missing, since whoever removed that one may have
+ * removed both. So the transaction index is made durable first. After a crash, the index that is still missing starts
+ * the repair again.
+ */
+export function* repairIndexes(state: LogState, options: RepairOptions): Generator<void, void, void> {
+  const { unindexed, recoveryPoint, notes } = options
+  const { abortedCheckpoint } = state
+  const digests = abortedCheckpoint.read()
+  /** The producer state at the end of the previous segment, if that segment was scanned. */
+  let producers: ProducerState | null = null
+  for (const segment of state.segments) {
+    const listed = digests.get(segment.baseOffset)
+    const isIntact = segment.hasAbortedIndex ? segment.aborted.verify(listed) : listed === undefined
+    const isSuspect = !isIntact || (listed === undefined && unindexed.has(segment))
+    const count = segment.hasAbortedIndex ? segment.aborted.digest.count : 0
+    if (!isIntact || count !== (listed?.count ?? 0)) abortedCheckpoint.noteChange()
+    abortedCheckpoint.hasAborted ||= count > 0
+    if (segment.baseOffset >= recoveryPoint) continue
+
+    // Follow the producers through a segment that is read anyway. Loading them again might replay the whole log.
+    if (isSuspect || (producers !== null && unindexed.has(segment))) {
+      producers ??= state.loadProducers(segment.baseOffset)
+      const found = yield* findAborted(segment, producers)
+      if (isSuspect && (found.length > 0 || segment.hasAbortedIndex) && segment.aborted.replace(found)) {
+        abortedCheckpoint.noteChange()
+        notes.push(`Rebuilt ${segment.pathOf(txnIndexSuffix)}, which was missing or damaged`)
+      }
+    } else producers = null
+
+    if (unindexed.has(segment)) {
+      const end = yield* segment.rebuildIndexes(state.config.indexIntervalBytes)
+      segment.seal()
+      notes.push(`Rebuilt the missing indexes of ${segment.pathOf(logSuffix)}`)
+      if (end < segment.size) notes.push(segment.damaged(end).message)
+    }
+  }
+}
+
+/** Applies the batches of a segment to `producers`, and returns the transactions that its markers abort. */
+function* findAborted(segment: Segment, producers: ProducerState): Generator<void, AbortedTransaction[], void> {
+  const found: AbortedTransaction[] = []
+  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
+  cursor.start(segment.file, 0, segment.size)
+  for (let yieldAt = YIELD_BYTES; cursor.next(); ) {
+    const { buffer, at, position, size } = cursor
+    if (magic(buffer, at) === 2 && hasProducerId(buffer, at)) {
+      const ended = isControl(buffer, at)
+        ? applyMarker(producers, segment.file.read(position, size))
+        : producers.apply(buffer, at)
+      if (ended?.isAborted === true) found.push(ended)
+    }
+    if (position < yieldAt) continue
+    yieldAt = position + YIELD_BYTES
+    yield
+  }
+  return found
+}
+
+/** Skips a damaged marker. It may be in the torn end of the log, which recovery removes next. */
+function applyMarker(producers: ProducerState, marker: Buffer) {
+  try {
+    return isIntactAt(marker, 0) ? producers.apply(marker, 0) : null
+  } catch (error) {
+    if (error instanceof InvalidRecordError) return null
+    throw error
+  }
+}
