@@ -35,6 +35,7 @@ import type { Partition, PartitionHost } from './partition/partition.js'
 import type { PartitionConfig } from './partition/partition-config.js'
 import { createFetchChecks, createProduceChecks } from './permission-checks.js'
 import { Acknowledgements } from './produce/acknowledgements.js'
+import { FirstSequences } from './produce/first-sequences.js'
 import { GatheredAppends } from './produce/gathered-appends.js'
 import { ProduceHandler } from './produce/produce-handler.js'
 import { type SchemaCheck, withoutRegistry } from './produce/schema-check.js'
@@ -93,6 +94,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly name = 'replicas'
   readonly nodeId: number
   readonly topics = new TopicIndex()
+  readonly firstSequences = new FirstSequences()
   readonly parking: ParkingPlace
   readonly sessions: FetchSessions
   readonly appends: GatheredAppends

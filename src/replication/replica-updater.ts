@@ -111,12 +111,14 @@ export class ReplicaUpdater {
   }
 
   #removeTopic(change: TopicDelta): void {
-    const { topics } = this.#parts
+    const { topics, host } = this.#parts
     const topic = topics.byId(change.id)
     if (topic === undefined) return
     topics.remove(topic)
     for (const partition of topic.hosted) {
-      if (partition !== undefined) this.#removeReplica(partition, null)
+      if (partition === undefined) continue
+      host.firstSequences.remember(partition.name, partition.log)
+      this.#removeReplica(partition, null)
     }
   }
 

@@ -123,6 +123,8 @@ export class LeaderAppender {
     context.nowMs = nowMs
     validateBatch(buffer, start, this.policy, context as AppendContext, validated, checked)
     if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
+    const { log, name } = this.#partition
+    if (log.logEndOffset === 0 && log.gatheredBytes === 0) this.#host.firstSequences.admit(name, buffer, start)
     const options = this.#options
     options.leaderEpoch = this.#partition.leaderEpoch
     options.nowMs = nowMs

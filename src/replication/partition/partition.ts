@@ -10,6 +10,7 @@ import type { Millis } from '../../runtime/ports.js'
 import type { BrokerView } from '../broker-view.js'
 import { alignCopy } from '../copied-log.js'
 import { expectFollower, expectOrderedOffsets, expectSuccession } from '../invariants.js'
+import type { FirstSequences } from '../produce/first-sequences.js'
 import { apiError, ignoreLogError } from '../replication-error.js'
 import type { Tier } from '../tiered/tier.js'
 import type { HostedTopic } from '../topic-index.js'
@@ -30,6 +31,7 @@ export interface PartitionHost {
   readonly brokers: BrokerView
   /** `transaction.partition.verification.enable`. */
   readonly verification: { readonly transactionVerification: boolean }
+  readonly firstSequences: FirstSequences
   /** Runs CPU-heavy work on a record batch without blocking the event loop. */
   readonly runJob?: RunBatchJob
   /** The broker's tiered storage, if it has an object store. */

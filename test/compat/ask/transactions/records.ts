@@ -225,6 +225,11 @@ function sequenceSteps(): Step[] {
   const send = (v: number, sequence: number, about: string) =>
     produce(v, id, 0, sequence, [about], { topic: MARKED, index: 1, step: { about } })
   return [
+    // Unlike Kafka 4.4.0, Ottla requires sequence 0 in a partition that has never had a record.
+    start('earlier'),
+    produce(12, 'earlier', 0, 0, ['earlier'], { topic: MARKED, index: 1 }),
+    end(5, 'earlier', 0, 'commit'),
+    untilState('earlier', 'CompleteCommit'),
     start(id),
     add(3, id, 0, [of(MARKED, 1)]),
     send(11, 7, 'an open transaction may begin with any sequence'),

@@ -68,6 +68,7 @@ test('producers continue after a restore, and producer ids and leader epochs nev
   const before = await epoch()
   await kafka.reset()
   assert.ok((await epoch()) > before)
+  await sendNumbered(address, 'orders', producerId, 3)
   assert.ok((await newProducerId(address)) > producerId)
 })
 
