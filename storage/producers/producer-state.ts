@@ -29,8 +29,11 @@ export class ProducerState {
   duplicateLastOffset = -1
   duplicateTimestamp = -1
   readonly #entries = new Map<number, ProducerEntry>()
-  /** Points at the next producer to evict. It is reused, because a new iterator must skip all deleted entries. */
-  #oldest = this.#entries.values()
+  /**
+   * Points at the next producer to evict. It is reused, because a new iterator must skip all deleted entries. It exists
+   * only while the map is full: an idle iterator keeps every later table of its map alive, with the entries in it.
+   */
+  #oldest: Iterator<ProducerEntry> | null = null
   /** Maps the first offset of each open transaction to its producer id, in ascending order of the offsets. */
   readonly #open = new Map<number, number>()
   /** Ended transactions whose marker may be above the high watermark, in the order of the markers. */
@@ -206,6 +209,7 @@ export class ProducerState {
     for (const entry of this.#entries.values()) {
       if (entry.transactionStart < 0 && nowMs - entry.lastTimestamp >= expirationMs) {
         this.#entries.delete(entry.producerId)
+        this.#oldest = null
       }
     }
     return before - this.#entries.size
@@ -227,12 +231,13 @@ export class ProducerState {
   /** Removes the oldest producer without an open transaction, if there is one. */
   #forgetOne(): void {
     for (let rounds = 0; rounds < 2; rounds++) {
+      this.#oldest ??= this.#entries.values()
       for (let next = this.#oldest.next(); next.done !== true; next = this.#oldest.next()) {
         if (next.value.transactionStart >= 0) continue
         this.#entries.delete(next.value.producerId)
         return
       }
-      this.#oldest = this.#entries.values()
+      this.#oldest = null
     }
   }
 }
