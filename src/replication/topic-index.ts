@@ -46,7 +46,8 @@ const NAME_BYTES_MAX = 249
 type Cache = (CacheEntry | undefined)[]
 
 interface CacheEntry {
-  readonly bytes: Buffer
+  /** A copy with memory of its own. A small Buffer would keep a whole slab of Node's buffer pool alive. */
+  readonly bytes: Uint8Array
   readonly topic: HostedTopic
 }
 
@@ -101,6 +102,8 @@ export class TopicIndex {
     addTraffic(this.removedTraffic, topic.traffic)
     if (this.#byName.get(topic.name) === topic) this.#byName.delete(topic.name)
     this.#byId.delete(topic.id)
+    evict(this.#names, Buffer.from(topic.name), topic)
+    evict(this.#ids, Buffer.from(topic.id, 'base64url'), topic)
   }
 
   /** Finds a topic by its name, the UTF-8 text in `buffer[at, at + length)`. */
@@ -134,7 +137,12 @@ function cachedAt(cache: Cache, slot: number, buffer: Buffer, at: number, length
 }
 
 function keep(cache: Cache, slot: number, buffer: Buffer, at: number, length: number, topic: HostedTopic): void {
-  cache[slot] = { bytes: Buffer.from(buffer.subarray(at, at + length)), topic }
+  cache[slot] = { bytes: new Uint8Array(buffer.subarray(at, at + length)), topic }
+}
+
+function evict(cache: Cache, key: Buffer, topic: HostedTopic): void {
+  const slot = hash(key, 0, key.length) & (CACHE_SIZE - 1)
+  if (cache[slot]?.topic === topic) cache[slot] = undefined
 }
 
 /** FNV-1a hash. */

@@ -20,7 +20,8 @@ export class Throttle {
   readonly fetchBytesMax: number
   readonly #quotas: ClientQuotas
   readonly #version: number
-  readonly #clientId: Buffer
+  /** A copy with memory of its own. A small Buffer would keep a slab of Node's buffer pool alive for each connection. */
+  readonly #clientId: Uint8Array
   readonly #connection: ThrottledConnection
   readonly #clock: Clock
   readonly #produce: MeteredQuota | null
@@ -29,7 +30,7 @@ export class Throttle {
 
   constructor(quotas: ClientQuotas, client: QuotaClient, connection: ThrottledConnection, clock: Clock) {
     this.#quotas = quotas
-    this.#clientId = Buffer.from(client.clientId ?? '')
+    this.#clientId = new Uint8Array(Buffer.from(client.clientId ?? ''))
     this.#connection = connection
     this.#clock = clock
     this.#produce = quotas.rateOf('producer_byte_rate', client)

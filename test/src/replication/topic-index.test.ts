@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { absenceCode, TopicIndex } from '#src/replication/topic-index.js'
+import { heapTest, liveMemory } from '../../support/heap.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 
 function idBytes(id: string): Buffer {
@@ -61,4 +62,29 @@ test('a missing replica has the error code of its reason', () => {
   assert.equal(absenceCode(topic, 2), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   assert.equal(absenceCode(topic, 1), ErrorCode.KAFKA_STORAGE_ERROR)
   assert.equal(absenceCode(topic, 0), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+})
+
+heapTest('the lookup caches keep no slab of the buffer pool, and no removed topic', () => {
+  const random = new SeededRandom(1)
+  const index = new TopicIndex()
+  const addTopics = () => {
+    for (let number = 0; number < 1000; number++) {
+      const { name, id } = index.add(random.uuid(), random.uuid(), 1)
+      index.byNameBytes(Buffer.from(name), 0, name.length)
+      index.byIdBytes(idBytes(id), 0)
+      // Other users of the pool fill the slab before the next topic comes.
+      for (let piece = 0; piece < 3; piece++) Buffer.allocUnsafe(4000)
+    }
+  }
+  // A function of its own, because the frame of this one would keep the list.
+  const removeTopics = () => {
+    for (const topic of [...index.all()]) index.remove(topic)
+  }
+  const before = liveMemory()
+  addTopics()
+  const pinned = liveMemory().arrayBuffers - before.arrayBuffers
+  assert.ok(pinned < 100_000, `the topics keep ${pinned} bytes of buffers`)
+  removeTopics()
+  const left = liveMemory().heapUsed - before.heapUsed
+  assert.ok(left < 200_000, `${left} bytes are left of ${index.size} topics`)
 })

@@ -9,6 +9,10 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
+import type { ClientQuotas, QuotaClient } from '#src/security/quota/client-quotas.js'
+import { Throttle } from '#src/security/quota/throttle.js'
+import { heapTest, liveMemory } from '../../../support/heap.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
 import { startVirtualNode, type VirtualNode } from '../../../support/virtual-node.js'
 
 function newTopic(name: string, numPartitions = 1) {
@@ -164,3 +168,15 @@ for (const option of ['max.connection.creation.rate', 'listener.name.plaintext.m
     assert.equal(served(), 30)
   })
 }
+
+heapTest('the throttle of a connection keeps no slab of the buffer pool', () => {
+  const quotas = { version: 0, rateOf: () => null } as unknown as ClientQuotas
+  const before = liveMemory().arrayBuffers
+  const throttles = Array.from({ length: 100 }, () => {
+    // Other users of the pool fill the slab before the next connection comes.
+    for (let piece = 0; piece < 3; piece++) Buffer.allocUnsafe(4000)
+    return new Throttle(quotas, { clientId: 'client' } as QuotaClient, { mute() {} }, new VirtualClock())
+  })
+  const kept = liveMemory().arrayBuffers - before
+  assert.ok(kept < 50_000, `${throttles.length} throttles keep ${kept} bytes`)
+})
