@@ -35,6 +35,8 @@ export class IndexFile {
   readonly #pageEntries: number
   #file: File | null = null
   #owner = 0
+  /** All pages that were loaded for `#owner` have lower numbers. */
+  #pageCount = 0
   #stored = -1
   #pending: Buffer = noBytes
   #pendingCount = 0
@@ -83,6 +85,7 @@ export class IndexFile {
     let page = pages.peek(this.#owner, number, needed)
     if (page === null) {
       const bytes = Math.min(this.#pageEntries, this.#stored - start) * this.entryBytes
+      this.#pageCount = Math.max(this.#pageCount, number + 1)
       page = pages.load(this.#owner, number, start * this.entryBytes, bytes, this.#readPage)
     }
     this.pageStart = start
@@ -185,8 +188,10 @@ export class IndexFile {
     return (this.#file ??= this.#home.disk.open(this.#path, { create: true }))
   }
 
-  /** Invalidates this file's pages in the IndexPageCache, by switching to a new cache key. */
+  /** Frees this file's pages in the IndexPageCache, and switches to a new cache key. */
   #disown(): void {
+    this.#home.pages.release(this.#owner, this.#pageCount)
+    this.#pageCount = 0
     this.#owner = this.#home.pages.newOwner()
     this.pageStart = 0
     this.pageEnd = 0

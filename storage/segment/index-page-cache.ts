@@ -25,6 +25,12 @@ export class IndexPageCache {
     return (this.#nextOwner += 1)
   }
 
+  /** Frees the pages of an id that is no longer used. Their numbers are below `pageCount`. */
+  release(owner: number, pageCount: number): void {
+    this.#lastKey = -1
+    for (let page = 0; page < pageCount; page++) this.#pages.delete(owner * PAGES_PER_OWNER + page)
+  }
+
   /**
    * Returns a cached page, valid until the next call. Returns null if the page is missing or shorter than `bytes`,
    * which happens if the file has grown since the page was read.

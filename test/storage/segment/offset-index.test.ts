@@ -110,3 +110,14 @@ test('times ascend, and are found with the offset that they hold up to', () => {
   index.truncateTo(104)
   assert.equal(index.count, 1)
 })
+
+test('closing an index frees its pages in the cache', t => {
+  const { index, pages } = filled(1100)
+  const load = t.mock.method(pages, 'load')
+  index.lookup(1010)
+  const loaded = load.mock.calls.map(({ arguments: [owner, page] }) => [owner, page] as const)
+  const cached = () => loaded.filter(([owner, page]) => pages.peek(owner, page, 1) !== null).length
+  assert.ok(cached() > 0)
+  index.file.close()
+  assert.equal(cached(), 0)
+})
