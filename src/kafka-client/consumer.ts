@@ -79,7 +79,10 @@ export class Consumer {
         if (!this.#requests.has(leader)) this.#requests.set(leader, this.#fetch(leader, cursors))
       }
       if (this.#requests.size === 0) return
-      const reply = await Promise.race(this.#requests.values())
+      // A pending promise keeps the result of each race that it has lost. So the race is for a leader and not for its
+      // reply, or a silent leader would keep all records of the other leaders in memory.
+      const first = await Promise.race([...this.#requests].map(([leader, request]) => request.then(() => leader)))
+      const reply = await this.#requests.get(first)!
       this.#requests.delete(reply.leader)
       yield this.#readReply(reply)
       for (const cursor of reply.asked) this.#busy.delete(cursor)
