@@ -27,8 +27,9 @@ export async function joinIdle(
   type: (typeof GROUP_TYPES)[number],
   groupId: string,
   topic: string,
+  classicSessionMs = 300_000,
 ): Promise<Leave> {
-  if (type === 'classic') return joinClassic(client, groupId, topic)
+  if (type === 'classic') return joinClassic(client, groupId, topic, classicSessionMs)
   const memberId = randomUUID()
   const heartbeat = (memberEpoch: number) => {
     const member = { groupId, memberId, memberEpoch, subscribedTopicNames: [topic], endpointInformationEpoch: 0 }
@@ -46,10 +47,10 @@ export async function joinIdle(
   return () => heartbeat(-1)
 }
 
-async function joinClassic(client: Client, groupId: string, topic: string): Promise<Leave> {
+async function joinClassic(client: Client, groupId: string, topic: string, sessionTimeoutMs: number): Promise<Leave> {
   const versioned = (body: Uint8Array) => Buffer.concat([Buffer.alloc(2), body])
   const metadata = versioned(encodeMessage(ConsumerProtocolSubscription, 0, { topics: [topic] }))
-  const group = { groupId, protocolType: 'consumer', sessionTimeoutMs: 300_000, rebalanceTimeoutMs: 60_000 }
+  const group = { groupId, protocolType: 'consumer', sessionTimeoutMs, rebalanceTimeoutMs: 60_000 }
   const join = (memberId: string) =>
     client.toCoordinator(groupId, JoinGroup, { ...group, memberId, protocols: [{ name: 'range', metadata }] }, one =>
       one.errorCode === ErrorCode.MEMBER_ID_REQUIRED ? [] : [one],

@@ -54,6 +54,11 @@ export class VirtualClock implements Clock {
     }
   }
 
+  /** Sets the time forward, as if the process had been frozen. The next `advance` fires the timers that are late. */
+  jump(ms: Millis): void {
+    this.#now += ms
+  }
+
   /** Advances the time and fires timers in the order of their deadlines. */
   async advance(ms: Millis): Promise<void> {
     const until = this.#now + ms

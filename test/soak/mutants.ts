@@ -1,0 +1,26 @@
+import { type Edit, findMutants } from '../sim/mutants/mutable-build.js'
+
+/** Leaks that the soak suite must find, each with the measure that must grow. */
+const MUTANTS: readonly (Edit & { readonly name: string; readonly grows: string })[] = [
+  {
+    name: 'an idle iterator keeps expired producers',
+    grows: 'heap',
+    file: 'storage/producers/producer-state.js',
+    find: '#entries = new Map();',
+    put: '#entries = new Map(); #idle = this.#entries.values();',
+  },
+  {
+    name: 'index files are not closed',
+    grows: 'descriptors',
+    file: 'storage/segment/index-file.js',
+    find: 'this.#file?.close();',
+    put: '',
+  },
+]
+
+export function findLeaks(): boolean {
+  return findMutants(MUTANTS, undefined, (build, mutant) => {
+    const output = build.run([mutant], ['dist/test/soak/main.js'])
+    return new RegExp(`^FAILED: .*${mutant.grows} grows .*`, 'm').exec(output)?.[0]
+  })
+}

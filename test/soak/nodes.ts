@@ -1,0 +1,235 @@
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
+import { clusterProfile } from '#src/config/profiles.js'
+import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
+import { kafkaTimingProfile } from '../support/kafka-timing.js'
+import { freePort } from '../support/spawned-broker.js'
+import type { Holdings, Question } from './probe.js'
+
+export const HOST = '127.0.0.1'
+export const HTTP_TOKEN = 'the-token-of-the-metrics'
+export const NODE_IDS = [1, 2, 3]
+/** How long producers, transactional ids, members, offsets and tokens last. It is the minimum for offsets. */
+export const EXPIRY_MS = 60_000
+
+const CLUSTER_ID = 'b3R0bGEtc29hay0wMDAwMQ'
+const LISTENERS = ['PLAINTEXT', 'SASL_SSL', 'CONTROLLER', 'http', 'registry'] as const
+const CHECK_MS = 5000
+
+/**
+ * With these flags, V8 frees buffers during a collection, and its own memory settles early: it neither compiles hot
+ * functions again, which would look like a leak for a long time, nor discards cold ones, which would hide a leak.
+ */
+const V8_FLAGS = [
+  '--expose-gc',
+  '--no-concurrent-array-buffer-sweeping',
+  '--no-opt',
+  '--no-sparkplug',
+  '--no-lazy-feedback-allocation',
+  '--no-flush-bytecode',
+]
+
+const each = (value: number, names: readonly string[]) => Object.fromEntries(names.map(name => [name, value]))
+const ofGroups = (name: string) => ['consumer', 'share', 'streams'].map(type => `group.${type}.${name}`)
+
+const SHORT_EXPIRY = {
+  ...each(EXPIRY_MS, [
+    'log.retention.ms',
+    'producer.id.expiration.ms',
+    'transactional.id.expiration.ms',
+    'delegation.token.expiry.time.ms',
+    ...ofGroups('session.timeout.ms'),
+  ]),
+  ...each(CHECK_MS, [
+    'producer.id.expiration.check.interval.ms',
+    'transaction.remove.expired.transaction.cleanup.interval.ms',
+    'delegation.token.expiry.check.interval.ms',
+    'offsets.retention.check.interval.ms',
+    'share.coordinator.state.topic.prune.interval.ms',
+    'share.coordinator.cold.partition.snapshot.interval.ms',
+    'log.initial.task.delay.ms',
+    'log.retention.check.interval.ms',
+    'log.roll.ms',
+    'metadata.max.retention.ms',
+    'log.segment.delete.delay.ms',
+    'log.cleaner.backoff.ms',
+    'log.cleaner.delete.retention.ms',
+    'metadata.log.segment.ms',
+    'metadata.log.max.snapshot.interval.ms',
+  ]),
+  ...each(0, [...ofGroups('assignment.interval.ms'), 'log.cleaner.min.cleanable.ratio']),
+  ...each(1, ['offsets.topic.num.partitions', 'transaction.state.log.num.partitions']),
+  'share.coordinator.state.topic.num.partitions': 1,
+  'offsets.retention.minutes': EXPIRY_MS / 60_000,
+  // An abandoned fetch session stays until another one needs its slot, as in Kafka.
+  'max.incremental.fetch.session.cache.slots': 10,
+}
+
+/** Neither a busy machine nor a skip of the clock may make a node look dead. */
+const PATIENCE = {
+  // The idle timeout would also close connections that a node has leaked.
+  'connections.max.idle.ms': 2 ** 31 - 1,
+  ...each(600_000, [
+    'controller.quorum.fetch.timeout.ms',
+    'broker.session.timeout.ms',
+    'replica.lag.time.max.ms',
+    'replica.socket.timeout.ms',
+  ]),
+  ...each(60_000, [
+    'controller.quorum.request.timeout.ms',
+    'offsets.commit.timeout.ms',
+    'share.coordinator.write.timeout.ms',
+  ]),
+}
+
+export interface Sample extends Holdings {
+  readonly files: number
+  readonly fileBytes: number
+}
+
+/** Three nodes apart from their clients: `ottla start` three times, or one process with a virtual clock. */
+export class SoakNodes {
+  readonly folder = mkdtempSync(join(tmpdir(), 'ottla-soak-'))
+  readonly authority = CertificateAuthority.create({ now: Date.now(), days: 30 })
+  /** The errors that the nodes have logged. */
+  readonly errors: string[] = []
+  /** The time of the nodes at the start of the current round. */
+  wallTime = Date.now()
+  readonly #isVirtual: boolean
+  #processes: ChildProcess[] = []
+  #firstPort = 0
+
+  constructor(isVirtual: boolean) {
+    this.#isVirtual = isVirtual
+  }
+
+  port(nodeId: number, listener: (typeof LISTENERS)[number]): number {
+    return this.#firstPort + (nodeId - 1) * LISTENERS.length + LISTENERS.indexOf(listener)
+  }
+
+  /** Resolves when all nodes are ready. The nodes stop by themselves if this process ends. */
+  async start(): Promise<void> {
+    this.#firstPort = await freePort(NODE_IDS.length * LISTENERS.length)
+    const files = NODE_IDS.map(id => this.#writeOptions(id))
+    const flags = ['--cluster-id', CLUSTER_ID, '--log-level', 'warn', '--log-format', 'json']
+    this.#processes = this.#isVirtual
+      ? [this.#fork('./virtual-nodes.js', [CLUSTER_ID, ...files])]
+      : files.map(file => this.#fork('../../bundle/main.js', ['start', file, ...flags]))
+    const nodesEach = NODE_IDS.length / this.#processes.length
+    await Promise.all(this.#processes.map(child => receive(child, nodesEach)))
+  }
+
+  /** Lets time pass until `roundMs` after the start of the round, and begins the next round. */
+  async endRound(roundMs: number): Promise<void> {
+    if (this.#isVirtual) {
+      this.wallTime = (await ask<{ wallTime: number }>(this.#processes[0]!, { skipMs: roundMs })).wallTime
+    } else {
+      await sleep(Math.max(0, this.wallTime + roundMs - Date.now()))
+      this.wallTime = Date.now()
+    }
+  }
+
+  /** Measures the sum of all nodes. `snapshot` is the path for a heap snapshot of the first process. */
+  async measure(snapshot: string | null): Promise<Sample> {
+    const questions = this.#processes.map((_, index): Question => ({ snapshot: index === 0 ? snapshot : null }))
+    const all = await Promise.all(this.#processes.map((child, index) => ask<Holdings>(child, questions[index]!)))
+    const sum = (name: keyof Holdings) => all.reduce((total, one) => total + one[name], 0)
+    const sizes = sizesIn(this.folder)
+    return {
+      heap: sum('heap'),
+      external: sum('external'),
+      resident: sum('resident'),
+      cpuMs: sum('cpuMs'),
+      descriptors: sum('descriptors'),
+      files: sizes.length,
+      fileBytes: sizes.reduce((total, size) => total + size, 0),
+    }
+  }
+
+  /** Kills the nodes and deletes their files. */
+  async close(): Promise<void> {
+    await Promise.all(this.#processes.map(child => child.kill('SIGKILL') && once(child, 'exit')))
+    rmSync(this.folder, { recursive: true, force: true })
+  }
+
+  #fork(script: string, args: readonly string[]): ChildProcess {
+    const execArgv = [...V8_FLAGS, '--import', new URL('./probe.js', import.meta.url).href]
+    const child = fork(new URL(script, import.meta.url), args, { execArgv, stdio: ['ignore', 'pipe', 2, 'ipc'] })
+    createInterface(child.stdout!).on('line', line => {
+      if (/"level":(50|60)/.test(line)) this.errors.push(line)
+    })
+    return child
+  }
+
+  #writeOptions(id: number): string {
+    const address = (listener: (typeof LISTENERS)[number], nodeId = id) => `${HOST}:${this.port(nodeId, listener)}`
+    const { key, chain } = this.authority.issue({ name: 'node', hosts: [HOST], now: Date.now(), days: 30 })
+    const options = {
+      ...clusterProfile(NODE_IDS.length),
+      ...kafkaTimingProfile,
+      ...SHORT_EXPIRY,
+      ...PATIENCE,
+      'node.id': id,
+      'log.dirs': join(this.folder, `data-${id}`),
+      'controller.quorum.voters': NODE_IDS.map(voter => `${voter}@${address('CONTROLLER', voter)}`).join(),
+      ...(!this.#isVirtual && { 'log.dir.io.mode': 'adaptive', 'log.dir.stall.timeout.ms': 0 }),
+      listeners: LISTENERS.slice(0, 3).map(name => `${name}://${address(name)}`),
+      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT',
+      'http.listener': address('http'),
+      'http.token': HTTP_TOKEN,
+      'registry.listener': address('registry'),
+      'http.login.listener.name': 'PLAINTEXT',
+      'ssl.keystore.type': 'PEM',
+      'ssl.keystore.key': key,
+      'ssl.keystore.certificate.chain': chain,
+      'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+      'listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config':
+        'org.apache.kafka.common.security.scram.ScramLoginModule required;',
+      'authorizer.class.name': STANDARD_AUTHORIZER,
+      'super.users': 'User:ANONYMOUS',
+      'delegation.token.secret.key': 'the secret of the tokens',
+    }
+    const file = join(this.folder, `node-${id}.properties`)
+    const lines = Object.entries(options).map(([name, value]) => `${name}=${String(value).replaceAll('\n', '\\n')}\n`)
+    writeFileSync(file, lines.join(''))
+    return file
+  }
+}
+
+function ask<T>(child: ChildProcess, message: object): Promise<T> {
+  child.send(message)
+  return receive(child, 1)
+}
+
+/** Resolves with the last of the next `count` messages. */
+function receive<T>(child: ChildProcess, count: number): Promise<T> {
+  return new Promise((resolve, reject) => {
+    let left = count
+    const onExit = (status: number | null) => reject(new Error(`a node has ended with status ${status}`))
+    const onMessage = (message: unknown) => {
+      if (--left > 0) return
+      child.off('exit', onExit).off('message', onMessage)
+      resolve(message as T)
+    }
+    child.once('exit', onExit).on('message', onMessage)
+  })
+}
+
+/** Returns the size of each file below a path, and 0 for each folder. The nodes may delete files meanwhile. */
+function sizesIn(path: string): number[] {
+  // This file grows with each commit, and starts again at 64 KiB. A short run would see only its growth.
+  if (path.endsWith('quorum-committed')) return [Math.max(statSync(path).size, 64 * 1024)]
+  try {
+    const stats = statSync(path)
+    return stats.isDirectory() ? [0, ...readdirSync(path).flatMap(name => sizesIn(join(path, name)))] : [stats.size]
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
+    throw error
+  }
+}

@@ -1,0 +1,34 @@
+/** Runs inside a process of nodes, and tells the soak suite what that process holds. It uses no code of the product. */
+import { readdirSync } from 'node:fs'
+import { writeHeapSnapshot } from 'node:v8'
+
+export interface Question {
+  /** The path to which the process writes a heap snapshot, if any. */
+  readonly snapshot: string | null
+}
+
+export interface Holdings {
+  readonly heap: number
+  /** The memory of buffers and other objects outside of the heap. */
+  readonly external: number
+  readonly resident: number
+  readonly descriptors: number
+  /** The processor time since the start of the process. */
+  readonly cpuMs: number
+}
+
+process.on('message', (message: Question | object) => {
+  if (!('snapshot' in message)) return
+  // The second collection frees what only the weak callbacks of the first one have released.
+  globalThis.gc!()
+  globalThis.gc!()
+  const { heapUsed: heap, external, rss: resident } = process.memoryUsage()
+  const { user, system } = process.cpuUsage()
+  const cpuMs = Math.round((user + system) / 1000)
+  const holdings: Holdings = { heap, external, resident, cpuMs, descriptors: readdirSync('/dev/fd').length }
+  if (message.snapshot !== null) writeHeapSnapshot(message.snapshot)
+  process.send!(holdings)
+})
+
+// A controlled shutdown would wait for the other nodes, which are ending too.
+process.on('disconnect', () => process.exit(1))
