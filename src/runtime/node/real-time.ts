@@ -13,6 +13,11 @@ import { keepAliveByPort, startMessageTask, startSocketTimer } from './unfakeabl
 const isFakeAtLoad = [timers.setTimeout, timers.setImmediate].some(isFake)
 const { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } = timers
 const TIMER_MS_MAX: Millis = 0x7fffffff
+/**
+ * Node.js has a list of timers for each delay, and keeps it until it is due if its last timer was cancelled while
+ * unreferenced. That saves work for frequent timeouts, but the lists of longer delays would pile up for days.
+ */
+const KEPT_DELAY_MS_MAX: Millis = 60_000
 const clocks = process.versions.bun === undefined ? nodeClocks() : bunClocks()
 
 /** Monotonic time in milliseconds, with fractions. */
@@ -26,7 +31,10 @@ export let startTimer: (delayMs: Millis, wake: () => void) => () => void = isFak
   ? startSocketTimer
   : (delayMs, wake) => {
       const timer = setTimeout(wake, delayMs).unref()
-      return () => clearTimeout(timer)
+      return () => {
+        if (delayMs > KEPT_DELAY_MS_MAX) timer.ref()
+        clearTimeout(timer)
+      }
     }
 
 /** Calls `task` after the currently pending events. Tasks run in the order of scheduling. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createNodeClock } from '#src/runtime/node/clock.js'
+import { heapTest, liveMemory } from '../../../support/heap.js'
 
 test('a timer never fires before its deadline, and a cancelled one never fires', async () => {
   const clock = createNodeClock()
@@ -41,4 +42,18 @@ test('wall time is in whole milliseconds', () => {
   const now = createNodeClock().wallTime()
   assert.ok(Number.isInteger(now))
   assert.ok(now > 1_600_000_000_000)
+})
+
+heapTest('cancelled timers with distant deadlines leave nothing in the heap', async () => {
+  const clock = createNodeClock()
+  let delayMs = 3_600_000
+  const churn = async (): Promise<number> => {
+    for (let count = 0; count < 10_000; count++) clock.at(clock.now() + (delayMs += 10), () => {}).cancel()
+    // The test runner tracks each timer until the next turn of the event loop.
+    await new Promise<void>(resolve => clock.soon(resolve))
+    return liveMemory().heapUsed
+  }
+  const before = await churn()
+  const left = (await churn()) - before
+  assert.ok(left < 200_000, `${left} bytes are left`)
 })
