@@ -71,7 +71,10 @@ export class ReplicaUpdater {
     const { placement } = this.#parts
     this.#isFirst = isFirst
     this.#step = { image, isFromSnapshot: delta.fromSnapshot }
-    if (isFirst) placement.markStrays(image)
+    if (isFirst) {
+      placement.markStrays(image)
+      this.#parts.host.firstSequences.idsAtStart = image.producerIds.nextProducerId
+    }
     for (const change of delta.topics.values()) {
       if (change.after !== null) continue
       this.#removeTopic(change)
@@ -117,7 +120,7 @@ export class ReplicaUpdater {
     topics.remove(topic)
     for (const partition of topic.hosted) {
       if (partition === undefined) continue
-      host.firstSequences.remember(partition.name, partition.log)
+      host.firstSequences.noteDeletion(partition.name, partition.log)
       this.#removeReplica(partition, null)
     }
   }

@@ -493,6 +493,7 @@ export class ProduceHandler {
     const findings = this.#findings
     const found = findings?.errors.get(i)
     if (found !== undefined) {
+      partition.appender.onRefused(raw.buffer, recordsAt[i]!, found.error)
       this.#failAppend(i, partition, found.error)
       if (found.isExplained) this.#results.details[i] ??= { recordErrors: [], message: found.error.message }
       return
@@ -521,6 +522,7 @@ export class ProduceHandler {
       if (acks === ACKS_ALL) this.#mustWait ||= !partition.commitsAtOnce && end > partition.highWatermark
       else this.#mustWait ||= !partition.durability.isStored(end)
     } catch (error) {
+      partition.appender.onRefused(raw.buffer, recordsAt[i]!, error)
       if (error instanceof LargeBatchError) this.#need = 'records'
       else this.#failAppend(i, partition, error)
     }

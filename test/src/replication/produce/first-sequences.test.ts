@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { startBroker } from '#src/index.js'
+import { askAddress } from '../../../support/cluster-client.js'
+import { newProducerId, sendNumbered } from '../../../support/plain-requests.js'
 import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
 
 const REFUSED = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
@@ -18,7 +22,7 @@ async function setting() {
     await clock.settle()
     await create()
   }
-  return { broker, send, create, recreate }
+  return { broker, client, send, create, recreate }
 }
 
 test('a batch cannot overtake the first one, which was refused before the partition existed', async () => {
@@ -39,4 +43,35 @@ test('a producer continues in a topic that was created again, but cannot skip a 
   assert.deepEqual([send(2), send(3)], [0, 0])
   await recreate()
   assert.equal(send(3), 0, 'a retry')
+})
+
+test('a producer continues after a first batch that was refused for good, but not after one that it retries', async () => {
+  const { client, send, create } = await setting()
+  await create()
+  const large = 'x'.repeat(1_100_000)
+  const sendLarge = (values: string[], producerId: number, baseSequence: number) =>
+    produceTo(client, batchOf(values, { producerId, producerEpoch: 0, baseSequence }), { acks: 1 }).errorCode
+  assert.equal(sendLarge([large, 'a'], 8, 0), ErrorCode.MESSAGE_TOO_LARGE)
+  assert.equal(send(2, 8), REFUSED, 'the halves of the batch may follow')
+  assert.equal(sendLarge([large], 9, 1), ErrorCode.MESSAGE_TOO_LARGE)
+  assert.equal(send(2, 9), REFUSED, 'batch 0 may follow')
+  const corrupt = batchOf(['a'], { producerId: 10, producerEpoch: 0, baseSequence: 0 })
+  corrupt[corrupt.length - 2]! ^= 1
+  assert.equal(produceTo(client, corrupt, { acks: 1 }).errorCode, ErrorCode.CORRUPT_MESSAGE)
+  assert.equal(send(1, 10), REFUSED, 'an intact copy may follow')
+  assert.equal(sendLarge([large], 7, 0), ErrorCode.MESSAGE_TOO_LARGE)
+  assert.deepEqual([send(2), send(1)], [REFUSED, 0])
+})
+
+test('a producer continues in a topic that was created again after a restart, and a new one begins at 0', async () => {
+  await using kafka = await startBroker({ topics: ['t'] })
+  const address = kafka.bootstrapServers
+  const old = await newProducerId(address)
+  await sendNumbered(address, 't', old, 0)
+  await kafka.stop()
+  await kafka.start()
+  await askAddress(address, DeleteTopics, { topicNames: ['t'], timeoutMs: 30_000 }, 5)
+  await kafka.createTopics(['t'])
+  await assert.rejects(sendNumbered(address, 't', await newProducerId(address), 1), { actual: REFUSED })
+  await sendNumbered(address, 't', old, 1)
 })
