@@ -175,7 +175,8 @@ class Compaction {
     } else if (!transactions.isDiscardable(buffer, at) && !batch.isControl(buffer, at)) {
       const cursor = this.#cursor
       const firstOffset = batch.baseOffset(buffer, at)
-      const count = batch.recordsCount(buffer, at)
+      // Do not open a batch below the dirty range. If it was deleted, its records must not keep the log uncleanable.
+      const count = lastOffset < firstDirtyOffset ? 0 : batch.recordsCount(buffer, at)
       const isCompressed = batch.compressionCode(buffer, at) !== 0
       const recordBytesMax = isCompressed ? this.#state.config.maxDecompressedMessageBytes : Infinity
       if (count > 0) await work.open(cursor, buffer, at)

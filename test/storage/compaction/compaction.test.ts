@@ -238,6 +238,16 @@ test('a log with a record beyond max.decompressed.message.bytes cannot be compac
   await assert.rejects(round(log), UncleanableError)
 })
 
+test('a record that is too large no longer prevents compaction once it is deleted', async () => {
+  const { log } = rig({ ...compacted, maxDecompressedMessageBytes: 100 })
+  put(log, [`k=${'x'.repeat(200)}`], { compression: 'gzip' })
+  put(log, ['a=1', 'a=2'])
+  log.roll(startMs)
+  log.advanceStart(1)
+  await round(log)
+  assert.deepEqual(left(log), ['a=2'])
+})
+
 test('a damaged batch makes a log uncleanable, and nothing is changed', async () => {
   const { log, disk } = rig(compacted)
   put(log, ['a=1'])
