@@ -28,14 +28,20 @@ export class AbortedCheckpoint {
     this.hasAborted = true
   }
 
-  /** Returns the digests by base offset. A missing or malformed file lists none. */
-  read(): ReadonlyMap<number, AbortedDigest> {
+  /** Returns the digests by base offset. A missing file lists none. Returns null if the file is malformed. */
+  read(): ReadonlyMap<number, AbortedDigest> | null {
     try {
       return readAbortedCheckpoint(this.#log.environment.disk, this.#log.pathOf(abortedCheckpointName))
     } catch (error) {
       if ((error as { code?: unknown }).code !== undefined) throw error
-      return new Map()
+      return null
     }
+  }
+
+  /** Empties the file durably. Until `update` has written it again, each start scans the segments. */
+  invalidate(): void {
+    this.#log.environment.disk.replaceFile(this.#log.pathOf(abortedCheckpointName), Buffer.alloc(0))
+    this.#isOutdated = true
   }
 
   /** Writes the file if it is outdated. Reads nothing, because the digests are in memory since the log was opened. */

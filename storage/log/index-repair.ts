@@ -7,6 +7,7 @@ import { HeaderCursor } from '../segment/header-cursor.js'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
 import type { AbortedTransaction } from './log-types.js'
+import { abortedBy, findRemoteAborts, type RemoteAborts } from './remote-aborts.js'
 
 /** How much of a segment is read at a time. */
 const CHUNK_BYTES = 64 * 1024
@@ -25,30 +26,36 @@ export interface RepairOptions {
  * Rebuilds missing indexes, and transaction indexes that may be wrong, while a log is opened. It reads no batch of
  * other segments, and never changes a batch.
  *
- * A transaction index is suspect if it is malformed or does not match `txnindex-checkpoint`. If the checkpoint does not
- * list it, it is also suspect when another index of its segment is missing, since whoever removed that one may have
- * removed both. So the transaction index is made durable first. After a crash, the index that is still missing starts
- * the repair again.
+ * A transaction index is suspect if it is malformed or does not match `txnindex-checkpoint`. The checkpoint may be
+ * outdated, so an index that it does not list is also suspect if somebody has removed files: another index of its
+ * segment, a transaction index that is listed, or the checkpoint's content.
+ *
+ * The sign of a removal must outlast a crash during the repair. So a transaction index is made durable before the other
+ * indexes of its segment, and the checkpoint is emptied before a listed index is restored.
  */
 export function* repairIndexes(state: LogState, options: RepairOptions): Generator<void, void, void> {
   const { unindexed, recoveryPoint, notes } = options
   const { abortedCheckpoint } = state
   const digests = abortedCheckpoint.read()
+  const isLost = ({ baseOffset, hasAbortedIndex }: Segment) =>
+    baseOffset < recoveryPoint && !hasAbortedIndex && digests?.has(baseOffset) === true
+  const suspectsUnlisted = digests === null || state.segments.some(isLost)
+  if (suspectsUnlisted) abortedCheckpoint.invalidate()
   /** The producer state at the end of the previous segment, if that segment was scanned. */
   let producers: ProducerState | null = null
   for (const segment of state.segments) {
-    const listed = digests.get(segment.baseOffset)
+    const listed = digests?.get(segment.baseOffset)
     const isIntact = segment.hasAbortedIndex ? segment.aborted.verify(listed) : listed === undefined
-    const isSuspect = !isIntact || (listed === undefined && unindexed.has(segment))
+    const isSuspect = !isIntact || (listed === undefined && (suspectsUnlisted || unindexed.has(segment)))
     const count = segment.hasAbortedIndex ? segment.aborted.digest.count : 0
     if (!isIntact || count !== (listed?.count ?? 0)) abortedCheckpoint.noteChange()
     abortedCheckpoint.hasAborted ||= count > 0
     if (segment.baseOffset >= recoveryPoint) continue
 
     // Follow the producers through a segment that is read anyway. Loading them again might replay the whole log.
-    if (isSuspect || (producers !== null && unindexed.has(segment))) {
+    if (isSuspect || (producers !== null && (suspectsUnlisted || unindexed.has(segment)))) {
       producers ??= state.loadProducers(segment.baseOffset)
-      const found = yield* findAborted(segment, producers)
+      const found = yield* findAborted(segment, producers, isIntact ? findRemoteAborts(state, segment) : new Map())
       if (isSuspect && (found.length > 0 || segment.hasAbortedIndex) && segment.aborted.replace(found)) {
         abortedCheckpoint.noteChange()
         notes.push(`Rebuilt ${segment.pathOf(txnIndexSuffix)}, which was missing or damaged`)
@@ -65,7 +72,11 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
 }
 
 /** Applies the batches of a segment to `producers`, and returns the transactions that its markers abort. */
-function* findAborted(segment: Segment, producers: ProducerState): Generator<void, AbortedTransaction[], void> {
+function* findAborted(
+  segment: Segment,
+  producers: ProducerState,
+  remoteAborts: RemoteAborts,
+): Generator<void, AbortedTransaction[], void> {
   const found: AbortedTransaction[] = []
   const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
   cursor.start(segment.file, 0, segment.size)
@@ -75,7 +86,8 @@ function* findAborted(segment: Segment, producers: ProducerState): Generator<voi
       const ended = isControl(buffer, at)
         ? applyMarker(producers, segment.file.read(position, size))
         : producers.apply(buffer, at)
-      if (ended?.isAborted === true) found.push(ended)
+      const aborted = abortedBy(buffer, at, ended, remoteAborts)
+      if (aborted !== null) found.push(aborted)
     }
     if (position < yieldAt) continue
     yieldAt = position + YIELD_BYTES

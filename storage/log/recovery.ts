@@ -17,6 +17,7 @@ import type { EpochEntry } from './epoch-history.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
+import { abortedBy, findRemoteAborts, type RemoteAborts } from './remote-aborts.js'
 
 /** How many bytes are read at a time. The buffer grows for larger batches. */
 const CHUNK_BYTES = 1024 * 1024
@@ -57,6 +58,8 @@ export class LogRecovery {
   #producers: ProducerState | null = null
   #scannedSegments = 0
   #scannedBytes = 0
+  /** What the transaction index of the current segment said about remote records, before it was truncated. */
+  #remoteAborts: RemoteAborts = new Map()
   #bytesUntilYield = YIELD_BYTES
 
   /**
@@ -149,6 +152,7 @@ export class LogRecovery {
     let position = isFirst && segment.size > 0 ? this.#trustedPosition(segment) : this.#resetIndexes(segment)
     // Keep the log end offset at or above the segment's base offset, even if the header at `position` is corrupt.
     state.logEndOffset = Math.max(segment.baseOffset, position > 0 ? this.#baseOffsetAtFile(segment, position) : 0)
+    this.#remoteAborts = findRemoteAborts(state, segment)
     if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
     if (segment.size === 0) return null
     state.markModified()
@@ -252,7 +256,8 @@ export class LogRecovery {
     }
     try {
       const ended = this.#producers.apply(this.#buffer, at)
-      if (ended?.isAborted === true) segment.aborted.append(ended)
+      const aborted = abortedBy(this.#buffer, at, ended, this.#remoteAborts)
+      if (aborted !== null) segment.aborted.append(aborted)
       return null
     } catch (error) {
       if (error instanceof InvalidRecordError) return error.message

@@ -7,6 +7,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { readLocation } from '#storage/log/reader.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { append, batchOf, marker, names, put, type Rig, restarted, rig, startMs } from '../support.js'
+import { tiered } from '../tiered-support.js'
 
 /** Segments are larger than one read of batch headers, so that their offset indexes are used. */
 const config = { segmentBytes: 10_000, indexIntervalBytes: 1500 }
@@ -137,10 +138,9 @@ for (const how of ['clean', 'killed'] as const) {
   })
 }
 
-test('a rebuild that is interrupted at any point is completed by the next start', async () => {
+/** Starts on a copy of the disk, crashes at each I/O operation in turn, and expects the next start to be right. */
+async function expectRepairDespiteCrashes(original: SimDisk): Promise<void> {
   const expected = await answersOf(filled().log)
-  const original = await stopped('clean')
-  for (const name of names(original, folder)) if (!/\.(log|metadata)$/.test(name)) original.remove(`${folder}/${name}`)
   for (let step = 0, isDone = false; !isDone; step++) {
     const disk = copyOf(original)
     disk.failAt(step + 1, 'crash')
@@ -153,6 +153,48 @@ test('a rebuild that is interrupted at any point is completed by the next start'
       assert.equal((error as { code?: string }).code, 'KAFKA_STORAGE_ERROR')
     }
     assert.deepEqual(await answersOf(rig(config, disk.crashed(step + 1)).log), expected, `step ${step}`)
+  }
+}
+
+test('a rebuild that is interrupted at any point is completed by the next start', async () => {
+  const disk = await stopped('clean')
+  for (const name of names(disk, folder)) if (!/\.(log|metadata)$/.test(name)) disk.remove(`${folder}/${name}`)
+  await expectRepairDespiteCrashes(disk)
+})
+
+test('all transaction indexes are rebuilt if their checkpoint is empty, or outdated as after a rollback', async () => {
+  const onlyFirst = (content: Buffer) => Buffer.from(`0\n1\n${content.toString().split('\n')[2]}\n`)
+  for (const edit of [onlyFirst, () => Buffer.alloc(0)]) {
+    const disk = await stopped('clean')
+    change(disk, 'txnindex-checkpoint', edit)
+    for (const name of names(disk, folder)) if (name.endsWith('.txnindex')) disk.remove(`${folder}/${name}`)
+    await expectRepairDespiteCrashes(disk)
+  }
+})
+
+test('a rebuild keeps the aborts of remote records, which it cannot derive if the snapshots are damaged', async () => {
+  const tiering = tiered({ localRetentionBytes: 0 })
+  for (const how of ['killed', 'without checkpoint and indexes']) {
+    const { log, disk, directory } = rig(tiering)
+    put(log, ['remote'], { ...of(1, 0), isTransactional: true })
+    log.roll(startMs)
+    put(log, ['local'], { ...of(2, 0), isTransactional: true })
+    await log.sync()
+    marker(log, 'ABORT', 2)
+    marker(log, 'ABORT', 1)
+    log.highestRemoteOffset = 0
+    log.deleteOldSegments(startMs, log.logEndOffset)
+    assert.deepEqual([log.logStartOffset, log.localStartOffset], [0, 1])
+    const expected = log.abortedTransactions(0, 1)
+    assert.equal(expected.length, 1)
+
+    if (how !== 'killed') await directory.close(1, () => log.logEndOffset)
+    const next = disk.killed()
+    for (const name of names(next, folder)) {
+      if (name.endsWith('.snapshot')) change(next, name, content => flip(content, 3))
+      else if (how !== 'killed' && /(\.index|txnindex-checkpoint)$/.test(name)) next.remove(`${folder}/${name}`)
+    }
+    assert.deepEqual(rig(tiering, next).log.abortedTransactions(0, 1), expected, how)
   }
 })
 

@@ -1,0 +1,31 @@
+import { baseOffset, isControl, producerId } from '#protocol/records/batch.js'
+import type { Segment } from '../segment/segment.js'
+import type { LogState } from './log-state.js'
+import type { AbortedTransaction } from './log-types.js'
+
+export type RemoteAborts = ReadonlyMap<number, AbortedTransaction>
+
+/**
+ * Returns the entries of a segment's transaction index that depend on remote records, by the offset of their marker.
+ * A rebuild must keep them. It could derive them only from a producer snapshot, and if that is damaged, the local
+ * batches do not tell that a transaction was open before them.
+ */
+export function findRemoteAborts(state: LogState, segment: Segment): RemoteAborts {
+  const entries: AbortedTransaction[] = []
+  if (state.hasRemotePart && segment.hasAbortedIndex) segment.aborted.collect(0, Infinity, entries)
+  const isRemote = (entry: AbortedTransaction) =>
+    Math.min(entry.firstOffset, entry.lastStableOffset) < state.localStartOffset
+  return new Map(entries.filter(isRemote).map(entry => [entry.lastOffset, entry]))
+}
+
+/** Returns the index entry for the batch at `at`, or null. `ended` is the result of replaying that batch. */
+export function abortedBy(
+  buffer: Buffer,
+  at: number,
+  ended: (AbortedTransaction & { readonly isAborted: boolean }) | null,
+  remoteAborts: RemoteAborts,
+): AbortedTransaction | null {
+  if (ended?.isAborted === false || !isControl(buffer, at)) return null
+  const kept = remoteAborts.get(baseOffset(buffer, at))
+  return kept?.producerId === producerId(buffer, at) ? kept : ended
+}
