@@ -21,7 +21,9 @@ export class DynamicConfig implements MetadataSubscriber {
   #current: BrokerConfig
   #image: MetadataImage | null = null
   /** The warnings about overridden settings that have been logged and still apply. */
-  #overridden: readonly string[] = []
+  #overridden: ReadonlySet<string> = new Set()
+  /** The same for dynamic options that are ignored or have no effect. */
+  #ignored: ReadonlySet<string> = new Set()
   readonly #logger: Logger
   readonly #onChange: (config: BrokerConfig) => void
 
@@ -58,8 +60,14 @@ export class DynamicConfig implements MetadataSubscriber {
         `${setting} in this node's configuration is overridden by ${winner}, which is stored in the cluster. ` +
         `To apply the configured value, run: ${commands.join(' && ')}`,
     )
-    for (const line of lines) if (!this.#overridden.includes(line)) this.#logger.warn({}, line)
-    this.#overridden = lines
+    this.#overridden = this.#warnOfNew(lines, this.#overridden)
+  }
+
+  /** Logs the warnings that are not in `logged`, and returns all that apply now. */
+  #warnOfNew(lines: readonly string[], logged: ReadonlySet<string>): ReadonlySet<string> {
+    const current = new Set(lines)
+    for (const line of current) if (!logged.has(line)) this.#logger.warn({}, line)
+    return current
   }
 
   #apply(delta: MetadataDelta, image: MetadataImage): void {
@@ -74,11 +82,11 @@ export class DynamicConfig implements MetadataSubscriber {
     const cluster = image.configs.of(ResourceType.BROKER, '')
     const own = image.configs.of(ResourceType.BROKER, String(this.#current.node.nodeId))
     const { config, ignored } = this.#current.withDynamic(cluster, own)
-    for (const line of ignored) this.#logger.warn({}, line)
     const changes = [...cluster, ...own].map(([name, value]) => ({ name, value }))
-    for (const line of changeWarnings('broker', changes)) this.#logger.warn({}, line)
+    const lines = [...ignored, ...changeWarnings('broker', changes, config.node)]
     const listeners = listenersProblem(config)
-    if (listeners !== null) this.#logger.warn({}, `the dynamic listeners are ignored: ${listeners}`)
+    if (listeners !== null) lines.push(`the dynamic listeners are ignored: ${listeners}`)
+    this.#ignored = this.#warnOfNew(lines, this.#ignored)
     this.#current = config
     this.#onChange(config)
   }

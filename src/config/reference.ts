@@ -26,8 +26,9 @@ change: _at start_ requires a restart, _broker_ can change for one running broke
 running broker or for all of them. An option that is not effective yet is validated, stored and shown. If it is set to
 anything but its default, the broker logs a warning.
 
-The value 9223372036854775807 of a LONG option means "no limit". Connection options can also be set for one listener:
-\`listener.name.<listener>.<option>\`.
+The value 9223372036854775807 of a LONG option means "no limit". Only some options can be set for one listener, as
+\`listener.name.<listener in lower case>.<option>\`: \`max.connections\`, \`max.connection.creation.rate\`,
+\`connections.max.reauth.ms\`, \`ssl.*\`, and \`sasl.*\` except \`sasl.mechanism.*\`.
 `
 
 const GROUPS: readonly (readonly [AnyOption['effective'] | 'never', string])[] = [

@@ -1,8 +1,9 @@
 import type { NamedValue } from './alter.js'
 import { AUTHORIZER_OPTIONS } from './authorizer.js'
-import type { BrokerConfig } from './broker-config.js'
+import type { BrokerConfig, NodeConfig } from './broker-config.js'
 import { closestName } from './closest-name.js'
 import type { ConfigMap } from './layers.js'
+import { whyPrefixIsIgnored } from './listener-options.js'
 import type { OptionScope } from './option.js'
 import { brokerOptionOf, brokerOptions, findOption, listenerBaseName } from './options.js'
 import { isTieringOption, tieringWarning } from './tiering/tiering-settings.js'
@@ -35,14 +36,16 @@ export function startWarnings(
 ): readonly string[] {
   const warnings: string[] = []
   for (const [name, text] of given) {
-    const warning = isTieringOption(config, name) ? tieringWarning(config, name) : startWarning(name, text)
+    const warning = isTieringOption(config, name) ? tieringWarning(config, name) : startWarning(name, text, config.node)
     const origin = origins.get(name)
     if (warning !== null) warnings.push(origin === undefined ? warning : `${origin}: ${warning}`)
   }
   return warnings
 }
 
-function startWarning(name: string, text: string): string | null {
+function startWarning(name: string, text: string, node: NodeConfig): string | null {
+  const ofPrefix = prefixWarning(name, node)
+  if (ofPrefix !== null) return ofPrefix
   const option = brokerOptionOf(name)
   if (option === null) {
     if (name.startsWith('config.providers.')) return null
@@ -56,12 +59,28 @@ function startWarning(name: string, text: string): string | null {
   return noEffectWarning('broker', name, text)
 }
 
+function prefixWarning(name: string, node: NodeConfig): string | null {
+  const reason = whyMisplaced(name, node)
+  return reason === null ? null : `option ${name} has no effect: ${reason}`
+}
+
+/** Like `whyPrefixIsIgnored`, but null for an option that would have no effect without its prefix either. */
+function whyMisplaced(name: string, node: NodeConfig): string | null {
+  return brokerOptionOf(name)?.effective === false ? null : whyPrefixIsIgnored(name, node)
+}
+
 /** One log line for each dynamically changed option that is unknown or not effective yet. */
-export function changeWarnings(scope: OptionScope, changes: readonly NamedValue[]): readonly string[] {
+export function changeWarnings(
+  scope: OptionScope,
+  changes: readonly NamedValue[],
+  node: NodeConfig,
+): readonly string[] {
   return changes.flatMap(({ name, value }) => {
     if (value === null) return []
     const isUnknown = scope === 'broker' && brokerOptionOf(name) === null
-    const warning = isUnknown ? startWarning(name, value) : noEffectWarning(scope, name, value)
+    const warning = isUnknown
+      ? startWarning(name, value, node)
+      : (prefixWarning(name, node) ?? noEffectWarning(scope, name, value))
     return warning === null ? [] : [warning]
   })
 }
@@ -73,7 +92,9 @@ export interface NoEffect {
 }
 
 /** Explains that an option has no effect, whatever its value. Returns null if it has one. */
-export function findNoEffect(scope: OptionScope, name: string): NoEffect | null {
+export function findNoEffect(scope: OptionScope, name: string, node: NodeConfig): NoEffect | null {
+  const ofPrefix = scope === 'broker' ? whyMisplaced(name, node) : null
+  if (ofPrefix !== null) return { reason: ofPrefix, mayApplyAtStart: false }
   const option = scope === 'broker' ? brokerOptionOf(name) : findOption(scope, name)
   // The options of config providers and of tiered storage plugins are in no table, and are read at the start.
   if (option === null) return scope === 'broker' ? { reason: 'the option is not known', mayApplyAtStart: true } : null

@@ -92,7 +92,7 @@ export const describeConfigs = handler(
       known.set(keyList, result)
       return result
     })
-    return { throttleTimeMs: 0, results: [...results, ...denied], ...reportNoEffects(request) }
+    return { throttleTimeMs: 0, results: [...results, ...denied], ...reportNoEffects(request, services.config().node) }
   },
 )
 

@@ -348,7 +348,7 @@ export class Cluster {
         'log.dirs': directory,
       }
       const loaded = brokerConfigFrom({
-        properties: this.#security.optionsWith(own),
+        properties: this.#security.optionsWith(own, node.roles !== 'controller'),
         profile,
         sources: nodeProviderSources(),
       })

@@ -121,7 +121,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
   }
 
   /** Returns the security options of a node, overridden by the user's `options`. */
-  optionsWith(options: BrokerOptions | undefined): ConfigMap {
+  optionsWith(options: BrokerOptions | undefined, isBroker = true): ConfigMap {
     const given = new Map(optionTexts(options))
     if (!this.#isUsed) return given
     const conflict = LISTENER_OPTIONS.find(name => given.has(name))
@@ -130,7 +130,10 @@ export class EmbeddedSecurity implements EmbeddedTls {
     const superUsers = [NODE_USER, ...(this.#superUsers ?? [])]
       .map(principalOfUser)
       .concat(given.get('super.users') ?? [])
-    const all = new Map([...Object.entries(this.#options), ...given])
+    // A controller-only node has no listener for clients, and would warn about its options.
+    const ofClients = `listener.name.${this.#clientProtocol.toLowerCase()}.`
+    const own = Object.entries(this.#options).filter(([name]) => isBroker || !name.startsWith(ofClients))
+    const all = new Map([...own, ...given])
     return all.has('authorizer.class.name') ? all.set('super.users', superUsers.join(';')) : all
   }
 

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { AUTHORIZER_OPTIONS } from '../../config/authorizer.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import { type ConfigWarning, readConfigWarnings } from '../../kafka-client/admin/config-warnings.js'
 import {
@@ -94,10 +95,11 @@ async function change(
   changes: readonly ConfigChange[],
 ): Promise<void> {
   const resource = await findResource(session.client, options)
-  const entries = new Map((await resource.read()).map(entry => [entry.name, entry]))
+  // Validate before reading. If the user may do neither, the audit log then has the change that was refused.
   await resource.change(changes, true).catch(error => {
     throw options.topic === undefined ? error : withOptionHint(error, changes)
   })
+  const entries = new Map((await resource.read()).map(entry => [entry.name, entry]))
   const changed = changes.map(({ name, value }) => {
     const entry = entries.get(name)
     // Brokers have checked the names to set, which include unlisted internal options. They accept any name to unset.
@@ -106,10 +108,11 @@ async function change(
     const isSecret = entry?.sensitive ?? SECRET_NAME.test(name)
     return { name, previous: entry?.value ?? null, value: isSecret && value !== null ? HIDDEN : value }
   })
-  if (options.cluster || options.broker !== undefined) await warnOfUnknown(session, resource, changes)
+  const isOfBrokers = options.cluster || options.broker !== undefined
+  const unknown = isOfBrokers ? await warnOfUnknown(session, resource, changes) : []
   const settings = changes.filter(({ value }) => value !== null).map(one => ({ ...one, source: resource.source }))
   const warnings = await findWarnings(session, resource, settings)
-  for (const { text } of warnings.values()) session.terminal.note(`Warning: ${text}`)
+  for (const [name, { text }] of warnings) if (!unknown.includes(name)) session.terminal.note(`Warning: ${text}`)
   const rows = withWarnings(changed, warnings)
   const lines = table(rows, {
     NAME: row => row.name,
@@ -134,16 +137,19 @@ async function change(
 /**
  * Warns about option names that the brokers do not know. Brokers accept any name, because a plugin may read it. A name
  * missing from DescribeConfigs may still be an internal option, so we ask the broker to validate the value '?' for it.
- * If the broker refuses that value, it knows the option.
+ * If the broker refuses that value, it knows the option. Returns the unknown names.
  */
 async function warnOfUnknown(
   { client, terminal }: AdminSession,
   resource: ConfigTarget,
   changes: readonly ConfigChange[],
-): Promise<void> {
+): Promise<string[]> {
+  const unknown: string[] = []
   const { brokers } = await client.metadata([])
   const known = (await configResource(client, 'broker', String(brokers[0]?.nodeId)).read()).map(({ name }) => name)
   for (const { name } of changes) {
+    // Brokers neither list nor validate the options of the authorizer.
+    if (AUTHORIZER_OPTIONS.includes(name)) continue
     if (known.includes(name.replace(/^listener\.name\.[^.]+\.([^.]+\.(?=sasl\.|connections\.))?/, ''))) continue
     const isChecked = await resource.change([{ name, value: '?' }], true).then(
       () => false,
@@ -151,7 +157,9 @@ async function warnOfUnknown(
     )
     if (isChecked) continue
     terminal.note(`Warning: the brokers know no option '${name}'${suggestion(name, known)}`)
+    unknown.push(name)
   }
+  return unknown
 }
 
 async function findResource(client: Client, options: ResourceOptions): Promise<ConfigTarget> {

@@ -6,6 +6,7 @@ import type { DescribeConfigsRequest } from '#protocol/messages/describe-configs
 import { array, bool, message, string, struct } from '#protocol/schema.js'
 import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
 import { scopeOfResourceType } from '../../config/alter.js'
+import type { NodeConfig } from '../../config/broker-config.js'
 import { findNoEffect } from '../../config/warnings.js'
 
 /** The number of keys that are examined. It is well above the number of all options. */
@@ -21,12 +22,12 @@ const NoEffects = message({
 export const NO_EFFECT_TAG = privateMessageTag(30_000, NoEffects)
 
 /** Answers the question of the tag, if the request has it. The answer is the same for all clients and resources. */
-export function reportNoEffects(request: DescribeConfigsRequest): Tagged {
+export function reportNoEffects(request: DescribeConfigsRequest, node: NodeConfig): Tagged {
   const [resource] = request.resources
   const scope = resource === undefined ? null : scopeOfResourceType(resource.resourceType)
   if (!NO_EFFECT_TAG.isIn(request) || scope === null) return {}
   const options = (resource!.configurationKeys ?? []).slice(0, KEYS_MAX).flatMap(name => {
-    const found = findNoEffect(scope, name)
+    const found = findNoEffect(scope, name, node)
     return found === null ? [] : [{ name, ...found }]
   })
   return NO_EFFECT_TAG.write({ options })

@@ -47,7 +47,10 @@ export async function readConfigWarnings(
     warnings.set(name, { kind: 'overridden', text })
   }
 
-  for (const { name, reason, mayApplyAtStart } of answers.flatMap(one => NO_EFFECT_TAG.read(one)?.options ?? [])) {
+  const reports = answers.flatMap(one => NO_EFFECT_TAG.read(one) ?? [])
+  for (const { name, reason, mayApplyAtStart } of reports[0]?.options ?? []) {
+    // A cluster default may be meant for a listener that only some brokers have.
+    if (!reports.every(({ options }) => options.some(one => one.name === name))) continue
     const source = byName.get(name)?.source
     if (mayApplyAtStart && source !== 'broker' && source !== 'cluster') continue
     const text = `${name} has no effect on Ottla nodes${reason === null ? '' : `: ${reason}`}.`

@@ -5,6 +5,7 @@ import { type ConfigLayers, findOverriddenSettings } from '../../broker/overridd
 import type { ConfigMap } from '../../config/layers.js'
 import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
+import type { ListenerOption } from './configs.js'
 import { type Finding, firstFew, newWarning } from './finding.js'
 import type { ReplicaOverview } from './partitions.js'
 
@@ -73,6 +74,17 @@ export function* overriddenSettingFindings(brokers: readonly ConfigLayers[]): Ge
       problem: `${setting} in the configuration of ${nodes} is overridden by ${winner}, which is stored in the cluster.`,
       fix: 'If the stored value is right, correct the file, flag or environment variable. Otherwise run:',
       commands: unique(same.flatMap(({ commands }) => commands)),
+    })
+  }
+}
+
+/** Reports each option with a listener prefix that no broker reads. In a shared file, it may be meant for only some. */
+export function* ignoredSettingFindings(options: readonly ListenerOption[]): Generator<Finding> {
+  for (const [name, same] of groupBy(options, ({ name }) => name)) {
+    if (same.some(({ reason }) => reason === null)) continue
+    yield newWarning('ignored-setting', {
+      problem: `${name} has no effect on ${nodesText(same.map(({ nodeId }) => nodeId))}: ${same[0]!.reason}.`,
+      fix: 'Correct or remove it in the file, flag or environment variable. Remove a dynamic value with ottla configs unset.',
     })
   }
 }

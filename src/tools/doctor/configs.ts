@@ -5,11 +5,15 @@ import { type ConfigLayers, MIN_ISR_OF_TOPICS } from '../../broker/overridden-se
 import type { NamedValue } from '../../config/alter.js'
 import { CONFIG_SOURCES } from '../../config/describe.js'
 import type { ConfigMap } from '../../config/layers.js'
+import { LISTENER_PREFIX } from '../../config/listener-options.js'
+import { NO_EFFECT_TAG } from '../../handlers/support/no-effect-tag.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import type { BrokerLink } from './connect.js'
 
 const TOPIC = 2
 const BROKER = 4
+/** The first version of DescribeConfigs that has tagged fields. */
+const FLEXIBLE_VERSION = 4
 const TOPICS_PER_REQUEST = 1000
 
 /** Reads a broker's options. Returns 'other broker' if the connection leads to a different node. */
@@ -21,7 +25,10 @@ export async function brokerOptions(link: BrokerLink, nodeId: number): Promise<C
 }
 
 /** Reads where a broker's options come from. The layers are empty if the user may not read them. */
-export async function configLayers(link: BrokerLink, nodeId: number): Promise<ConfigLayers> {
+export async function configLayers(
+  link: BrokerLink,
+  nodeId: number,
+): Promise<ConfigLayers & { readonly ofListeners: readonly ListenerOption[] }> {
   const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys: null }]
   const [result] = await describe(link, resources, true)
   const synonyms = result?.configs.flatMap(config => config.synonyms) ?? []
@@ -33,6 +40,34 @@ export async function configLayers(link: BrokerLink, nodeId: number): Promise<Co
     clusterConfig: layer(CONFIG_SOURCES.dynamicDefaultBroker),
     brokerConfig: layer(CONFIG_SOURCES.dynamicBroker),
     minIsrOf: topic => minIsr.get(topic),
+    ofListeners: await listenerOptions(link, nodeId, result?.configs.map(({ name }) => name) ?? []),
+  }
+}
+
+/** An option of a broker that has a listener prefix. */
+export interface ListenerOption {
+  readonly nodeId: number
+  readonly name: string
+  /** Why the broker ignores the option. Null if it gives no reason, as Apache Kafka never does. */
+  readonly reason: string | null
+}
+
+/** Reads the options of a broker that have a listener prefix. `names` has the names of all its options. */
+async function listenerOptions(
+  { peer }: BrokerLink,
+  nodeId: number,
+  names: readonly string[],
+): Promise<ListenerOption[]> {
+  const configurationKeys = names.filter(name => name.startsWith(LISTENER_PREFIX))
+  if (configurationKeys.length === 0) return []
+  const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys }]
+  try {
+    const response = await peer.send(DescribeConfigs, FLEXIBLE_VERSION, { resources, ...NO_EFFECT_TAG.request })
+    const reasons = new Map(NO_EFFECT_TAG.read(response)?.options.map(({ name, reason }) => [name, reason]))
+    return configurationKeys.map(name => ({ nodeId, name, reason: reasons.get(name) ?? null }))
+  } catch (error) {
+    if (error instanceof UnsupportedVersionError) return []
+    throw error
   }
 }
 

@@ -15,7 +15,7 @@ import { abridged, counted } from '../../runtime/text.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
 import { examineBackups } from './backups.js'
 import { balanceFindings } from './balance.js'
-import { brokerOptionFindings, overriddenSettingFindings } from './broker-options.js'
+import { brokerOptionFindings, ignoredSettingFindings, overriddenSettingFindings } from './broker-options.js'
 import { CLIENT_ID, type ExaminedClient, type Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
 import { configLayers } from './configs.js'
@@ -213,6 +213,7 @@ class Examination {
     const readable = this.#brokers.filter(({ link, options }) => link?.peer.isClosed === false && options !== null)
     const layers = await Promise.all(readable.map(({ link, nodeId }) => configLayers(link!, nodeId)))
     this.findings.push(...overriddenSettingFindings(layers))
+    this.findings.push(...ignoredSettingFindings(layers.flatMap(({ ofListeners }) => ofListeners)))
     if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
     this.findings.push(...brokerOptionFindings(this.#options, this.#overview))
     if (this.#options.size === 0)

@@ -34,6 +34,7 @@ export const FINDING_IDS = [
   'min-isr',
   'broker-options',
   'overridden-setting',
+  'ignored-setting',
   'client-options',
   'disk-offline',
   'disk-full',

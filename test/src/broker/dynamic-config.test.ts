@@ -28,3 +28,17 @@ test('a dynamic option with an unknown name is logged with the closest name', ()
   )
   assert.match(logger.lines[0]!.message, /is not known and is ignored; did you mean sasl.enabled.mechanisms\?/)
 })
+
+test('a warning about a dynamic option is logged once, and again only if the option was removed in between', () => {
+  const logger = keepingLogger()
+  const config = new DynamicConfig(started(RECORDED_PROPERTIES), logger, () => {})
+  const countAfter = (options: Record<string, string>) => {
+    const own = new Map(Object.entries(options))
+    const image = { configs: { of: (_: number, name: string) => (name === '1' ? own : new Map()) } }
+    const delta = { configs: [{ type: ResourceType.BROKER, name: '1' }] }
+    config.onMetadata(delta as unknown as MetadataDelta, image as unknown as MetadataImage)
+    return logger.lines.splice(0).length
+  }
+  const useless = { 'num.io.threads': '12', 'super.users': 'User:a' }
+  assert.deepEqual([useless, { ...useless, 'log.cleaner.backoff.ms': '2' }, {}, useless].map(countAfter), [2, 0, 0, 2])
+})

@@ -55,5 +55,5 @@ test('a dynamic change of an ineffective option causes a warning, its deletion d
     { name: 'delete.retention.ms', value: null },
     { name: 'retention.ms', value: '5' },
   ]
-  assert.deepEqual(changeWarnings('topic', changes), ['option preallocate has no effect yet'])
+  assert.deepEqual(changeWarnings('topic', changes, nodeConfig().node), ['option preallocate has no effect yet'])
 })

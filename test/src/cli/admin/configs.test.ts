@@ -48,6 +48,11 @@ test('an option that the brokers know but do not list gets no warning', async ()
   assert.match((await run('configs set --cluster auto.balance.enabled=true --dry-run')).stderr, /know no option/)
 })
 
+test('an option gets only one warning', async () => {
+  assert.match((await run('configs set --cluster super.users=User:a --dry-run')).stderr, /^.*at the start applies.\n$/)
+  assert.match((await run('configs set --cluster log.retension.ms=5 --dry-run')).stderr, /^.*did you mean.*\n$/i)
+})
+
 test('an option without effect is stored, and each form of the commands says so', async () => {
   for (const [resource, name, value] of [
     ['--cluster', 'num.io.threads', '12'],
@@ -98,8 +103,9 @@ test('mistakes are explained', async () => {
 
 test('passwords are not printed', async () => {
   const name = 'listener.name.other.ssl.key.password'
+  const warning = `${name} has no effect on Ottla nodes: node 1 has no such listener, only plaintext, controller.`
   assert.deepEqual(await json(`configs set --broker 1 ${name}=hush --dry-run`), [
-    { name, previous: null, value: '(hidden)' },
+    { name, previous: null, value: '(hidden)', warning },
   ])
 })
 

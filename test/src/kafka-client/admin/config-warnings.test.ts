@@ -5,6 +5,7 @@ import { reportNoEffects } from '#src/handlers/support/no-effect-tag.js'
 import { readConfigWarnings } from '#src/kafka-client/admin/config-warnings.js'
 import { Survey } from '#src/kafka-client/admin/survey.js'
 import type { Client } from '#src/kafka-client/client.js'
+import { nodeConfig } from '../../controller/support.js'
 
 test('only Ottla nodes have options without effect, also in a mixed cluster', async () => {
   // Broker 1 ignores the private tag, as Apache Kafka does.
@@ -12,7 +13,7 @@ test('only Ottla nodes have options without effect, also in a mixed cluster', as
     metadata: async () => ({ brokers: [{ nodeId: 1 }, { nodeId: 2 }] }),
     toBroker: async (id: number, _: unknown, request: DescribeConfigsRequest) => ({
       results: [],
-      ...(id === 2 && reportNoEffects(request)),
+      ...(id === 2 && reportNoEffects(request, nodeConfig().node)),
     }),
   }
   const count = async (type: 'broker' | 'cluster', name: string) => {

@@ -1,0 +1,50 @@
+/** Decides whether a node reads an option that has the prefix `listener.name.<listener>.`. */
+
+import type { NodeConfig } from './broker-config.js'
+import { usesSasl, usesTls } from './listeners.js'
+import { brokerOptionOf } from './options.js'
+
+export const LISTENER_PREFIX = 'listener.name.'
+
+const LIMITS = ['max.connections', 'max.connection.creation.rate']
+/** The SASL options that are read for each mechanism of a listener. */
+const OF_MECHANISM = /^(sasl\.(?!enabled\.mechanisms$|mechanism\.|server\.max\.)|connections\.max\.reauth\.ms$)/
+/** The SASL options that are read once for a listener. */
+const OF_ALL_MECHANISMS = ['sasl.enabled.mechanisms', 'sasl.server.max.receive.size']
+const MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer']
+
+/** Explains why `node` does not read an option with a listener prefix. Returns null if it does, or without a prefix. */
+export function whyPrefixIsIgnored(name: string, node: NodeConfig): string | null {
+  if (!name.startsWith(LISTENER_PREFIX)) return null
+  const rest = name.slice(LISTENER_PREFIX.length)
+  // A node also reads the options of the listeners that it connects to.
+  const names = [...node.listeners.map(one => one.name), ...node.controllerListenerNames, node.interBrokerListenerName]
+  const listeners = [...new Set(names.map(one => one.toLowerCase()))]
+  const listener = listeners.find(one => rest.startsWith(`${one}.`))
+  if (listener === undefined) return whyNoListener(rest, listeners, node.nodeId)
+
+  const option = rest.slice(listener.length + 1)
+  if (LIMITS.includes(option)) return null
+  const shown = listener.toUpperCase()
+  const protocol = node.securityProtocols.get(shown) ?? 'PLAINTEXT'
+  if (option.startsWith('ssl.')) return usesTls(protocol) ? null : `listener ${shown} does not use TLS`
+
+  const [, mechanism, base = option] = /^(.+?)\.((?:sasl|connections)\..*)$/.exec(option) ?? []
+  if (!OF_MECHANISM.test(base) && !OF_ALL_MECHANISMS.includes(base))
+    return brokerOptionOf(name) === null ? 'the option is not known' : 'this option cannot be set for one listener'
+  if (!usesSasl(protocol)) return `listener ${shown} does not use SASL`
+  if (mechanism === undefined) return null
+  if (!OF_MECHANISM.test(base)) return 'this option cannot be set for one mechanism'
+  return MECHANISMS.includes(mechanism) ? null : `the mechanism must be one of ${MECHANISMS.join(', ')}`
+}
+
+function whyNoListener(rest: string, listeners: readonly string[], nodeId: number): string {
+  if (listeners.some(one => rest.toLowerCase().startsWith(`${one}.`))) {
+    return 'write the name of the listener in lower case'
+  }
+  // The image turns a single underscore in the name of a variable into a dot.
+  const meant = listeners.find(one => rest.startsWith(`${one.replace(/[_-]/g, '.')}.`))
+  if (meant === undefined) return `node ${nodeId} has no such listener, only ${listeners.join(', ')}`
+  const inVariable = meant.toUpperCase().replaceAll('_', '__').replaceAll('-', '___')
+  return `the listener is named ${meant}, which is ${inVariable} in an environment variable`
+}
