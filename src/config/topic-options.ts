@@ -46,15 +46,11 @@ export const topicOptions = {
     importance: 'MEDIUM',
     synonyms: ['log.flush.interval.messages'],
   }),
-  'flush.ms': long(
-    Number.POSITIVE_INFINITY,
-    'Time after which the log is flushed to disk, if log.flush.scheduler.interval.ms is set.',
-    {
-      rule: atLeast(0),
-      importance: 'MEDIUM',
-      synonyms: ['log.flush.interval.ms'],
-    },
-  ),
+  'flush.ms': long(Number.POSITIVE_INFINITY, 'Time from the first unflushed record until the log is flushed to disk.', {
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    synonyms: ['log.flush.interval.ms'],
+  }),
   'retention.bytes': long(-1, 'Size of a partition above which its oldest records are deleted; -1 sets no limit.', {
     importance: 'MEDIUM',
     synonyms: ['log.retention.bytes'],

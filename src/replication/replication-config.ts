@@ -38,7 +38,7 @@ export interface ReplicationConfig {
   readonly initialTaskDelayMs: Millis
   /** `log.retention.check.interval.ms`. */
   readonly retentionCheckMs: Millis
-  /** `log.flush.scheduler.interval.ms`. With Infinity, logs are checked only once, after the initial delay. */
+  /** `log.flush.scheduler.interval.ms`. With Infinity, each log is flushed when its `flush.ms` is over. */
   readonly flushCheckMs: Millis
   /** `log.flush.offset.checkpoint.interval.ms`. */
   readonly recoveryPointCheckpointMs: Millis

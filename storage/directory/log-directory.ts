@@ -11,7 +11,7 @@ import {
 } from '../file-names.js'
 import { PartitionLog } from '../log/log.js'
 import type { LogConfig } from '../log/log-config.js'
-import { LogEnvironment } from '../log/log-environment.js'
+import { LogEnvironment, type TimedFlush } from '../log/log-environment.js'
 import { LogError } from '../log/log-error.js'
 import { loadLog, newSegment } from '../log/log-loader.js'
 import { LogState } from '../log/log-state.js'
@@ -336,6 +336,11 @@ export class LogDirectory {
   /** Files and folders that wait for their removal. */
   get removals(): Removals {
     return this.#environment.removals
+  }
+
+  /** Sets the listener that is told of each log that needs a sync for `flush.ms`. */
+  watchFlushes(onFlushDue: (log: TimedFlush) => void): void {
+    this.#environment.onFlushDue = onFlushDue
   }
 
   get setAside(): SetAsideStore {

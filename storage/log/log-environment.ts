@@ -27,6 +27,13 @@ export interface LogEnvironmentOptions {
   readonly cleanerOffsets: CheckpointFile
 }
 
+/** The part of a log that is needed to enforce `flush.ms`. */
+export interface TimedFlush {
+  readonly nextFlushDueMs: number
+  readonly isClosed: boolean
+  syncInBackground(): void
+}
+
 /** How many index pages of 4 KiB are kept in memory per directory. */
 const INDEX_PAGES_MAX = 512
 /** The size of the buffer for batch headers. One read covers many small batches, and is still cheap. */
@@ -51,6 +58,8 @@ export class LogEnvironment {
   readonly setAside: SetAsideStore
   /** Limits background syncs to two logs at a time, so that they do not slow down syncs that clients wait for. */
   readonly backgroundSyncs = new Limiter(2)
+  /** Called when a log gets a time by which `flush.ms` requires a sync, or when that time may have changed. */
+  onFlushDue: ((log: TimedFlush) => void) | null = null
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
   /** The part of `bytesAppended` that was in files which have since been removed. */

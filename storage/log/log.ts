@@ -43,7 +43,7 @@ export class PartitionLog {
 
   constructor(state: LogState) {
     this.state = state
-    this.#syncer = new Syncer(state)
+    this.#syncer = new Syncer(state, () => this.#announceFlush())
     this.#appender = new Appender(state, this.#syncer)
     this.#reader = new LogReader(state, this.#appender)
     this.#preparer = new Preparer(state)
@@ -488,6 +488,11 @@ export class PartitionLog {
       state.highestRemoteOffset = -1
     }
     state.setConfig(config)
+    this.#announceFlush()
+  }
+
+  #announceFlush(): void {
+    if (this.nextFlushDueMs !== Infinity) this.state.environment.onFlushDue?.(this)
   }
 
   /**

@@ -19,11 +19,16 @@ export class Syncer {
   /** The offset up to which the sync in progress will make the log durable. */
   #target = 0
   #unflushedSinceMs = Infinity
+  /** When the first record was appended after the latest sync began; Infinity if none was. */
+  #appendedAfterSyncMs = Infinity
+  readonly #onUnflushed: () => void
 
   readonly #backgroundTask = { run: () => this.#run(this.#background === 'whole').catch(ignoreDiskError) }
 
-  constructor(state: LogState) {
+  /** `onUnflushed` is called for the first unsynced record, and after each sync that leaves records unsynced. */
+  constructor(state: LogState, onUnflushed: () => void) {
     this.#state = state
+    this.#onUnflushed = onUnflushed
   }
 
   /** When the oldest unsynced record was appended, ms since 1970; Infinity if all records are synced. */
@@ -32,7 +37,10 @@ export class Syncer {
   }
 
   noteAppend(nowMs: number): void {
-    if (this.#unflushedSinceMs === Infinity) this.#unflushedSinceMs = nowMs
+    if (this.#appendedAfterSyncMs === Infinity) this.#appendedAfterSyncMs = nowMs
+    if (this.#unflushedSinceMs !== Infinity) return
+    this.#unflushedSinceMs = nowMs
+    this.#onUnflushed()
   }
 
   /** Resolves when all batches appended before the call are synced. */
@@ -118,6 +126,7 @@ export class Syncer {
     state.abortedCheckpoint.update()
     // The active segment may begin after a gap. Its base offset is then no recovery point without its first batch.
     isWhole ||= state.segments.at(-2)?.isWide(state.active.baseOffset) === true
+    this.#appendedAfterSyncMs = Infinity
     this.#target = isWhole ? state.logEndOffset : state.active.baseOffset
     // Start at the segment with the last synced record, because that segment's indexes may still be unsynced.
     const from = Math.max(0, state.segmentIndexOf(state.recoveryPoint - 1))
@@ -139,7 +148,17 @@ export class Syncer {
     if (this.#target > state.recoveryPoint) await state.epochFile.sync()
     const target = Math.min(this.#target, state.logEndOffset)
     if (target > state.recoveryPoint) state.recoveryPoint = target
-    if (state.recoveryPoint >= state.logEndOffset) this.#unflushedSinceMs = Infinity
+    this.#noteSync(isWhole)
+  }
+
+  #noteSync(isWhole: boolean): void {
+    if (this.#state.recoveryPoint >= this.#state.logEndOffset) {
+      this.#unflushedSinceMs = Infinity
+      return
+    }
+    // Count from the first record that the sync has missed. Otherwise a busy log would be overdue for ever.
+    if (isWhole && this.#appendedAfterSyncMs !== Infinity) this.#unflushedSinceMs = this.#appendedAfterSyncMs
+    this.#onUnflushed()
   }
 
   #hasUnsyncedFiles(): boolean {

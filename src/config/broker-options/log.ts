@@ -187,7 +187,7 @@ export const logOptions = {
   }),
   'log.flush.scheduler.interval.ms': long(
     Number.POSITIVE_INFINITY,
-    'Pause between two checks whether a log is due for a flush by time. Without it there is one check only.',
+    'Pause between two checks whether a log is due for a flush by time. By default, each log is flushed as soon as it is due.',
     { importance: 'HIGH' },
   ),
   'log.flush.interval.ms': long(

@@ -1,4 +1,5 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
+import type { TimedFlush } from '#storage/log/log-environment.js'
 import { LogError } from '#storage/log/log-error.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
@@ -10,6 +11,10 @@ import type { Chore, Housekeeping } from './housekeeping.js'
 const SECOND_MS = 1000
 /** File removal may be delayed this long beyond `file.delete.delay.ms`, so that files are removed in batches. */
 const REMOVAL_MS = 50
+/** The shortest pause between two checks for `flush.ms`, so that logs with close deadlines share a check. */
+const FLUSH_PAUSE_MS_MIN = 10
+/** The longest such pause, in case the wall clock jumps ahead. A check also forgets the logs that were deleted. */
+const FLUSH_PAUSE_MS_MAX = 60_000
 
 export interface ChoreOptions {
   readonly config: ReplicationConfig
@@ -19,6 +24,7 @@ export interface ChoreOptions {
 /** Adds the periodic tasks of Kafka's LogManager and ReplicaManager, each with Kafka's own initial delay and period. */
 export function addChores(housekeeping: Housekeeping, replicas: ReplicaManager, options: ChoreOptions): void {
   for (const chore of createChores(replicas, options)) housekeeping.add(chore)
+  addFlush(housekeeping, replicas, options.config)
   addRemoval(housekeeping, replicas, options.logger)
 }
 
@@ -30,13 +36,6 @@ function createChores(replicas: ReplicaManager, { config }: ChoreOptions): reado
       initialDelayMs: initialTaskDelayMs,
       intervalMs: () => config.retentionCheckMs,
       run: () => enforceRetention(replicas),
-    },
-    {
-      // This task enforces flush.ms. As in Kafka, it repeats only if log.flush.scheduler.interval.ms is set.
-      name: 'log flush',
-      initialDelayMs: initialTaskDelayMs,
-      intervalMs: () => config.flushCheckMs,
-      run: () => flushDue(replicas),
     },
     ...replicas.directories.flatMap(directory => createCheckpointChores(directory, replicas, config)),
     {
@@ -81,6 +80,49 @@ function createCheckpointChores(
       run: () => replicas.checkpointHighWatermarks(directory),
     },
   ]
+}
+
+/**
+ * Enforces `flush.ms`. With `log.flush.scheduler.interval.ms`, all logs are checked at that interval, as in Kafka.
+ * Without it, each log reports when its sync is due, so idle logs and those without `flush.ms` are never checked.
+ */
+function addFlush(housekeeping: Housekeeping, replicas: ReplicaManager, config: ReplicationConfig): void {
+  if (config.flushCheckMs !== Infinity) {
+    housekeeping.add({
+      name: 'log flush',
+      initialDelayMs: config.initialTaskDelayMs,
+      intervalMs: () => config.flushCheckMs,
+      run: () => flushDue(replicas),
+    })
+    return
+  }
+
+  const waiting = new Set<TimedFlush>()
+  const delayUntil = (dueMs: number) =>
+    Math.min(Math.max(dueMs - replicas.wallTime(), FLUSH_PAUSE_MS_MIN), FLUSH_PAUSE_MS_MAX)
+  const flush: Chore = {
+    name: 'timed log flush',
+    initialDelayMs: FLUSH_PAUSE_MS_MAX,
+    intervalMs: () => delayUntil([...waiting].reduce((first, log) => Math.min(first, log.nextFlushDueMs), Infinity)),
+    run: () => {
+      const now = replicas.wallTime()
+      for (const log of waiting) {
+        if (log.isClosed || log.nextFlushDueMs === Infinity) waiting.delete(log)
+        else if (log.nextFlushDueMs <= now) {
+          // The log reports again if this sync misses a record.
+          waiting.delete(log)
+          log.syncInBackground()
+        }
+      }
+    },
+  }
+  const watch = (log: TimedFlush): void => {
+    waiting.add(log)
+    housekeeping.hurry(flush, delayUntil(log.nextFlushDueMs))
+  }
+  housekeeping.add(flush)
+  for (const directory of replicas.directories) directory.watchFlushes(watch)
+  for (const { log } of replicas.onlinePartitions()) if (log.nextFlushDueMs !== Infinity) watch(log)
 }
 
 /** Removes deleted files as soon as their delay is over, because they hold disk space and memory. */

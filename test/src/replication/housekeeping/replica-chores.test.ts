@@ -21,13 +21,13 @@ async function schedule(options: Record<string, string> = {}) {
   const config = new LiveReplicationConfig(() => brokerConfig)
   addChores(housekeeping as unknown as Housekeeping, broker.replicas, { config, logger: keepingLogger() })
   chores.delete('removal of deleted files')
+  chores.delete('timed log flush')
   return Object.fromEntries(chores)
 }
 
 test('each background task has the initial delay and the period that it has in Kafka', async () => {
   assert.deepEqual(await schedule(), {
     'log retention': [30_000, 300_000],
-    'log flush': [30_000, Infinity],
     'recovery point checkpoint': [30_000, 60_000],
     'log start offset checkpoint': [30_000, 60_000],
     'high watermark checkpoint': [0, 5000],
@@ -104,30 +104,64 @@ function isFlushed({ broker }: ReplicaSetting): boolean {
   return log.recoveryPoint === log.logEndOffset
 }
 
-test('flush.ms flushes only when log.flush.scheduler.interval.ms has the logs checked', async () => {
-  for (const [flushCheckMs, expected] of [
-    [Infinity, false],
-    [1000, true],
-  ] as const) {
-    const setting = await replicaSetting({ config: { flushCheckMs } })
-    const { broker, client, clock } = setting
-    broker.createTopic('t', 1, { config: { flushMs: 1000 } })
-    broker.replicas.startHousekeeping()
-    await clock.advance(31_000)
+test('flush.ms counts from the first unflushed record, without an initial delay', async () => {
+  const setting = await replicaSetting()
+  const { broker, client, clock } = setting
+  broker.createTopic('t', 1, { config: { flushMs: 1000 } })
+  // The first record arrives before housekeeping starts.
+  for (const isFirst of [true, false, false]) {
     produceTo(client, batchOf(['a']))
-    await clock.advance(100_000)
-    assert.equal(isFlushed(setting), expected)
+    if (isFirst) broker.replicas.startHousekeeping()
+    await clock.advance(900)
+    produceTo(client, batchOf(['b']))
+    assert.equal(isFlushed(setting), false)
+    await clock.advance(150)
+    assert.equal(isFlushed(setting), true)
+    await clock.advance(5000)
   }
 })
 
-test('the first check for flush.ms comes after the initial delay, whatever the interval', async () => {
-  const setting = await replicaSetting({ config: { initialTaskDelayMs: 5000 } })
+test('a new flush.ms applies to the records that are waiting', async () => {
+  const setting = await replicaSetting()
+  const { broker, client, clock } = setting
+  broker.createTopic('t', 1)
+  broker.replicas.startHousekeeping()
+  produceTo(client, batchOf(['a']))
+  const { log, config } = broker.replicas.partitionOf('t', 0)
+  for (const flushMs of [Infinity, DAY_MS, 1000]) {
+    log.updateConfig({ ...config, flushMs })
+    await clock.advance(2000)
+    assert.equal(isFlushed(setting), flushMs === 1000)
+  }
+})
+
+test('a record that arrives during a flush waits for its own flush.ms', async () => {
+  const setting = await replicaSetting()
   const { broker, client, clock } = setting
   broker.createTopic('t', 1, { config: { flushMs: 1000 } })
   broker.replicas.startHousekeeping()
   produceTo(client, batchOf(['a']))
-  await clock.advance(4900)
-  assert.equal(isFlushed(setting), false)
-  await clock.advance(200)
+  await clock.advance(900)
+  const { log } = broker.replicas.partitionOf('t', 0)
+  log.syncInBackground()
+  const batch = batchOf(['b'])
+  log.append(batch, 0, batch.length, { origin: 'client', leaderEpoch: 0, nowMs: clock.wallTime() })
+  await clock.advance(900)
+  assert.deepEqual([log.recoveryPoint, log.logEndOffset], [1, 2])
+  await clock.advance(150)
   assert.equal(isFlushed(setting), true)
+})
+
+test('with log.flush.scheduler.interval.ms, logs are checked only after the initial delay and at that interval', async () => {
+  const setting = await replicaSetting({ config: { initialTaskDelayMs: 5000, flushCheckMs: 5000 } })
+  const { broker, client, clock } = setting
+  broker.createTopic('t', 1, { config: { flushMs: 1000 } })
+  broker.replicas.startHousekeeping()
+  for (let round = 0; round < 2; round++) {
+    produceTo(client, batchOf(['a']))
+    await clock.advance(4800)
+    assert.equal(isFlushed(setting), false)
+    await clock.advance(300)
+    assert.equal(isFlushed(setting), true)
+  }
 })
