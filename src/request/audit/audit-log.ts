@@ -35,6 +35,8 @@ export interface AuditedChange {
   readonly object: string
   readonly details?: readonly string[]
   readonly result: string
+  /** True if the request only asked whether the change would succeed. */
+  readonly isDryRun?: boolean
 }
 
 /** Counts the lines of one action and outcome in the current window. */
@@ -66,7 +68,7 @@ export class AuditLog {
   }
 
   /** `action` must come from a fixed set, never from the client, because each action has its own allowances. */
-  write(action: string, actor: Actor, { object, details = [], result }: AuditedChange): void {
+  write(action: string, actor: Actor, { object, details = [], result, isDryRun }: AuditedChange): void {
     const isSuccess = result === SUCCESS
     for (let at = 0; at === 0 || at < details.length; at += DETAILS_PER_LINE) {
       if (!this.#admit(action, isSuccess, actor)) continue
@@ -78,6 +80,7 @@ export class AuditLog {
         ...(actor.client !== null && { client: plain(actor.client) }),
         ...(actor.clientId && { clientId: plain(actor.clientId) }),
         result,
+        ...(isDryRun && { dryRun: true }),
       }
       this.#logger.info(fields, isSuccess ? 'administrative change' : 'administrative change failed')
     }

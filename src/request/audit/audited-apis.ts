@@ -187,7 +187,12 @@ function configRows(): Row[] {
       .sort()
       .join(', ')
   return [
-    row(AlterConfigs, altered),
+    row(AlterConfigs, (request, response) =>
+      altered(request, response).map(change => ({
+        ...change,
+        details: [...change.details!, 'unset all other configs'],
+      })),
+    ),
     row(IncrementalAlterConfigs, altered),
     row(AlterClientQuotas, ({ entries }, response) => {
       const results = byKey(response.entries, entityText)

@@ -58,11 +58,12 @@ export class RequestAudit {
     this.#parts = parts
   }
 
-  /** Returns null for a request that is not administrative, or that is only a dry run. */
+  /** Returns null for a request that is not administrative. */
   begin(api: Pick<Api, 'key' | 'name'>, request: unknown, context: RequestContext): AuditedRequest | null {
     this.#apis ??= auditedApis()
     const audited = this.#apis.get(api.key) as AuditedApi<unknown, object> | undefined
-    if (audited === undefined || (request as { validateOnly?: boolean }).validateOnly === true) return null
+    if (audited === undefined) return null
+    const isDryRun = (request as { validateOnly?: boolean }).validateOnly === true
     const scene = this.#sceneOf(api, request, context)
     if (audited.isAdministrative?.(request, scene) === false) return null
     if (api.key === OffsetCommit.key && this.#isRoutineCommit(request as { groupId: string }, context)) return null
@@ -76,7 +77,7 @@ export class RequestAudit {
         const answered = forwarded === null ? [] : audited.changes(...forwarded, scene)
         const loggedElsewhere = new Set(answered.map(({ object }) => object))
         const changes = audited.changes(request, response, scene).filter(({ object }) => !loggedElsewhere.has(object))
-        this.#write(api.name, changes, response, context)
+        this.#write(api.name, changes, response, context, isDryRun)
       } catch (error) {
         this.#parts.logger.error({ err: error, api: api.name }, 'cannot write the audit log')
       }
@@ -100,7 +101,13 @@ export class RequestAudit {
     return { context, image: image(), tokenId: token?.tokenId ?? null, mayActAsBroker }
   }
 
-  #write(action: string, changes: readonly Change[], response: object, context: RequestContext): void {
+  #write(
+    action: string,
+    changes: readonly Change[],
+    response: object,
+    context: RequestContext,
+    isDryRun: boolean,
+  ): void {
     const { errorCode: ofRequest } = response as { errorCode?: number }
     const isOwn = context.session === OWN_SESSION
     const actor: Actor = isOwn
@@ -114,10 +121,13 @@ export class RequestAudit {
       const code = errorCode || ofRequest || (errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR)
       // A node repeats such a request at the active controller, which then logs it.
       if (code === ErrorCode.NOT_CONTROLLER && (isOwn || context.isForwarded)) continue
+      // Tools validate a change first, and give up if that is refused. The dry run is then their only request.
+      if (isDryRun && !errorName(code).endsWith('_AUTHORIZATION_FAILED')) continue
       this.#parts.log.write(action, actor, {
         object,
         details,
         result: code === ErrorCode.NONE ? SUCCESS : errorName(code),
+        isDryRun,
       })
     }
   }

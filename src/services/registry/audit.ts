@@ -1,7 +1,11 @@
 import { type AuditLog, NOT_LOGGED_IN, SUCCESS } from '../../request/audit/audit-log.js'
 import { principalText } from '../../security/principal.js'
+import type { RegistryState } from '../../serde/registry/state/registry-state.js'
 import type { Caller } from '../http/logins.js'
 import type { HttpRequest, HttpResponse, Route } from '../http/route.js'
+import { readConfigChanges, readNewMode } from './rest/bodies.js'
+import { BodyField } from './rest/fields.js'
+import { Input } from './rest/input.js'
 
 /** The action of each route that changes the registry. A route that is missing here is logged by its pattern. */
 const ACTIONS: Readonly<Record<string, string>> = {
@@ -17,14 +21,13 @@ const ACTIONS: Readonly<Record<string, string>> = {
 /** The routes that change nothing. */
 const READING = /^(GET |POST \/compatibility\/|POST \/subjects\/:subject$|POST \/$)/
 const FLAGS = ['permanent', 'force', 'recursive']
-/** The fields of a response that are logged. Others, such as a schema or its rules, may contain secrets. */
-const FIELDS = ['id', 'version', 'mode', 'compatibility']
 
 /** Wraps a route so that it writes to the audit log, unless it only reads. */
 export function withAudit(
   route: Route,
   log: Pick<AuditLog, 'write'>,
   callerOf: (request: HttpRequest) => Caller | undefined,
+  state: () => RegistryState,
 ): Route {
   const pattern = `${route.method} ${route.path.replace('/contexts/:context', '')}`
   if (READING.test(pattern)) return route
@@ -37,27 +40,64 @@ export function withAudit(
       const caller = callerOf(request)
       const principal = caller === undefined ? NOT_LOGGED_IN : principalText(caller.principal)
       const actor = { principal, client: caller?.clientAddress ?? request.clientAddress }
-      log.write(ACTIONS[pattern] ?? pattern, actor, describe(route, request, response))
+      const { object, details } = describeTarget(pattern, request, state())
+      const isSuccess = response.status === 200
+      if (isSuccess) details.push(...(await describeValues(pattern, request, response)))
+      const result = isSuccess ? SUCCESS : `HTTP ${response.status}`
+      log.write(ACTIONS[pattern] ?? pattern, actor, { object, details, result })
     }
   }
   return { ...route, handle }
 }
 
-function describe({ method }: Route, { params, query }: HttpRequest, { status, body }: HttpResponse) {
-  const { subject, context, version } = params
-  const isSuccess = status === 200
-  // The response to a deletion has the old values, which would read like new ones.
-  const hasNewValues = isSuccess && method !== 'DELETE' && typeof body === 'string' && body.startsWith('{')
-  const fields: Record<string, unknown> = hasNewValues ? JSON.parse(body) : {}
-  const values = [
+/** Names the subject that a request changes. Settings belong to an alias itself; other requests go through it. */
+function describeTarget(pattern: string, request: HttpRequest, state: RegistryState) {
+  const { subject, context, version } = request.params
+  const resolved = pattern.includes(' /subjects/') ? subjectBehindAlias(request, state) : null
+  const details = pairs([
+    ['throughAlias', resolved && subject],
     ['context', context],
     ['version', version],
-    ...FLAGS.map(name => [name, query.get(name)]),
-    ...FIELDS.map(name => [name === 'version' && version ? 'newVersion' : name, fields[name]]),
-  ]
-  return {
-    object: subject ? `subject ${subject}` : 'registry',
-    details: values.filter(([, value]) => value != null).map(pair => pair.join('=')),
-    result: isSuccess ? SUCCESS : `HTTP ${status}`,
+    ...FLAGS.map(name => [name, request.query.get(name)] as const),
+  ])
+  return { object: subject ? `subject ${resolved ?? subject}` : 'registry', details }
+}
+
+/** Returns null if the subject of the request is no alias. */
+function subjectBehindAlias(request: HttpRequest, state: RegistryState): string | null {
+  try {
+    const input = new Input(request, state)
+    return input.subject() === input.scope() ? null : input.subject()
+  } catch {
+    // The URL is invalid, and the route has refused it.
+    return null
   }
+}
+
+/** Lists what a successful request has set or removed. */
+async function describeValues(pattern: string, request: HttpRequest, { body }: HttpResponse): Promise<string[]> {
+  // The response to a change of settings also has the settings that were left alone, so read the request.
+  if (pattern.startsWith('PUT /config/')) {
+    return Object.entries(readConfigChanges(new BodyField(await request.json()))).map(([name, value]) =>
+      settingText(name === 'compatibilityLevel' ? 'compatibility' : name, value),
+    )
+  }
+  if (pattern.startsWith('PUT /mode/')) return [settingText('mode', readNewMode(new BodyField(await request.json())))]
+  // The response to a deletion has the old values, which would read like new ones.
+  if (pattern.startsWith('DELETE ') || typeof body !== 'string' || !body.startsWith('{')) return []
+  const { id, version } = JSON.parse(body)
+  return pairs([
+    ['id', id],
+    [request.params.version ? 'newVersion' : 'version', version],
+  ])
+}
+
+/** Rule sets and metadata may contain secrets, so only their names are logged. */
+function settingText(name: string, value: unknown): string {
+  if (value == null) return `unset ${name}`
+  return typeof value === 'object' ? `set ${name}` : `${name}=${value}`
+}
+
+function pairs(values: readonly (readonly [name: string, value: unknown])[]): string[] {
+  return values.filter(([, value]) => value != null).map(pair => pair.join('='))
 }

@@ -22,6 +22,8 @@ export interface Registry {
   readonly routes: readonly Route[]
   /** Resolves when the schemas topic is loaded or the registry is closed. Never rejects. */
   readonly ready: Promise<void>
+  /** Returns the schemas and settings that have been read so far. */
+  state(): RegistryState
   close(): void
 }
 
@@ -42,5 +44,10 @@ export function openRegistry({ broker, identify }: RegistryOptions): Registry {
       parse: (state, version) => schemas.parse(state, version),
     })
   }
-  return { routes: routes.map(route => withConfirmedAbsence(route, log)), ready: log.ready, close: () => log.close() }
+  return {
+    routes: routes.map(route => withConfirmedAbsence(route, log)),
+    ready: log.ready,
+    state: () => log.state,
+    close: () => log.close(),
+  }
 }

@@ -53,7 +53,7 @@ export class RegistryServer {
     }
     const registry = openRegistry({ broker, identify })
     const routes = registry.routes.map(route =>
-      withAudit(route, broker.parts!.audit, ({ signal }) => this.#callers.get(signal)),
+      withAudit(route, broker.parts!.audit, ({ signal }) => this.#callers.get(signal), registry.state),
     )
     this.#runs.set(broker, { registry, router: new Router(routes) })
   }

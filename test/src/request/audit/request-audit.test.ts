@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { AlterConfigs } from '#protocol/messages/alter-configs.js'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { CreateAcls } from '#protocol/messages/create-acls.js'
 import { CreateDelegationToken } from '#protocol/messages/create-delegation-token.js'
@@ -36,8 +40,10 @@ function takeAudit(logger: Logger): string[] {
   return lines
     .filter(({ message }) => message.startsWith('administrative change'))
     .map(({ fields }) => fields as Record<string, string>)
-    .map(({ action, object, details, principal, client, result }) =>
-      [action, object, details && `[${details}]`, principal, client, result].filter(Boolean).join(' '),
+    .map(({ action, object, details, principal, client, result, dryRun }) =>
+      [action, object, details && `[${details}]`, principal, client, result, dryRun && 'dry run']
+        .filter(Boolean)
+        .join(' '),
     )
 }
 
@@ -60,10 +66,14 @@ after(() => {
   return kafka.close()
 })
 
-async function logIn(user: string): Promise<Client> {
-  const properties = `security.protocol=SASL_PLAINTEXT
+function propertiesOf(user: string): string {
+  return `security.protocol=SASL_PLAINTEXT
 sasl.mechanism=PLAIN
 sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="${user}" password="${user}-secret";`
+}
+
+async function logIn(user: string): Promise<Client> {
+  const properties = propertiesOf(user)
   const settings = await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 })
   const client = new Client({ ...settings, security: await accessOfFile(user, Buffer.from(properties)) }, () => {})
   await client.metadata([])
@@ -151,6 +161,37 @@ test('the refusal of every administrative API is logged with its error, and othe
   assert.equal(actions.size, 28, [...actions].join())
 })
 
+test('a dry run that lacks the permission is logged once, so a refused command is too', async context => {
+  const topicId = (await admin.toAny(Metadata, { topics: [{ name: 'guarded' }] })).topics[0]!.topicId
+  const actions = new Set<string>()
+  for (const guarded of guardedRequests([{ name: 'guarded', topicId }])) {
+    const served = servedAs(guarded).find(({ kind }) => kind === 'broker')
+    if (
+      served === undefined ||
+      !/^(CreateTopics|CreatePartitions|UpdateFeatures|.*Alter(Configs|ClientQuotas))$/.test(guarded.api)
+    )
+      continue
+    takeAudit(logger)
+    await guest.toBroker(2, served.api, { ...guarded.request, validateOnly: true })
+    for (const line of takeAudit(logger)) {
+      assert.match(line, new RegExp(` User:guest 127.0.0.1 ${guarded.error} dry run$`))
+      actions.add(guarded.api)
+    }
+  }
+  assert.equal(actions.size, 6, [...actions].join())
+
+  const folder = await mkdtemp(join(tmpdir(), 'ottla-audit-'))
+  context.after(() => rm(folder, { recursive: true }))
+  await writeFile(join(folder, 'guest'), propertiesOf('guest'))
+  for (const change of ['--user guest producer_byte_rate=5', '--cluster num.partitions=2']) {
+    await commandsFor(kafka).run(`configs set ${change} --command-config ${join(folder, 'guest')}`)
+  }
+  assert.deepEqual(takeAudit(logger), [
+    'AlterClientQuotas user guest [producer_byte_rate=5] User:guest 127.0.0.1 CLUSTER_AUTHORIZATION_FAILED dry run',
+    'IncrementalAlterConfigs cluster [num.partitions=2] User:guest 127.0.0.1 CLUSTER_AUTHORIZATION_FAILED dry run',
+  ])
+})
+
 test('the registry and the console log their changes with the user and the address of the HTTP client', async () => {
   const url = `${kafka.registryUrl}/subjects/a%0Ab`
   await webCall(`${url}/versions`, { auth: 'admin:admin-secret' }, { schema: '"int"' })
@@ -177,6 +218,62 @@ test('the registry and the console log their changes with the user and the addre
       'Console DELETE /api/topic topic shown <not logged in> 127.0.0.1 HTTP 401',
     ],
   )
+})
+
+test('the registry logs the fields that a request sets or removes, and the subject behind an alias', async () => {
+  const call = (method: string, path: string, body?: object) =>
+    webCall(`${kafka.registryUrl}${path}`, { auth: 'admin:admin-secret', method }, body)
+  const rule = { name: 'e', kind: 'TRANSFORM', type: 'ENCRYPT', mode: 'WRITEREAD', params: { key: 'hush' } }
+  takeAudit(logger)
+  await call('PUT', '/config/real', { compatibility: 'NONE', overrideRuleSet: { domainRules: [rule] }, hush: 1 })
+  await call('PUT', '/config/real', { overrideRuleSet: null })
+  await call('PUT', '/config/nick', { alias: 'real' })
+  await call('POST', '/subjects/nick/versions', { schema: '"long"' })
+  await call('DELETE', '/subjects/nick')
+  await call('PUT', '/mode/nick', { mode: 'READONLY' })
+  await call('PUT', '/mode/nick', { mode: null })
+  assert.deepEqual(
+    takeAudit(logger).map(line => line.replace(/,id=\d+(,version=1)?| User:admin 127.0.0.1 OK/g, '')),
+    [
+      'SetRegistryConfig subject real [compatibility=NONE,set overrideRuleSet]',
+      'SetRegistryConfig subject real [unset overrideRuleSet]',
+      'SetRegistryConfig subject nick [alias=real]',
+      'RegisterSchema subject real [throughAlias=nick]',
+      'DeleteSubject subject real [throughAlias=nick]',
+      'SetRegistryMode subject nick [mode=READONLY]',
+      'SetRegistryMode subject nick [unset mode]',
+    ],
+  )
+})
+
+test('a line of the console names the object in the body of the request', async () => {
+  const login = { username: 'admin', password: 'admin-secret' }
+  const { key } = (await webCall(`${kafka.consoleUrl}/api/session`, {}, login)).body
+  for (const [path, body, object] of [
+    ['/api/topics?topic=decoy', { topic: 'made' }, 'topic made'],
+    ['/api/groups/reset', { group: 'g' }, 'group g'],
+    ['/api/access/users', { user: 'bob', password: 'hush' }, 'user bob'],
+    ['/api/access/quotas', { entity: { user: 'bob', 'client-id': 'app' } }, 'client-id app, user bob'],
+    ['/api/configs', { type: 'broker', name: '2' }, 'broker 2'],
+    ['/api/configs', { type: 'cluster' }, 'cluster'],
+    ['/api/groups/delete', { group: { password: 'hush' } }, 'cluster'],
+  ] as const) {
+    takeAudit(logger)
+    await webCall(`${kafka.consoleUrl}${path}`, bearer(key), body)
+    assert.match(takeAudit(logger).at(-1)!, new RegExp(`^Console POST \\S+ ${object} User:admin`))
+  }
+})
+
+test('the line of AlterConfigs says that it removes all other configs', async () => {
+  takeAudit(logger)
+  const configs = [{ name: 'retention.ms', value: '5000' }]
+  await admin.toBroker(2, AlterConfigs, {
+    resources: [{ resourceType: 2, resourceName: 'guarded', configs }],
+    validateOnly: false,
+  })
+  assert.deepEqual(takeAudit(logger), [
+    'AlterConfigs topic guarded [retention.ms=5000,unset all other configs] User:admin 127.0.0.1 OK',
+  ])
 })
 
 test('successful changes have their details, and a consumer that keeps committing is logged three times', async () => {
