@@ -191,7 +191,8 @@ class Mirror {
     const pumps = new Pumps(session)
     const settings = new SettingsFollower(session, topics)
     const copiesSchemas = job.settings.copiesSchemas && isSelected(job.settings.selection, SCHEMAS_TOPIC)
-    const schemas = copiesSchemas ? new SchemaFollower(job.source, target.client, session.signal) : null
+    const note = (text: string) => job.say('note', text)
+    const schemas = copiesSchemas ? new SchemaFollower(job.source, target.client, session.signal, note) : null
     const syncSchemas = sharedRuns(async () => session.problems.set('schemas', (await schemas?.sync()) ?? []))
     const checkpointer = new Checkpointer(session, topics, settings, {
       sync: syncSchemas,

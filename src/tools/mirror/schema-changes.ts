@@ -10,7 +10,8 @@ import type { RegistryState } from '../../serde/registry/state/registry-state.js
 import type { SchemaVersion } from '../../serde/registry/state/subject.js'
 import { contextOf, GLOBAL_SCOPE, qualify } from '../../serde/registry/state/subject-name.js'
 import { encodeRecord } from '../../serde/registry/stored/encode.js'
-import type { RegistryRecord } from '../../serde/registry/stored/records.js'
+import type { ConfigValue, RegistryRecord } from '../../serde/registry/stored/records.js'
+import { withInherited } from '../transfer/inherited-config.js'
 import {
   givesIdToAnother,
   isSameSchema,
@@ -22,6 +23,8 @@ import {
 interface SchemaChanges {
   readonly records: RegistryRecord[]
   readonly problems: string[]
+  /** One sentence for each config in `records` that also gets settings of the target. */
+  readonly notes: string[]
 }
 
 /** Whether the mirror has written the target's entry with the key of this record. */
@@ -37,7 +40,7 @@ export function planSchemaChanges(
   const mirrored = listVersionsIn(target, null).filter(version => isMirrored(toSchemaRecord(version)))
   // Complete these copies first, because they would count as other schemas. The writer then asks for another plan.
   const completions = mirrored.flatMap(present => planCompletion(source, present))
-  if (completions.length > 0) return { records: completions, problems: [] }
+  if (completions.length > 0) return { records: completions, problems: [], notes: [] }
   // A source that has lost its schemas counts ids from the start again. What it lacks then was not deleted by a user.
   const isKnown = (one: SchemaVersion) =>
     source.idMax(contextOf(one.subject)) >= one.id && !givesIdToAnother(source, one)
@@ -58,6 +61,7 @@ export function planSchemaChanges(
   return {
     records: [...reservations, ...deletions, ...merge.records, ...settings.records, ...unknown],
     problems: [...merge.conflicts.values(), ...settings.problems],
+    notes: settings.notes,
   }
 }
 
@@ -86,23 +90,28 @@ function planUnknownRecords(source: RegistryState, target: RegistryState, isMirr
 
 /** Follows the settings of subjects, contexts and the registry, unless they would apply to the target's own schemas. */
 function planSettings(source: RegistryState, target: RegistryState, isMirrored: IsMirrored): SchemaChanges {
-  const changes: SchemaChanges = { records: [], problems: [] }
+  const changes: SchemaChanges = { records: [], problems: [], notes: [] }
+  const isOwn = (subject: string | null) => !isMirrored({ type: 'CONFIG', subject, value: null })
   for (const subject of unique([...source.configs.keys(), ...target.configs.keys()])) {
+    const original = source.configs.get(subject) ?? null
+    const { value = null, note = null } = original ? withInherited({ source, target, isOwn }, subject, original) : {}
     // An empty subject stands for the default context, but would be stored as the whole registry.
-    const wanted = {
-      type: 'CONFIG',
-      subject: subject === '' ? ':.:' : subject,
-      value: source.configs.get(subject) ?? null,
-    } as const
+    const wanted = { type: 'CONFIG', subject: subject === '' ? ':.:' : subject, value } as const
     const present = { ...wanted, value: target.configs.get(subject) ?? null }
-    if (String(encodeRecord(wanted).value) === String(encodeRecord(present).value)) continue
+    const isPresent = (value: ConfigValue | null) =>
+      String(encodeRecord({ ...wanted, value }).value) === String(encodeRecord(present).value)
+    if (isPresent(value) || (!isMirrored(present) && isPresent(original))) continue
+    const write = () => {
+      changes.records.push(wanted)
+      if (note !== null) changes.notes.push(note)
+    }
     const versions = listVersionsIn(target, subject === GLOBAL_SCOPE ? null : subject)
     if (isMirrored(present)) {
       const isSourceLost = versions.length > 0 && versions.every(one => one.id > source.idMax(contextOf(one.subject)))
-      if (wanted.value !== null || !isSourceLost) changes.records.push(wanted)
+      if (wanted.value !== null || !isSourceLost) write()
     } else if (wanted.value !== null && versions.every(one => isFromSource(one, source, isMirrored))) {
       const scope = subject === null ? 'the schema registry' : `subject '${subject}'`
-      if (present.value === null) changes.records.push(wanted)
+      if (present.value === null) write()
       else changes.problems.push(`The target has its own settings for ${scope}. Delete them, or make them equal.`)
     }
   }

@@ -21,6 +21,7 @@ export class SchemaFollower {
   readonly #source: Client
   readonly #target: Client
   readonly #signal: AbortSignal
+  readonly #note: (text: string) => void
   readonly #reader: SchemasReader
   readonly #poller: RegistryPoller | null
   #writer: SchemasWriter | null = null
@@ -35,7 +36,8 @@ export class SchemaFollower {
   #polledAtMs = -Infinity
   #problems: string[] = []
 
-  constructor(source: MirrorSource, target: Client, signal: AbortSignal) {
+  constructor(source: MirrorSource, target: Client, signal: AbortSignal, note: (text: string) => void = () => {}) {
+    this.#note = note
     this.#source = source.client
     this.#target = target
     this.#signal = signal
@@ -105,13 +107,17 @@ export class SchemaFollower {
     this.#origin ??= (await this.#source.metadata([])).clusterId ?? 'unknown'
     this.#writer ??= await openSchemasWriter(this.#target, this.#signal)
     const { reader } = this.#writer
+    // The writer asks for a new plan after each batch, so the same note can come up several times.
+    const notes = new Set<string>()
     await this.#writer.write(() => {
       if (reader.revision === this.#settledRevision) return []
       const isMirrored = (record: RegistryRecord) => reader.findOrigin(record) === this.#origin
       const changes = planSchemaChanges(state, reader.log.state, isMirrored, state === this.#reader.log.state)
       this.#problems = limitProblems(changes.problems, 'schemas')
+      for (const note of changes.notes) notes.add(note)
       if (changes.records.length === 0) this.#settledRevision = reader.revision
       return changes.records
     }, this.#origin)
+    for (const note of notes) this.#note(note)
   }
 }

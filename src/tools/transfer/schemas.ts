@@ -7,6 +7,7 @@ import type { RegistryState } from '../../serde/registry/state/registry-state.js
 import type { SchemaVersion } from '../../serde/registry/state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, qualify, splitSubject } from '../../serde/registry/state/subject-name.js'
 import type { RegistryRecord } from '../../serde/registry/stored/records.js'
+import { withInherited } from './inherited-config.js'
 import { describeVersion, listVersionsIn, mergeSchemas, replayRecords, servesSchema } from './schema-merge.js'
 import { openSchemasWriter } from './schemas-writer.js'
 
@@ -25,6 +26,8 @@ export interface SchemaPlan {
   readonly additions: string[]
   /** One sentence for each version that cannot be added. */
   readonly conflicts: string[]
+  /** One sentence for each restored config that also gets settings of the target. */
+  readonly notes: string[]
   /** Adds the versions. It can be repeated. Rejects if a further conflict has arisen since the plan was made. */
   apply(): Promise<void>
 }
@@ -41,17 +44,21 @@ export async function planSchemas(
     source.versionsOf(savedAs).map(version => (subject === savedAs ? version : { ...version, subject })),
   )
   const named = findNamedVersions(source, wanted, ofTopics)
-  if (ofTopics.length + named.length === 0) return { additions: [], conflicts: [], apply: async () => {} }
+  if (ofTopics.length + named.length === 0) return { additions: [], conflicts: [], notes: [], apply: async () => {} }
   const writer = await openSchemasWriter(target)
   const plan = () => {
     const { state } = writer.reader.log
     const merge = mergeSchemas(source, [...ofTopics, ...named], state)
     const restored = new Set(merge.additions.map(({ subject }) => subject))
+    const notes: string[] = []
     // Only a new subject gets its saved settings. They come first, because afterwards the subject is no longer new.
     const settings = [...restored].flatMap(subject => {
-      const value = source.configs.get(subjects.get(subject) ?? subject)
+      const config = source.configs.get(subjects.get(subject) ?? subject)
       const isNew = !state.hasSubject(subject, true) && !state.configs.has(subject)
-      return value && isNew ? [{ type: 'CONFIG', subject, value } as const] : []
+      if (config === undefined || !isNew) return []
+      const { value, note } = withInherited({ source, target: state, isOwn: () => true }, subject, config)
+      if (note !== null) notes.push(note)
+      return [{ type: 'CONFIG', subject, value } as const]
     })
     // A record of an unknown type cannot be adapted to another name, so only a subject that keeps its name gets it.
     const unknown = [...source.unknownRecords.values()].filter(({ key, subject }) => {
@@ -64,17 +71,18 @@ export async function planSchemas(
       records: [...settings, ...unknown, ...merge.records],
       additions: merge.additions.map(describeVersion),
       conflicts,
+      notes,
     }
   }
   await writer.reader.read()
-  const { additions, conflicts } = plan()
+  const { additions, conflicts, notes } = plan()
   const apply = async () => {
     await writer.write(() => plan().records, null)
     const known = new Set(conflicts)
     const late = plan().conflicts.find(conflict => !known.has(conflict))
     if (late !== undefined) throw new Failure(`the schemas of the cluster have changed meanwhile. ${late}`)
   }
-  return { additions, conflicts, apply }
+  return { additions, conflicts, notes, apply }
 }
 
 /** Finds the subjects that are named after the topics. Maps their names in the target to those in the backup. */

@@ -20,8 +20,10 @@ export function LevelButton({ subject, current }: { subject: string | null; curr
   const initial = current.isInherited ? INHERITED : current.level
   const save = async () => {
     const path = subject === null ? '/api/schemas/level' : url('/api/subject/level', { subject })
-    await (level === INHERITED ? api('DELETE', path) : api('PUT', path, { level }))
+    const method = level === INHERITED ? 'DELETE' : 'PUT'
+    const result = await api<{ note?: string | null } | null>(method, path, method === 'PUT' ? { level } : undefined)
     notify('Changed the compatibility level.')
+    if (result?.note) notify(result.note, 'info')
   }
   return (
     <>

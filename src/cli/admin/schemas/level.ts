@@ -1,5 +1,6 @@
 /** Shows and changes compatibility levels. */
 import { Failure, usage } from '../../../kafka-client/failure.js'
+import { describeInherited, readInherited, writeLevel } from '../../../serde/registry/levels.js'
 import { callRegistry, nullFor } from '../../../serde/registry/registry-calls.js'
 import { configPath, readLevel } from '../../../serde/registry/subjects.js'
 import type { AdminSession } from '../session.js'
@@ -34,12 +35,16 @@ export async function level(
     return session.show(before, [`${before.level}${before.inherited ? ' (inherited)' : ''}`])
   }
   const change = `${what} from ${before.level ?? 'unknown'} to ${set ?? 'the inherited one'}`
-  const preview = { subject, level: set ?? null, inherited: set === undefined, previous: before.level }
+  const kept = set === undefined ? {} : await readInherited(registry, subject)
+  const note = describeInherited(subject, kept)
+  if (note !== null) session.terminal.note(`Note: ${note}`)
+  const copied = Object.keys(kept)
+  const preview = { subject, level: set ?? null, inherited: set === undefined, previous: before.level, copied }
   const lines = unset ? ["This also removes the subject's alias, default metadata and rules, if it has any."] : []
   // Ask before changing the global level: the user may have forgotten the subject, and would change all subjects.
   const mustAsk = subject === null || unset || options.dryRun
   if (mustAsk && !(await session.confirmInRegistry(`change ${change}`, preview, lines))) return
-  if (unset) await callRegistry(registry, 'DELETE', configPath(subject)).catch(nullFor(404))
-  else await callRegistry(registry, 'PUT', configPath(subject), { compatibility: set })
+  if (set === undefined) await callRegistry(registry, 'DELETE', configPath(subject)).catch(nullFor(404))
+  else await writeLevel(registry, subject, set, kept)
   await session.show({ ...preview, level: set ?? (await read()).level }, [`Changed ${change}.`])
 }

@@ -4,9 +4,10 @@ import { HttpError } from '../../../base/http.js'
 import { listed, type Place, suggestion } from '../../../base/place.js'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { ResolvedReference } from '../../../serde/formats/format.js'
+import { readInherited, writeLevel } from '../../../serde/registry/levels.js'
 import { findVersion, register, registerSchema } from '../../../serde/registry/register.js'
-import { callRegistry, type RegistryAccess } from '../../../serde/registry/registry-calls.js'
-import { configPath, readLevel } from '../../../serde/registry/subjects.js'
+import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
+import { readLevel } from '../../../serde/registry/subjects.js'
 import type { Registered } from '../../../serde/registry/types.js'
 import type { SchemaFile } from '../../../serde/schema-files.js'
 import { unwrapped } from './js-values.js'
@@ -111,8 +112,8 @@ export async function registerSubjects(
 
 async function setLevel(registry: RegistryAccess, subject: string, compatibility: string): Promise<void> {
   const { level, isInherited } = await readLevel(registry, subject)
-  if (isInherited || level !== compatibility)
-    await callRegistry(registry, 'PUT', configPath(subject), { compatibility })
+  if (!isInherited && level === compatibility) return
+  await writeLevel(registry, subject, compatibility, await readInherited(registry, subject))
 }
 
 function refusedAt<T>(place: Place, work: Promise<T>): Promise<T> {

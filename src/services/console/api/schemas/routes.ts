@@ -6,6 +6,7 @@
 import { HttpError, type Method } from '../../../../base/http.js'
 import { SCHEMA_TYPES } from '../../../../serde/formats/format.js'
 import { check } from '../../../../serde/registry/compatibility.js'
+import { describeInherited, readInherited, writeLevel } from '../../../../serde/registry/levels.js'
 import { register } from '../../../../serde/registry/register.js'
 import {
   callRegistry,
@@ -125,5 +126,6 @@ function subjectOf(request: HttpRequest): string {
 
 async function setLevel(request: HttpRequest, registry: RegistryAccess, subject: string | null): Promise<unknown> {
   const { level } = await parseBody(request, { level: nonEmpty })
-  return callRegistry(registry, 'PUT', configPath(subject), { compatibility: level })
+  const inherited = await readInherited(registry, subject)
+  return { ...(await writeLevel(registry, subject, level, inherited)), note: describeInherited(subject, inherited) }
 }

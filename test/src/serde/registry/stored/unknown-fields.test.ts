@@ -89,7 +89,7 @@ test('a mirror completes the copies from which 0.10.0 has dropped fields', () =>
     planSchemaChanges(replayRecords([schemaOf(source)]), replayRecords([schemaOf(target)]), () => isMirrored)
   const { records, problems } = plan(SCHEMA, dropped)
   assert.deepEqual([records.map(valueIn), problems], [[SCHEMA], []])
-  assert.deepEqual(plan(SCHEMA, SCHEMA), { records: [], problems: [] })
+  assert.deepEqual(plan(SCHEMA, SCHEMA), { records: [], problems: [], notes: [] })
   assert.deepEqual([plan(dropped, SCHEMA).records, plan(SCHEMA, dropped, false).records], [[], []])
 })
 
