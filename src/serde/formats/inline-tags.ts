@@ -3,17 +3,17 @@ import type { Budget } from './budget.js'
 import { FormatError, type TagChange } from './format.js'
 import { type Json, memberOf } from './json-text.js'
 
-const TAGS = 'confluent:tags'
+export const TAGS_PROPERTY = 'confluent:tags'
 
 /** Applies a tag change to `properties`, the JSON object of the record or field that the change targets. */
 export function changeTags(properties: Json | undefined, change: TagChange, budget: Budget): void {
   if (!(properties instanceof Map)) throw new FormatError(`No matching path '${change.entityPath}' found in the schema`)
-  const before = properties.get(TAGS)
+  const before = properties.get(TAGS_PROPERTY)
   const tags = new Set([...(Array.isArray(before) ? before : []), ...change.add])
   budget.spend(tags.size)
   for (const tag of change.remove) tags.delete(tag)
-  if (tags.size === 0) properties.delete(TAGS)
-  else properties.set(TAGS, [...tags])
+  if (tags.size === 0) properties.delete(TAGS_PROPERTY)
+  else properties.set(TAGS_PROPERTY, [...tags])
 }
 
 /** Returns the tags in `properties` as one TagChange, or an empty list if there are no tags. */
@@ -23,7 +23,7 @@ export function tagsAt(
   properties: Json,
   budget: Budget,
 ): TagChange[] {
-  const tags = memberOf(properties, TAGS)
+  const tags = memberOf(properties, TAGS_PROPERTY)
   const add = Array.isArray(tags) ? [...new Set(tags)].filter(tag => typeof tag === 'string') : []
   return add.length === 0 ? [] : [{ entityType, entityPath: budget.text(entityPath), add, remove: [] }]
 }

@@ -2,29 +2,68 @@
  * Confluent's serializers run the rules of a schema, and Ottla runs none. If it encoded a record under a schema with an
  * encryption rule, it would store the secret in the clear, and consumers would fail to decrypt the record.
  */
-import { FormatError, type ParsedSchema, type ResolvedReference } from '../formats/format.js'
+import { type Format, FormatError, type ParsedSchema, type ResolvedReference } from '../formats/format.js'
+import { TAGS_PROPERTY } from '../formats/inline-tags.js'
 import type { RegisteredSchema } from './registry-calls.js'
 import type { DataRule } from './stored/records.js'
 
 const QUOTED_LENGTH_MAX = 100
+/** The values of `enableAt` with which Confluent's serializers skip the rules. */
+const NOT_IN_CLIENTS = ['GATEWAY', 'SERVER', 'NONE']
 const refused = new WeakSet<ParsedSchema>()
 
 /** Returns the name of a rule that encrypts records of this schema. Each encoding rule counts, whatever its type. */
 export function findEncryptionRule(
+  format: Format,
   root: RegisteredSchema,
   references: readonly ResolvedReference[],
 ): string | undefined {
   const { domainRules, encodingRules, enableAt } = Object(root.ruleSet)
-  if (enableAt === 'NONE') return undefined
-  // A rule with tags applies to the fields that have one of them. A search of the texts finds these, and perhaps more.
-  const isTagUsed = (tag: string) =>
-    [root.schema, JSON.stringify(Object(root.metadata).tags ?? {}), ...references.map(({ text }) => text)].some(
-      text => text.includes(tag) || text.includes(JSON.stringify(tag)),
-    )
+  if (NOT_IN_CLIENTS.includes(enableAt)) return undefined
   const encryptsFields = ({ type, tags }: DataRule) =>
-    /^ENCRYPT/i.test(String(type)) && (!Array.isArray(tags) || tags.length === 0 || tags.some(isTagUsed))
+    /^ENCRYPT/i.test(String(type)) &&
+    (!Array.isArray(tags) || tags.length === 0 || usesTags(format, root, references, tags))
   const rule = writeRules(encodingRules)[0] ?? writeRules(domainRules).find(encryptsFields)
   return rule && String(rule.name).slice(0, QUOTED_LENGTH_MAX)
+}
+
+/** Whether the schema has one of these tags. A tag also counts if its path or its type leads to no written field. */
+function usesTags(
+  format: Format,
+  root: RegisteredSchema,
+  references: readonly ResolvedReference[],
+  tags: readonly string[],
+): boolean {
+  const isWanted = (tag: unknown) => tags.includes(tag as string)
+  const isTagged = (text: string) => {
+    try {
+      return (root.schemaType === 'PROTOBUF' ? protobufTags(format, text) : jsonTags(text)).some(isWanted)
+    } catch {
+      // We cannot tell the tags of this text, such as Avro with comments, so any mention of a tag counts.
+      return tags.some(tag => text.includes(tag))
+    }
+  }
+  const inMetadata = Object.values(Object(Object(root.metadata).tags)).flat()
+  return inMetadata.some(isWanted) || isTagged(root.schema) || references.some(({ text }) => isTagged(text))
+}
+
+/** Lists the tags anywhere in an Avro or JSON schema. */
+function jsonTags(text: string): unknown[] {
+  const found: unknown[] = []
+  JSON.parse(text, (name, value) => {
+    if (name === TAGS_PROPERTY) found.push(value)
+    return value
+  })
+  return found.flat()
+}
+
+function protobufTags(format: Format, text: string): string[] {
+  const schema = format.parse(text, { lenient: true })
+  const tags = schema.inlineTags().flatMap(({ add }) => add)
+  // `inlineTags` skips the fields of groups and extensions. In a file that has these, each string may be a tag.
+  return /^ *((optional|required|repeated) )?(group|extend) /m.test(schema.text)
+    ? tags.concat(schema.text.split('"'))
+    : tags
 }
 
 /** Makes `encode` throw. The schema is changed in place, so it must not be shared with a schema without the rule. */
@@ -32,7 +71,7 @@ export function refuseEncoding(schema: ParsedSchema, rule: string): ParsedSchema
   schema.encode = () => {
     throw new FormatError(
       `Ottla cannot run the rule '${rule}' of this schema, and would write the data unencrypted. ` +
-        "Use one of Confluent's serializers",
+        "Use one of Confluent's serializers, or `ottla produce --allow-unencrypted`",
     )
   }
   refused.add(schema)

@@ -62,12 +62,15 @@ export class SchemaCache {
 export class SchemaLookup {
   readonly #registry: RegistryAccess | null
   readonly #parsed: SchemaCache
+  readonly #allowsUnencrypted: boolean
   readonly #responses = new Map<string, RegisteredSchema>()
   #lookups = 0
   #length = 0
   #failure: Error | null = null
 
-  constructor(registry: RegistryAccess | null, parsed: SchemaCache) {
+  /** With `allowsUnencrypted`, schemas encode records even if they have an encryption rule. */
+  constructor(registry: RegistryAccess | null, parsed: SchemaCache, { allowsUnencrypted = false } = {}) {
+    this.#allowsUnencrypted = allowsUnencrypted
     this.#registry = registry
     this.#parsed = parsed
     if (registry === null) this.#failure = new HttpError(404, NO_REGISTRY)
@@ -88,7 +91,7 @@ export class SchemaLookup {
 
   /** Creates a lookup with its own limits, for optional work whose failure must not stop this one. */
   fork(): SchemaLookup {
-    return new SchemaLookup(this.#registry, this.#parsed)
+    return new SchemaLookup(this.#registry, this.#parsed, { allowsUnencrypted: this.#allowsUnencrypted })
   }
 
   /** Looks up a schema by id or GUID. `subject` lets the registry find an id in another context. */
@@ -152,7 +155,8 @@ export class SchemaLookup {
       }
     }
     await visit(root)
-    return this.#parsed.parse(type, root.schema, resolved, findEncryptionRule(root, resolved))
+    const rule = this.#allowsUnencrypted ? undefined : findEncryptionRule(await loadFormat(type), root, resolved)
+    return this.#parsed.parse(type, root.schema, resolved, rule)
   }
 
   async #get(path: string): Promise<RegisteredSchema> {

@@ -21,6 +21,8 @@ export interface CodecFlags {
   readonly keyMessage?: string
   readonly valueMessage?: string
   readonly protoPath?: readonly string[]
+  /** Only `produce` has this flag. */
+  readonly allowUnencrypted?: boolean
 }
 
 interface FileChoice extends PartChoice {
@@ -57,7 +59,7 @@ export async function codecOf(session: AdminSession, flags: CodecFlags, topic: s
 export async function openWritingCodec(session: AdminSession, flags: CodecFlags, topic: string): Promise<RecordCodec> {
   const registry = await session.registry()
   const { parsed, ...choices } = await readChoices(flags, registry !== null)
-  const lookup = new SchemaLookup(registry, parsed)
+  const lookup = new SchemaLookup(registry, parsed, { allowsUnencrypted: flags.allowUnencrypted ?? false })
   for (const part of PARTS) {
     const { file } = choices[part]
     if (registry === null || file === undefined) continue

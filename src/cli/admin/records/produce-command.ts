@@ -24,6 +24,7 @@ export function addProduce(add: AddCommand, run: RunTask): void {
       new Option('--compression <type>', 'compression of the batches').choices(compressionTypes).default('none'),
     )
     .addOption(new Option('--raw', 'the whole input is the value of one record').conflicts('json'))
+    .option('--allow-unencrypted', 'encode records although their schema has an encryption rule')
     .option('--dry-run', 'check all of the input, but write nothing')
   addCodecOptions(addImportOptions(command)).action(run(lazy(async () => (await import('./produce.js')).produce)))
 }

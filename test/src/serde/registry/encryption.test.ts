@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { RecordCodec } from '#src/serde/record-codec.js'
+import { refusesEncoding } from '#src/serde/registry/encryption.js'
 import { callRegistry } from '#src/serde/registry/registry-calls.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
@@ -9,7 +10,7 @@ import { editedRecord } from '#src/services/console/api/messages/edited-record.j
 import { testFolder } from '../../cli/admin/folder.js'
 import { commandsFor } from '../../cli/admin/run.js'
 
-const kafka = await startBroker({ schemas: {}, topics: ['payload', 'field', 'exported'] })
+const kafka = await startBroker({ schemas: {}, topics: ['payload', 'field', 'exported', 'forced'] })
 after(() => kafka.close())
 const registry = remoteRegistry(
   { urls: [kafka.registryUrl!], credentials: null, tls: null },
@@ -83,5 +84,63 @@ test('an export with encrypted fields is imported as it is, but not after an edi
   assert.deepEqual(
     records.map(record => Buffer.from(record.value!)),
     [stored, stored],
+  )
+})
+
+test('only real tags count, and only rules that clients run', async () => {
+  let count = 0
+  const isRefused = async (schemaType: string, schema: object | string, more = {}) => {
+    const subject = `tags${count++}`
+    const text = typeof schema === 'string' ? schema : JSON.stringify(schema)
+    const id = await register(subject, { domainRules: [FIELD] }, { schemaType, schema: text, ...more })
+    return refusesEncoding(await new SchemaLookup(registry, new SchemaCache()).byId(id, subject))
+  }
+  const avro = (tag: string) => ({
+    ...CARD,
+    name: 'NonPIIEvent',
+    doc: 'PII',
+    fields: [{ name: 'PII', type: 'string', 'confluent:tags': [tag] }],
+  })
+  const json = (tag: string) => ({ title: 'PII', items: { oneOf: [{ type: 'string', 'confluent:tags': [tag] }] } })
+  const proto = (body: string) => `syntax = "proto2"; import "confluent/meta.proto"; message PII { ${body} }`
+  const field = (tag: string) => `optional string a = 1 [(confluent.field_meta) = { doc: "PII", tags: ["${tag}"] }];`
+  for (const tag of ['NON_PII', 'PII']) {
+    const referring = (name: string) => ({ references: [{ name, subject: `tags${count - 1}`, version: 1 }] })
+    const outer = { type: 'record', name: 'Outer', fields: [{ name: 'inner', type: 'NonPIIEvent' }] }
+    const verdicts = [
+      await isRefused('AVRO', avro(tag)),
+      await isRefused('AVRO', outer, referring('NonPIIEvent')),
+      await isRefused('JSON', json(tag)),
+      await isRefused('JSON', { $ref: 'a.json' }, referring('a.json')),
+      await isRefused('PROTOBUF', proto(field(tag))),
+      await isRefused('PROTOBUF', 'import "a.proto"; message O { optional PII a = 1; }', referring('a.proto')),
+      await isRefused('PROTOBUF', proto(`oneof o { string a = 1 [(confluent.field_meta).tags = "${tag}"]; }`)),
+      await isRefused('PROTOBUF', proto(`optional group G = 2 { ${field(tag).replace('"PII", t', '"", t')} }`)),
+      await isRefused('AVRO', avro('other'), { metadata: { tags: { '**.PII': [tag] } } }),
+    ]
+    assert.deepEqual(verdicts, Array(verdicts.length).fill(tag === 'PII'), tag)
+  }
+  for (const enableAt of ['ALL', 'CLIENT', 'GATEWAY', 'SERVER']) {
+    const ruleSet = { domainRules: [FIELD], encodingRules: [{ ...PAYLOAD, name: 'all' }], enableAt }
+    assert.equal(await isRefused('AVRO', CARD, { ruleSet }), enableAt === 'ALL' || enableAt === 'CLIENT', enableAt)
+  }
+})
+
+test('--allow-unencrypted writes what is refused otherwise', async () => {
+  const valueSchemaId = await register('forced-value', { domainRules: [FIELD] })
+  const inputs = {
+    '': input,
+    [`--value-schema ${file('card.avsc', CARD)}`]: input,
+    // An export of Ottla 0.10.0 lacks the original bytes, so its values must be encoded again.
+    '--format jsonl': JSON.stringify({ topic: 'old', partition: 0, offset: 0, key: null, value, valueSchemaId }),
+  }
+  for (const [flags, input] of Object.entries(inputs)) {
+    await fails(`produce forced ${flags}`.trim(), 1, /--allow-unencrypted/, { input })
+    await ok(`produce forced --allow-unencrypted ${flags}`.trim(), { input })
+  }
+  const records = await kafka.records('forced')
+  assert.deepEqual(
+    records.map(record => record.value),
+    [value, value, value],
   )
 })
