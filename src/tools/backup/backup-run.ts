@@ -19,7 +19,7 @@ import { addedTo, reportMirroredCommits, savedGroups, savedTopics } from './save
 import { reportAbsentTopics } from './source/absent-topics.js'
 import { readClusterOptions } from './source/cluster-options.js'
 import { Partitions } from './source/partitions.js'
-import { saveRegistry } from './source/registry.js'
+import { saveRegistry, UNLISTED_NOTE } from './source/registry.js'
 import type { BackupReport } from './source/report.js'
 import { readSecurity } from './source/security.js'
 import { isSelected } from './source/selection.js'
@@ -136,7 +136,9 @@ export class BackupRun {
     if (registry === null) return []
     const before = from.topics.find(({ name, id }) => name === SCHEMAS_TOPIC && id === null)
     try {
-      return [await saveRegistry(registry, before, this.#writer, options.wallTime())]
+      const topic = await saveRegistry(registry, before, this.#writer, options.wallTime())
+      report.note(UNLISTED_NOTE)
+      return [topic]
     } catch (error) {
       if (!(error instanceof HttpError)) throw error
       report.problem(`The schemas are ${before ? 'those of the previous backup' : 'left out'}: ${error.message}`)

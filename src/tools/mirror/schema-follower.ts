@@ -5,6 +5,7 @@ import { fallback } from '../../kafka-client/failure.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { RegistryState } from '../../serde/registry/state/registry-state.js'
 import type { RegistryRecord } from '../../serde/registry/stored/records.js'
+import { UNLISTED_NOTE } from '../backup/source/registry.js'
 import { SchemasReader } from '../transfer/schemas-reader.js'
 import { openSchemasWriter, type SchemasWriter } from '../transfer/schemas-writer.js'
 import { explainRefusal, limitProblems } from './refusals.js'
@@ -57,6 +58,7 @@ export class SchemaFollower {
       const advice = 'Allow it, or add --source-registry URL or --without schemas.'
       return reason ? [`The source's schemas cannot be read: ${reason} ${advice}`] : []
     }
+    if (this.#poller.readAtMs === -Infinity) this.#note(UNLISTED_NOTE)
     await this.#poller.poll()
     const { state, failure, readAtMs } = this.#poller
     const problems = state === null ? [] : await this.#merge(state)

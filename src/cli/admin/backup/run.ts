@@ -1,6 +1,7 @@
 /** `ottla backup DESTINATION`: makes one backup, or with --follow one after each interval. */
 
 import { backupGroupOf } from '../../../kafka-client/admin/backup-groups.js'
+import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure, suggestion, usage } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { now, pause, wallTime } from '../../../runtime/node/real-time.js'
@@ -28,6 +29,7 @@ interface Options {
   readonly takeOver?: boolean
   readonly name?: string
   readonly group: boolean
+  readonly registry?: string | false
 }
 
 export async function run(session: AdminSession, options: Options, destination: string): Promise<void> {
@@ -113,10 +115,20 @@ class BackupRunner {
     const contents = [counted(summary.topics, 'topic'), counted(summary.groups, 'group')].join(' and ')
     const line = `Backup ${summary.id} has ${contents} as of ${summary.time}. It added ${sizeText(summary.addedBytes)}.`
     await session.show(summary, [line])
-    const notes = [...manifest.notes, ...(await this.#mark(manifest))]
+    const notes = [...manifest.notes, ...this.#explainUnusedRegistry(manifest), ...(await this.#mark(manifest))]
     const warnings = [...manifest.problems.map(text => `Problem: ${text}`), ...notes.map(text => `Note: ${text}`)]
     for (const warning of warnings) if (!this.#warnings.has(warning)) session.terminal.note(warning)
     this.#warnings = new Set(warnings)
+  }
+
+  #explainUnusedRegistry({ topics }: BackupManifest): string[] {
+    const { registry, exclude } = this.#options
+    if (typeof registry !== 'string') return []
+    const unused = '--registry is not used, because'
+    if (exclude?.includes(SCHEMAS_TOPIC)) return [`${unused} --exclude ${SCHEMAS_TOPIC} leaves out all schemas.`]
+    // The topic that is made from a registry's responses has no id.
+    const isRead = topics.some(({ name, id }) => name === SCHEMAS_TOPIC && id !== null)
+    return isRead ? [`${unused} the schemas are read from ${SCHEMAS_TOPIC}.`] : []
   }
 
   get #markName(): string | undefined {

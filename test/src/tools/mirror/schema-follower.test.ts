@@ -149,3 +149,11 @@ test('the settings of the default context do not become those of the registry', 
   const records = [{ type: 'CONFIG', subject: ':.:', value: { normalize: true } }] as const
   assert.deepEqual(planSchemaChanges(replayRecords(records), replayRecords([]), () => false).records, records)
 })
+
+test('a mirror says once what a REST API cannot list', async t => {
+  const { source, target } = await startPair(t, { options: { 'registry.topic': 'elsewhere' } })
+  const notes: string[] = []
+  const follower = new SchemaFollower(source, target.client, t.signal, note => notes.push(note))
+  assert.deepEqual([await follower.sync(), await follower.sync(), notes.length], [[], [], 1])
+  assert.match(notes[0]!, /subjects without versions/)
+})

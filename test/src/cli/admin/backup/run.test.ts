@@ -216,11 +216,14 @@ test('what the user may not read is named, and schemas then come from their regi
   await schemas.ok(`schemas delete a-value -y ${registry}`)
   await schemas.ok(`schemas level b-value --set FULL ${registry}`)
   const line = `backup ${folder} --topics open --without acls,quotas,users --no-group ${registry}`
-  await alice.ok(line)
+  await alice.fails(line, 0, /Note: .*REST API.*subjects without versions/)
   await using restored = await startBroker({ restore: folder, registry: true })
   for (const words of ['list', 'list --deleted', 'get --id 1', 'get --id 2', 'get :.other:c-value', 'level b-value']) {
     const [got, expected] = [restored, kafka].map(one => schemas.json(`schemas ${words} --registry ${one.registryUrl}`))
     assert.deepEqual(await got, await expected)
   }
   assert.equal((await alice.json(line)).addedBytes, 0)
+  const other = `backup ${join(path, 'ignored-registry')} --topics open ${registry}`
+  await admin.fails(other, 0, /--registry is not used, because the schemas are read from _schemas/)
+  await admin.fails(`${other} --exclude _schemas`, 0, /--registry is not used, because --exclude/)
 })

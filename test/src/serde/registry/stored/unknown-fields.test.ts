@@ -6,7 +6,7 @@ import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
 import { readRegistry } from '#src/tools/backup/source/registry.js'
 import { planSchemaChanges } from '#src/tools/mirror/schema-changes.js'
 import { replayRecords } from '#src/tools/transfer/schema-merge.js'
-import { RegistryApi } from '../../../../support/registry/registry-api.js'
+import { RegistryApi, schemaRecord } from '../../../../support/registry/registry-api.js'
 
 const RULE = { name: 'e', type: 'ENCRYPT_PAYLOAD', disabled: false, order: [] }
 const KNOWN = { subject: 'a', version: 1, id: 1, schemaType: 'AVRO', schema: '"int"', deleted: false }
@@ -26,6 +26,14 @@ const decode = (key: object, value: object | null) =>
 const schemaOf = (value: object) => decode({ keytype: 'SCHEMA', subject: 'a', version: 1, magic: 1 }, value)
 const configOf = (value: object, subject = 'a') => decode({ keytype: 'CONFIG', subject, magic: 0 }, value)
 const valueIn = (record: RegistryRecord) => JSON.parse(String(encodeRecord(record).value))
+
+function copyOf(api: RegistryApi): Promise<RegistryRecord[]> {
+  const request = async (method: string, path: string) => {
+    const { status, body } = await api.send(`${method} ${path}`)
+    return { status, body: JSON.parse(body as string) }
+  }
+  return readRegistry({ request })
+}
 
 test('unknown fields are served, and survive a soft deletion and a change of the config', async () => {
   const api = new RegistryApi()
@@ -53,16 +61,27 @@ test('a copy through the REST API has unknown fields, and the configs of context
   await api.register(':.eu:b', '"int"')
   await api.ok('PUT /config/:.eu:', { compatibility: 'NONE' })
   await api.ok('PUT /config/:.__GLOBAL:', { compatibility: 'FORWARD' })
-  const request = async (method: string, path: string) => {
-    const { status, body } = await api.send(`${method} ${path}`)
-    return { status, body: JSON.parse(body as string) }
-  }
-  const records = await readRegistry({ request })
+  const records = await copyOf(api)
   const values = records.map(valueIn).filter(({ subject }) => subject === 'a')
   assert.deepEqual(values, [SCHEMA, CONFIG])
   const { configs } = replayRecords(records)
   const levels = [null, ':.eu:', ':.__GLOBAL:'].map(scope => configs.get(scope)?.compatibilityLevel)
-  assert.deepEqual(levels, ['FORWARD', 'NONE', 'FORWARD'])
+  assert.deepEqual(levels, [undefined, 'NONE', 'FORWARD'])
+})
+
+test('a copy through the REST API has aliases, and the configs of contexts whose subjects are gone', async () => {
+  const api = new RegistryApi()
+  for (let id = 1; id <= 300; id++) api.state.replay(schemaRecord(`s${id}`, 1, id))
+  await api.register(':.gone:a', '"int"')
+  for (const query of ['', '?permanent=true']) await api.ok(`DELETE /subjects/:.gone:a${query}`)
+  await api.ok('PUT /config/:.gone:', { compatibility: 'NONE' })
+  await api.ok('PUT /config/first', { alias: 's1', compatibility: 'FULL' })
+  await api.ok('PUT /config/:.eu:last', { alias: ':.:s99' })
+  for (const path of ['', '/:.__GLOBAL:']) await api.ok(`PUT /config${path}`, { normalize: true })
+  const copy = replayRecords(await copyOf(api))
+  assert.deepEqual([...copy.configs.keys()].sort(), [...api.state.configs.keys()].sort())
+  assert.deepEqual([copy.resolveAlias('first'), copy.resolveAlias(':.eu:last')], ['s1', 's99'])
+  assert.deepEqual([copy.subjectNames().length, copy.contexts()], [300, ['.', '.gone']])
 })
 
 test('a mirror follows records of unknown types, and leaves those of the target alone', () => {
