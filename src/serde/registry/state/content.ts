@@ -3,7 +3,6 @@
 import { createHash } from 'node:crypto'
 import { formatUuid } from '../../formats/values.js'
 import { type DataRule, type Metadata, RULE_LISTS, type RuleSet, type SchemaValue } from '../stored/records.js'
-import { isEmptyList, unknownFieldsOf } from '../stored/unknown-fields.js'
 import type { SchemaReference } from '../types.js'
 
 export type SchemaContent = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
@@ -68,6 +67,7 @@ export function digestOfGuid(guid: string): string {
   return /^[\da-f]{32}$/i.test(hex) ? Buffer.from(hex, 'hex').toString('binary') : ''
 }
 
+/** Compares what the GUID covers. Unknown fields do not count, or two schemas with different ids would share a GUID. */
 export function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
   return (
     a.schemaType === b.schemaType &&
@@ -87,19 +87,11 @@ export function referenceKey({ name, subject, version }: SchemaReference): strin
 }
 
 export function isSameMetadata(a: Metadata | undefined, b: Metadata | undefined): boolean {
-  const keyOf = (metadata: Metadata) =>
-    JSON.stringify([metadataParts(metadata), unknownParts(metadata, METADATA_FIELDS)])
-  return (a && keyOf(a)) === (b && keyOf(b))
+  return JSON.stringify(a && metadataParts(a)) === JSON.stringify(b && metadataParts(b))
 }
 
 export function isSameRuleSet(a: RuleSet | undefined, b: RuleSet | undefined): boolean {
-  const keyOf = (ruleSet: RuleSet) =>
-    JSON.stringify([
-      ruleSetParts(ruleSet),
-      unknownParts(ruleSet, [...RULE_LISTS, 'enableAt']),
-      allRules(ruleSet).map(rule => unknownParts(rule, RULE_FIELDS)),
-    ])
-  return (a && keyOf(a)) === (b && keyOf(b))
+  return JSON.stringify(a && ruleSetParts(a)) === JSON.stringify(b && ruleSetParts(b))
 }
 
 export function allRules(ruleSet: RuleSet | undefined): DataRule[] {
@@ -121,10 +113,6 @@ function metadataParts({ tags, properties, sensitive }: Metadata): unknown[] {
 
 function ruleSetParts(ruleSet: RuleSet): unknown[] {
   return [...RULE_LISTS.map(list => ruleSet[list]?.map(ruleParts) ?? []), ruleSet.enableAt ?? '']
-}
-
-function unknownParts(object: object, known: readonly string[]): unknown[] {
-  return sortedEntries(unknownFieldsOf(object, known)).filter(([, value]) => !isEmptyList(value))
 }
 
 function ruleParts(rule: DataRule): unknown[] {

@@ -92,7 +92,7 @@ export async function findCandidate(
     old =>
       accepts(old) &&
       (candidate.references.length === 0 || areSameReferences(candidate.references, old.references)) &&
-      isSameRuleSet(candidate.ruleSet ?? {}, old.ruleSet ?? {}) &&
+      matchesRules(candidate, old) &&
       matchesMetadata(candidate, old),
   )
 }
@@ -117,6 +117,11 @@ export async function findWithContract(
   // The candidate has inherited `confluent:version` from the latest version, so older versions cannot match it. Try
   // again without that property.
   return findCandidate(call, { ...completed, metadata: withoutVersion(completed.metadata) }, accepts)
+}
+
+/** Compares two schemas' rules. `enableAt` ALL is the default, and Ottla 0.10.0 did not store it. */
+function matchesRules({ ruleSet = {} }: NewSchema, { ruleSet: stored = {} }: SchemaVersion): boolean {
+  return isSameRuleSet(ruleSet, ruleSet.enableAt === 'ALL' ? { ...stored, enableAt: stored.enableAt ?? 'ALL' } : stored)
 }
 
 /** Compares two schemas' metadata, tolerating a missing version property on either side. */

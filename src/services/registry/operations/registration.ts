@@ -1,10 +1,11 @@
 /** Adds a version to a subject, or returns the version that already has the schema. */
 import type { TagChange } from '../../../serde/formats/format.js'
-import { hashContent, isSameContent, isSameRuleSet } from '../../../serde/registry/state/content.js'
+import { hashContent, isSameContent } from '../../../serde/registry/state/content.js'
 import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
 import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subject.js'
 import { contextOf } from '../../../serde/registry/state/subject-name.js'
 import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
+import { isEmptyList } from '../../../serde/registry/stored/unknown-fields.js'
 import type { WritePlan } from '../store/log.js'
 import { type RegistryCall, write } from './call.js'
 import { ANY_ID, ANY_VERSION, isEmpty, type NewSchema, parseCandidate, type Submission } from './candidate.js'
@@ -104,7 +105,8 @@ function completed(call: RegistryCall, registration: Registration, next: number)
   const contract = effectiveContract(registration, previous, configOf(call, registration.subject))
   const isNumbered = registration.version !== ANY_VERSION || propertyOf(contract, VERSION_PROPERTY) !== undefined
   const metadata = isNumbered ? withVersion(contract.metadata, next) : contract.metadata
-  const ruleSet = isSameRuleSet(contract.ruleSet, {}) ? undefined : contract.ruleSet
+  const hasRules = Object.values(contract.ruleSet ?? {}).some(value => value !== undefined && !isEmptyList(value))
+  const ruleSet = hasRules ? contract.ruleSet : undefined
   return { ...registration, schemaType, schema, references, metadata, ruleSet }
 }
 

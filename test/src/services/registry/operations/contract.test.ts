@@ -96,15 +96,28 @@ test('the GUID that 0.10.0 gave to a schema with encoding rules still finds it, 
   assert.equal(await api.code(`GET /schemas/guids/${former}`), 40403)
 })
 
-test('unknown fields of rules and metadata are kept, and distinguish versions', async () => {
+test('unknown fields of rules and metadata are kept, but do not distinguish schemas', async () => {
   const api = new RegistryApi()
   const contract = { metadata: { owner: 'x' }, ruleSet: { encodingRules: [{ ...ENCRYPT, order: 1 }], later: [{}] } }
   await api.register('a', '"int"', { metadata: {}, ruleSet: { encodingRules: [ENCRYPT], later: [], other: null } })
   assert.equal((await api.register('a', '"int"', { metadata: {}, ruleSet: { encodingRules: [ENCRYPT] } })).version, 1)
-  assert.equal((await api.register('a', '"int"', contract)).version, 2)
-  await api.ok('PUT /config/a', { defaultMetadata: {}, defaultRuleSet: {} })
-  const { metadata, ruleSet } = await api.register('a', '"long"')
+  const { id, guid } = await api.ok('POST /subjects/a', { schema: '"int"', ...contract })
+  assert.equal((await api.register('a', '"int"', contract)).version, 1)
+  const twin = await api.register('b', '"int"', contract)
+  assert.deepEqual([twin.id, twin.guid], [id, guid])
+  await api.ok('PUT /config/b', { defaultMetadata: {}, defaultRuleSet: {} })
+  const { metadata, ruleSet } = await api.register('b', '"long"')
   assert.deepEqual({ metadata, ruleSet }, contract)
+  assert.deepEqual((await api.register('c', '"int"', { ruleSet: { later: [{}] } })).ruleSet, { later: [{}] })
   const deep = JSON.parse(`${'['.repeat(200)}${']'.repeat(200)}`)
   assert.equal(await api.code('POST /subjects/a/versions', { schema: '"long"', ruleSet: { deep } }), 400)
+})
+
+test('enableAt ALL finds a version without it, as Ottla 0.10.0 has stored it', async () => {
+  const api = new RegistryApi()
+  const domainRules = [{ name: 'check', type: 'CEL' }]
+  await api.register('a', '"int"', { ruleSet: { domainRules } })
+  const find = (enableAt: string) =>
+    api.code('POST /subjects/a', { schema: '"int"', ruleSet: { domainRules, enableAt } })
+  assert.deepEqual([await find('ALL'), await find('GATEWAY')], [200, 40403])
 })
