@@ -34,18 +34,20 @@ export function configOf({ state, defaultLevel }: RegistryCall, scope: string | 
   return { ...config, compatibilityLevel: config?.compatibilityLevel ?? defaultLevel }
 }
 
-function isOverridden(state: RegistryState): boolean {
-  return nearest(state.modes, null) === 'READONLY_OVERRIDE'
+/** READONLY_OVERRIDE on a context covers its subjects. On the default context or GLOBAL_SCOPE, it covers everything. */
+function isOverridden({ modes }: RegistryState, scope: string | null): boolean {
+  const scopes = [null, GLOBAL_SCOPE, qualify('', contextOf(scope ?? ''))]
+  return scopes.some(one => modes.get(one) === 'READONLY_OVERRIDE')
 }
 
 /** Returns the mode that is set for exactly this scope, unless READONLY_OVERRIDE applies. */
 export function ownModeOf(state: RegistryState, scope: string | null): RegistryMode | undefined {
-  if (isOverridden(state)) return 'READONLY_OVERRIDE'
+  if (isOverridden(state, scope)) return 'READONLY_OVERRIDE'
   return state.modes.get(scope) ?? (hasDefaults(scope) ? 'READWRITE' : undefined)
 }
 
 export function modeOf(state: RegistryState, scope: string | null): RegistryMode {
-  return nearest(state.modes, isOverridden(state) ? null : scope) ?? 'READWRITE'
+  return isOverridden(state, scope) ? 'READONLY_OVERRIDE' : (nearest(state.modes, scope) ?? 'READWRITE')
 }
 
 export function requireWritable(state: RegistryState, scope: string | null): void {

@@ -70,9 +70,12 @@ export function readTagging(body: BodyField): Tagging {
 /** Reads a config update. Absent fields are left out. A null field becomes undefined, which clears the setting. */
 export function readConfigChanges(body: BodyField): ConfigValue {
   if (body.get('aliasForDeks')?.string()) throw errors.unsupported('aliasForDeks, because it has no key registry')
+  // GET returns the level as `compatibilityLevel`. Clients send that name back, so it counts without `compatibility`.
+  const levelName =
+    body.has('compatibility') || !body.get('compatibilityLevel') ? 'compatibility' : 'compatibilityLevel'
   const changes: Record<string, unknown> = {}
   for (const [name, read] of Object.entries(CONFIG_READERS)) {
-    const nameInBody = name === 'compatibilityLevel' ? 'compatibility' : name
+    const nameInBody = name === 'compatibilityLevel' ? levelName : name
     const field = body.get(nameInBody)
     if (body.has(nameInBody)) changes[name] = field && read(field)
   }

@@ -46,7 +46,10 @@ export class Input {
   /** Like `scope`, but throws for an invalid name. Requests that store the scope use this. */
   validScope(): string | null {
     const scope = this.scope()
-    if (scope !== null && !isValid(scope)) throw errors.invalidSubject(scope)
+    if (scope === null || scope === GLOBAL_SCOPE) return scope
+    // The global context has no subjects, except those that Ottla 0.10.0 has let users register.
+    const isImpossible = scope.startsWith(GLOBAL_SCOPE) && !this.#state.hasSubject(scope, true)
+    if (isImpossible || !isValid(scope)) throw errors.invalidSubject(scope)
     return scope
   }
 

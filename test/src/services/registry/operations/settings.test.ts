@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeRecord } from '#src/serde/registry/stored/decode.js'
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
-import { avroRecord, RegistryApi } from '../../../../support/registry/registry-api.js'
+import { avroRecord, RegistryApi, schemaRecord } from '../../../../support/registry/registry-api.js'
 
 const GLOBAL = ':.__GLOBAL:'
 const INT = { schema: '"int"' }
@@ -84,4 +84,37 @@ test('validateNewSchemas decides whether Avro defaults are checked', async () =>
   assert.equal(await api.code('POST /subjects/a/versions', { schema }), 42201)
   await api.ok('PUT /config/a', { validateNewSchemas: false })
   assert.equal(await api.code('POST /subjects/a/versions', { schema }), 200)
+})
+
+test('a config can be set with the field name that GET returns', async () => {
+  const api = new RegistryApi()
+  const levelAfter = async (body: object) => (await api.ok('PUT /config/a', body)).compatibility
+  assert.equal(await levelAfter({ compatibilityLevel: 'NONE' }), 'NONE')
+  assert.equal(await levelAfter({ compatibilityLevel: 'NONE', compatibility: 'FULL' }), 'FULL')
+  assert.equal(await levelAfter({ compatibilityLevel: null }), 'FULL')
+  assert.equal(await api.code('PUT /config/a', { compatibilityLevel: 'SOME' }), 42203)
+})
+
+test('a subject in the global context gets no settings, unless Ottla 0.10.0 has registered it', async () => {
+  const api = new RegistryApi()
+  const set = async () => [
+    await api.code(`PUT /config/${GLOBAL}a`, { compatibility: 'NONE' }),
+    await api.code(`PUT /mode/${GLOBAL}a`, { mode: 'READONLY' }),
+  ]
+  assert.deepEqual(await set(), [42208, 42208])
+  api.state.replay(schemaRecord(`${GLOBAL}a`, 1, 1))
+  assert.deepEqual(await set(), [200, 200])
+})
+
+test('READONLY_OVERRIDE overrides every mode within its scope', async () => {
+  const api = new RegistryApi()
+  const subjects = [':.eu:a', ':.us:a', 'a']
+  const register = () => Promise.all(subjects.map(subject => api.code(`POST /subjects/${subject}/versions`, INT)))
+  for (const scope of [...subjects, ':.:', ':.us:']) await api.ok(`PUT /mode/${scope}`, { mode: 'READWRITE' })
+  await api.ok(`PUT /mode/${GLOBAL}`, { mode: 'READONLY_OVERRIDE' })
+  assert.deepEqual(await register(), [42205, 42205, 42205])
+  await api.ok(`DELETE /mode/${GLOBAL}`)
+  await api.ok('PUT /mode/:.eu:', { mode: 'READONLY_OVERRIDE' })
+  assert.deepEqual(await register(), [42205, 200, 200])
+  assert.deepEqual(await api.ok('GET /mode/:.eu:a'), { mode: 'READONLY_OVERRIDE' })
 })
