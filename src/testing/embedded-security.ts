@@ -74,6 +74,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
       'sasl.mechanism.controller.protocol': 'PLAIN',
     }
     for (const name of [client, NODE_LISTENER, 'CONTROLLER']) {
+      if (name === client && !client.startsWith('SASL')) continue
       options[`listener.name.${name.toLowerCase()}.plain.sasl.jaas.config`] = jaas
       if (name !== client) options[`listener.name.${name.toLowerCase()}.sasl.enabled.mechanisms`] = 'PLAIN'
     }
