@@ -119,6 +119,10 @@ export class LiveReplicationConfig implements ReplicationConfig {
     return this.#config().get('transaction.partition.verification.enable')
   }
 
+  get checksFirstSequence() {
+    return this.#config().get('producer.first.sequence.check.enable')
+  }
+
   get verificationRetryMs() {
     return this.#config().get('add.partitions.to.txn.retry.backoff.ms')
   }

@@ -94,7 +94,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly name = 'replicas'
   readonly nodeId: number
   readonly topics = new TopicIndex()
-  readonly firstSequences = new FirstSequences()
+  readonly firstSequences: FirstSequences
   readonly parking: ParkingPlace
   readonly sessions: FetchSessions
   readonly appends: GatheredAppends
@@ -128,6 +128,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
 
   constructor(options: ReplicaManagerOptions) {
     this.#options = options
+    this.firstSequences = new FirstSequences(options.config)
     this.nodeId = options.nodeId
     const { clock, logger, turn, config, cluster = null } = options
     const { topics } = this
@@ -203,6 +204,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       runJob: this.runJob,
       verifier,
       retry: config,
+      firstSequences: this.firstSequences,
       schemaCheck: () => this.schemaCheck ?? withoutRegistry(config.hasRegistry === true),
       checks: createProduceChecks(this.#options.authorizer ?? null),
     })

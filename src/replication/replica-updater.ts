@@ -77,7 +77,7 @@ export class ReplicaUpdater {
     }
     for (const change of delta.topics.values()) {
       if (change.after !== null) continue
-      this.#removeTopic(change)
+      this.#removeTopic(change, image)
       yield
     }
     for (const change of delta.topics.values()) {
@@ -113,15 +113,15 @@ export class ReplicaUpdater {
     for (const { hosted } of topics.all()) for (const partition of hosted) partition?.advanceHighWatermark()
   }
 
-  #removeTopic(change: TopicDelta): void {
+  #removeTopic(change: TopicDelta, { producerIds }: MetadataImage): void {
     const { topics, host } = this.#parts
     const topic = topics.byId(change.id)
     if (topic === undefined) return
     topics.remove(topic)
-    for (const partition of topic.hosted) {
-      if (partition === undefined) continue
-      host.firstSequences.noteDeletion(partition.name, partition.log)
-      this.#removeReplica(partition, null)
+    for (let index = 0; index < topic.partitionCount; index++) {
+      const partition = topic.hosted[index]
+      host.firstSequences.noteDeletion(`${topic.name}-${index}`, partition?.log, producerIds.nextProducerId)
+      if (partition !== undefined) this.#removeReplica(partition, null)
     }
   }
 

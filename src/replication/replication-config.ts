@@ -51,6 +51,8 @@ export interface ReplicationConfig {
   readonly producerExpirationCheckMs: Millis
   /** `transaction.partition.verification.enable`. */
   readonly transactionVerification: boolean
+  /** `producer.first.sequence.check.enable`. */
+  readonly checksFirstSequence: boolean
   /** `add.partitions.to.txn.retry.backoff.ms` and `add.partitions.to.txn.retry.backoff.max.ms`. */
   readonly verificationRetryMs: Millis
   readonly verificationRetryMsMax: Millis

@@ -96,6 +96,7 @@ const TEST_CONFIG: ReplicationConfig = {
   producerExpirationMs: 86_400_000,
   producerExpirationCheckMs: 600_000,
   transactionVerification: true,
+  checksFirstSequence: true,
   verificationRetryMs: 20,
   verificationRetryMsMax: 100,
   moveBytesPerSecondMax: Infinity,

@@ -28,6 +28,12 @@ export const transactionOptions = {
     'Whether a transactional write is checked against its coordinator first.',
     { importance: 'LOW', mode: 'cluster-wide' },
   ),
+  'producer.first.sequence.check.enable': boolean(
+    true,
+    'Whether an idempotent producer must begin with sequence 0 in a partition that has never had a record. Without ' +
+      'this check, a second batch can overtake a refused first one, which is then lost. Not in Kafka.',
+    { importance: 'LOW', internal: true },
+  ),
   'producer.id.expiration.ms': int(86_400_000, 'Idle time after which a partition removes a producer id.', {
     rule: atLeast(1),
     importance: 'LOW',

@@ -123,7 +123,9 @@ export class LeaderAppender {
     context.nowMs = nowMs
     validateBatch(buffer, start, this.policy, context as AppendContext, validated, checked)
     if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
-    if (this.#isEmpty) this.#host.firstSequences.admit(this.#partition.name, buffer, start)
+    const { log, topic, index } = this.#partition
+    if (log.logEndOffset === 0 && log.gatheredBytes === 0)
+      this.#host.firstSequences.admit(topic.name, index, buffer, start)
     const options = this.#options
     options.leaderEpoch = this.#partition.leaderEpoch
     options.nowMs = nowMs
@@ -140,17 +142,6 @@ export class LeaderAppender {
       if (!this.isGathered) this.#host.markGathered(this.#partition)
     }
     return info
-  }
-
-  /** Call this when a client's batch was refused, by `appendFromClient` or by a check before it. */
-  onRefused(buffer: Buffer, start: number, error: unknown): void {
-    if (this.#isEmpty) this.#host.firstSequences.noteRefusal(this.#partition.name, buffer, start, error)
-  }
-
-  /** Whether the partition has never had a record. */
-  get #isEmpty(): boolean {
-    const { log } = this.#partition
-    return log.logEndOffset === 0 && log.gatheredBytes === 0
   }
 
   #admit(buffer: Buffer, start: number): void {

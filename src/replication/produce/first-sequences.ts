@@ -1,10 +1,18 @@
+import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
-import { InvalidRecordError } from '#protocol/records/error.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { apiError } from '../replication-error.js'
 
-/** How many exceptions a broker remembers. Beyond that, it forgets the oldest. */
+/** The limit of each table. Beyond it, a broker forgets the oldest entry. */
 const REMEMBERED_MAX = 10_000
+
+/** The errors after which no client sends the batch again. */
+const FINAL_ERRORS: readonly number[] = [
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.INVALID_TIMESTAMP,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
+]
 
 /**
  * Checks the sequence of the first batch that a partition ever gets (KAFKA-15591).
@@ -18,62 +26,87 @@ const REMEMBERED_MAX = 10_000
  * That batch was either written to a deleted partition of this name, or refused for good.
  */
 export class FirstSequences {
-  /** Producers with lower ids may begin with any sequence. The test controls set this when they discard records. */
+  /** Producers with lower ids may have written records that are gone. The test controls set this at a reset. */
   exemptIdsBelow = 0
   /** All producer ids that existed when this broker started are lower. */
   idsAtStart = 0
-  /**
-   * The next sequence of each producer in a partition, oldest first. A key that is only a partition's name stands for
-   * all producers from before the start.
-   */
+  readonly #config: { readonly checksFirstSequence: boolean }
+  /** The next sequence of a producer in a partition. */
   readonly #next = new Map<string, number>()
+  /** For a deleted partition whose producers this broker did not know: all of their ids are lower. */
+  readonly #idsBelow = new Map<string, number>()
+  /**
+   * The producers whose batch 0 was refused, and will be sent again. They continue nothing, whatever their id. The key
+   * has only the partition's index, because the refusal of an unknown topic id has no name.
+   */
+  readonly #retrying = new Map<string, true>()
 
-  /** Remembers the producers of a partition whose topic is being deleted. Reads nothing from the disk. */
-  noteDeletion(partition: string, log: PartitionLog): void {
-    if (log.state.areProducersLoaded) {
+  constructor(config: { readonly checksFirstSequence: boolean }) {
+    this.#config = config
+  }
+
+  /**
+   * Remembers the producers of a partition whose topic is being deleted. `log` is undefined if this broker has no
+   * replica of it. Reads nothing from the disk.
+   */
+  noteDeletion(partition: string, log: PartitionLog | undefined, nextProducerId: number): void {
+    if (log === undefined) remember(this.#idsBelow, partition, nextProducerId)
+    else if (log.state.areProducersLoaded) {
       for (const { producerId, producerEpoch, lastSequence } of log.activeProducers().slice(-REMEMBERED_MAX)) {
-        this.#remember(keyOf(partition, producerId, producerEpoch), batch.incrementSequence(lastSequence, 1))
+        remember(this.#next, keyOf(partition, producerId, producerEpoch), batch.incrementSequence(lastSequence, 1))
       }
     } else if (log.logEndOffset > 0) {
-      // Nobody has written since the start, so the producers are old ones, with sequences that we do not know.
-      this.#remember(partition, Infinity)
+      // Nobody has written since the start, or the producers would be loaded.
+      remember(this.#idsBelow, partition, this.idsAtStart)
     }
   }
 
-  /** Lets the producer of a batch that an empty partition has refused go on with its next batch, unless it retries. */
-  noteRefusal(partition: string, buffer: Uint8Array, at: number, error: unknown): void {
-    if (!(error instanceof InvalidRecordError) || !batch.hasProducerId(buffer, at)) return
-    // Clients send a corrupt batch again, and Java's producer sends the halves of one that is too large.
-    const isSplit = error.kind === 'MESSAGE_TOO_LARGE' && batch.recordsCount(buffer, at) > 1
-    if (error.kind === 'CORRUPT_MESSAGE' || isSplit || !this.#mayBeFirst(partition, buffer, at)) return
-    const key = keyOf(partition, batch.producerId(buffer, at), batch.producerEpoch(buffer, at))
-    this.#remember(key, batch.incrementSequence(batch.lastSequence(buffer, at), 1))
+  /** Notes that the whole batch at `at` was refused. `topic` is undefined if this broker does not know the topic. */
+  noteRefusal(topic: string | undefined, index: number, buffer: Uint8Array, at: number, errorCode: number): void {
+    if (!batch.hasProducerId(buffer, at)) return
+    // Java's producer sends the halves of a batch that is too large.
+    const isUnsplittable = errorCode === ErrorCode.MESSAGE_TOO_LARGE && batch.recordsCount(buffer, at) === 1
+    if (!isUnsplittable && !FINAL_ERRORS.includes(errorCode)) {
+      if (batch.baseSequence(buffer, at) === 0) remember(this.#retrying, batchKeyOf(index, buffer, at), true)
+    } else if (topic !== undefined && this.#mayBeFirst(topic, index, buffer, at)) {
+      const next = batch.incrementSequence(batch.lastSequence(buffer, at), 1)
+      remember(this.#next, batchKeyOf(`${topic}-${index}`, buffer, at), next)
+    }
   }
 
   /** Throws ApiError unless the validated batch may be the first one of the partition. */
-  admit(partition: string, buffer: Uint8Array, at: number): void {
-    if (!batch.hasProducerId(buffer, at) || this.#mayBeFirst(partition, buffer, at)) return
-    const [producerId, sequence] = [batch.producerId(buffer, at), batch.baseSequence(buffer, at)]
-    const text = `Out of order sequence number for producer ${producerId}: ${sequence} (incoming)`
-    throw apiError('OUT_OF_ORDER_SEQUENCE_NUMBER', `${text}, 0 (expected, because ${partition} has never had a record)`)
+  admit(topic: string, index: number, buffer: Uint8Array, at: number): void {
+    if (!batch.hasProducerId(buffer, at) || !this.#config.checksFirstSequence) return
+    if (this.#mayBeFirst(topic, index, buffer, at)) {
+      if (batch.baseSequence(buffer, at) === 0) this.#retrying.delete(batchKeyOf(index, buffer, at))
+      return
+    }
+    const text =
+      `Out of order sequence number for producer ${batch.producerId(buffer, at)}: ` +
+      `${batch.baseSequence(buffer, at)} (incoming), 0 (expected, because ${topic}-${index} has never had a record; ` +
+      'see producer.first.sequence.check.enable)'
+    throw apiError('OUT_OF_ORDER_SEQUENCE_NUMBER', text)
   }
 
-  #mayBeFirst(partition: string, buffer: Uint8Array, at: number): boolean {
-    const producerId = batch.producerId(buffer, at)
-    if (producerId < this.exemptIdsBelow) return true
-    const own = this.#next.get(keyOf(partition, producerId, batch.producerEpoch(buffer, at)))
-    const next = own ?? (producerId < this.idsAtStart ? this.#next.get(partition) : undefined) ?? 0
+  #mayBeFirst(topic: string, index: number, buffer: Uint8Array, at: number): boolean {
+    const partition = `${topic}-${index}`
     // A lower sequence is the retry of a batch whose response was lost.
-    return batch.baseSequence(buffer, at) <= next
-  }
-
-  #remember(key: string, nextSequence: number): void {
-    this.#next.delete(key)
-    this.#next.set(key, nextSequence)
-    if (this.#next.size > REMEMBERED_MAX) this.#next.delete(this.#next.keys().next().value!)
+    if (batch.baseSequence(buffer, at) <= (this.#next.get(batchKeyOf(partition, buffer, at)) ?? 0)) return true
+    const idsBelow = Math.max(this.exemptIdsBelow, this.#idsBelow.get(partition) ?? 0)
+    return batch.producerId(buffer, at) < idsBelow && !this.#retrying.has(batchKeyOf(index, buffer, at))
   }
 }
 
-function keyOf(partition: string, producerId: number, producerEpoch: number): string {
+function remember<T>(table: Map<string, T>, key: string, value: T): void {
+  table.delete(key)
+  table.set(key, value)
+  if (table.size > REMEMBERED_MAX) table.delete(table.keys().next().value!)
+}
+
+function keyOf(partition: string | number, producerId: number, producerEpoch: number): string {
   return `${partition} ${producerId} ${producerEpoch}`
+}
+
+function batchKeyOf(partition: string | number, buffer: Uint8Array, at: number): string {
+  return keyOf(partition, batch.producerId(buffer, at), batch.producerEpoch(buffer, at))
 }

@@ -26,6 +26,7 @@ import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.j
 import type { Acknowledgements } from './acknowledgements.js'
 import { DelayedProduce, lostLeadershipCode } from './delayed-produce.js'
 import { DirectoryWait, prepareAppend } from './directory-wait.js'
+import type { FirstSequences } from './first-sequences.js'
 import type { GatheredAppends } from './gathered-appends.js'
 import { KeptRequest } from './kept-request.js'
 import { ProduceRequestReader } from './produce-request.js'
@@ -90,6 +91,7 @@ export interface ProduceHandlerOptions {
   readonly verifier: PartitionVerifier
   readonly retry: VerificationRetry
   readonly checks: ProduceChecks | null
+  readonly firstSequences: FirstSequences
   readonly schemaCheck: () => SchemaCheck
 }
 
@@ -406,11 +408,21 @@ export class ProduceHandler {
       const partition = topic!.hosted[this.#request.partitionIndex[i]!]!
       if (partition.config.copyWriter == null) this.#appendTo(raw, i, partition, nowMs, verdict?.guard ?? null)
       else this.#refuseCopy(i, partition)
-      return
+    } else {
+      const message = verdict?.message ?? null
+      this.#fail(i, code, -1, message === null ? null : { recordErrors: [], message })
+      if (code === ErrorCode.NOT_LEADER_OR_FOLLOWER) this.#addLeaderHint(raw, i, topic!)
     }
-    const message = verdict?.message ?? null
-    this.#fail(i, code, -1, message === null ? null : { recordErrors: [], message })
-    if (code === ErrorCode.NOT_LEADER_OR_FOLLOWER) this.#addLeaderHint(raw, i, topic!)
+    if (this.#hasErrors && this.#need === null) this.#noteRefusal(raw, i, topic)
+  }
+
+  /** Reports a batch that was refused, unless its partition is known to have records. */
+  #noteRefusal({ buffer }: RawRequest, i: number, topic: HostedTopic | undefined): void {
+    const { partitionIndex, recordsAt, recordsBytes } = this.#request
+    const [index, at, code] = [partitionIndex[i]!, recordsAt[i]!, this.#results.errorCode[i]!]
+    if (code === ErrorCode.NONE || (topic?.hosted[index]?.log.logEndOffset ?? 0) > 0) return
+    if (recordsBytes[i]! < batch.BATCH_HEADER_BYTES || batch.magic(buffer, at) !== batch.CURRENT_MAGIC) return
+    this.#options.firstSequences.noteRefusal(topic?.name, index, buffer, at, code)
   }
 
   #refuseCopy(i: number, partition: Partition): void {
@@ -493,7 +505,6 @@ export class ProduceHandler {
     const findings = this.#findings
     const found = findings?.errors.get(i)
     if (found !== undefined) {
-      partition.appender.onRefused(raw.buffer, recordsAt[i]!, found.error)
       this.#failAppend(i, partition, found.error)
       if (found.isExplained) this.#results.details[i] ??= { recordErrors: [], message: found.error.message }
       return
@@ -522,7 +533,6 @@ export class ProduceHandler {
       if (acks === ACKS_ALL) this.#mustWait ||= !partition.commitsAtOnce && end > partition.highWatermark
       else this.#mustWait ||= !partition.durability.isStored(end)
     } catch (error) {
-      partition.appender.onRefused(raw.buffer, recordsAt[i]!, error)
       if (error instanceof LargeBatchError) this.#need = 'records'
       else this.#failAppend(i, partition, error)
     }

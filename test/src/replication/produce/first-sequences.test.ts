@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { CreateAcls } from '#protocol/messages/create-acls.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
-import { startBroker } from '#src/index.js'
+import { startBroker, startCluster } from '#src/index.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { newProducerId, sendNumbered } from '../../../support/plain-requests.js'
+import { eventually } from '../../../support/wait.js'
 import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
 
 const REFUSED = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
@@ -74,4 +77,38 @@ test('a producer continues in a topic that was created again after a restart, an
   await kafka.createTopics(['t'])
   await assert.rejects(sendNumbered(address, 't', await newProducerId(address), 1), { actual: REFUSED })
   await sendNumbered(address, 't', old, 1)
+})
+
+test('a producer continues in a topic that was created again on another broker, unless it retries batch 0', async () => {
+  await using kafka = await startCluster({ brokers: 2 })
+  const [first, second] = kafka.nodes.map(node => node.bootstrapServers) as [string, string]
+  const createOn = (nodeId: number) => {
+    const assignments = [{ partitionIndex: 0, brokerIds: [nodeId] }]
+    const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+    return askAddress(second, CreateTopics, { topics, timeoutMs: 30_000, validateOnly: false }, 7)
+  }
+  const [old, retrying] = [await newProducerId(first), await newProducerId(first)]
+  await createOn(1)
+  await eventually(() => sendNumbered(first, 't', old, 0))
+  await askAddress(second, DeleteTopics, { topicNames: ['t'], timeoutMs: 30_000 }, 5)
+  await assert.rejects(sendNumbered(second, 't', retrying, 0))
+  await createOn(2)
+  await eventually(() => assert.rejects(sendNumbered(second, 't', retrying, 1), { actual: REFUSED }))
+  await sendNumbered(second, 't', old, 1)
+})
+
+test('a producer continues after its first batch was denied', async () => {
+  const acls = [{ user: '*', allow: ['alter', 'idempotentWrite'], cluster: true }] as const
+  await using kafka = await startBroker({ topics: ['t'], acls })
+  const address = kafka.bootstrapServers
+  const producerId = await newProducerId(address)
+  await assert.rejects(sendNumbered(address, 't', producerId, 0), { actual: ErrorCode.TOPIC_AUTHORIZATION_FAILED })
+  const rule = { resourceType: 2, resourceName: 't', principal: 'User:*', host: '*', operation: 4, permissionType: 3 }
+  await askAddress(address, CreateAcls, { creations: [{ ...rule, resourcePatternType: 3 }] }, 2)
+  await eventually(() => sendNumbered(address, 't', producerId, 1), 5000)
+})
+
+test('with producer.first.sequence.check.enable=false, any sequence may be the first, as in Kafka 4.4.0', async () => {
+  await using kafka = await startBroker({ topics: ['t'], options: { 'producer.first.sequence.check.enable': false } })
+  await sendNumbered(kafka.bootstrapServers, 't', 7, 5)
 })
