@@ -1,6 +1,6 @@
 /*
- * The test mode for buffers: `node --require ./dist/test/support/buffer-guard.cjs`. All tests, the simulators and the
- * nodes of the chaos suite run in it. It implements the hook of protocol/buffer-guard.ts, and makes four faults visible:
+ * The test mode for buffers: `node --require ./dist/test/support/buffer-guard.cjs`. docs/internals/buffers.md
+ * says what runs in it. It implements the hook of protocol/buffer-guard.ts, and makes four faults visible:
  *
  *   a read after the release    gets POISON
  *   a write after the release   throws when the buffer is taken again
