@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { responds } from '../compat/wire.js'
+import { responds } from '../harness/wire.js'
 import { IO_MODES } from '../support/disks/io-modes.js'
 import { GUARDING_BUFFERS } from '../support/spawned-broker.js'
 import type { ProxyNetwork } from './proxy.js'

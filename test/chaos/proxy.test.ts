@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
-import { freePort } from '../support/spawned-broker.js'
+import { freePort } from '../harness/ports.js'
 import { ProxyNetwork, partyOf } from './proxy.js'
 
 /** The head of a request, and three bytes of a body. */

@@ -3,10 +3,11 @@ import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, rmSync } from 
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { freePort } from '../support/spawned-broker.js'
-import { javaPackages, logDirectory } from './cache.js'
-import { runOrThrow } from './process.js'
-import { responds } from './wire.js'
+import { logDirectory } from '../harness/folders.js'
+import { freePort } from '../harness/ports.js'
+import { runOrThrow } from '../harness/process.js'
+import { responds } from '../harness/wire.js'
+import { javaPackages } from './cache.js'
 
 /** The root of the project. This file runs as dist/test/compat/broker.js. */
 export const projectDirectory = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..')

@@ -1,18 +1,9 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { run, runOrThrow } from './process.js'
+import { cacheDirectory } from '../harness/folders.js'
+import { run, runOrThrow } from '../harness/process.js'
 import { versions } from './versions.js'
-
-/**
- * The folder for all installed programs. It is outside the project, so that a new checkout finds them again.
- * `OTTLA_COMPAT` overrides it.
- */
-export const cacheDirectory = process.env.OTTLA_COMPAT ?? join(homedir(), '.cache', 'ottla-compat')
-
-/** The folder for the logs of brokers and clients. */
-export const logDirectory = join(cacheDirectory, 'logs')
 
 /**
  * Returns the folder `<cache>/<name>-<hash of spec>`. If it does not exist, `fill` creates the content under a

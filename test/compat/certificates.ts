@@ -1,6 +1,6 @@
 import { join } from 'node:path'
+import { runOrThrow } from '../harness/process.js'
 import { projectDirectory } from './broker.js'
-import { runOrThrow } from './process.js'
 
 /** Runs `ottla certificates`. The certificates of the nodes are valid for this machine. */
 export async function createCertificates(

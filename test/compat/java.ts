@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { runOrThrow } from '../harness/process.js'
+import { Program } from '../harness/program.js'
 import { oracleScript } from './broker.js'
 import { installed } from './cache.js'
 import { loggerJar } from './mixed/programs.js'
-import { runOrThrow } from './process.js'
-import { Program } from './program.js'
 
 /** Small, because several programs and brokers run on the same machine. */
 const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto']
@@ -52,5 +52,5 @@ export function startJava(
   args: readonly string[],
   onLine?: (line: string) => void,
 ): Program {
-  return new Program(name, ['java', ...JAVA_FLAGS, ...LOGGING, '-cp', classpath, ...args], onLine)
+  return new Program(name, ['java', ...JAVA_FLAGS, ...LOGGING, '-cp', classpath, ...args], { onLine })
 }

@@ -2,16 +2,16 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { SecurityProtocol } from '#src/config/listeners.js'
-import { logDirectory } from './cache.js'
+import { logDirectory } from '../harness/folders.js'
+import { freePort } from '../harness/ports.js'
+import { runOrThrow } from '../harness/process.js'
+import { Program } from '../harness/program.js'
+import { responds } from '../harness/wire.js'
 import { createCertificates } from './certificates.js'
-import { freeBlock } from './cluster/ports.js'
 import { pause } from './cluster/started.js'
 import { allowUrls, IdentityProvider } from './identity-provider.js'
 import type { Kind, Roles } from './mixed/node.js'
 import { installPrograms, type Programs } from './mixed/programs.js'
-import { runOrThrow } from './process.js'
-import { Program } from './program.js'
-import { responds } from './wire.js'
 
 const START_MS_MAX = 240_000
 const KAFKA_FLAGS = [
@@ -74,7 +74,7 @@ export class NodeGroup {
   /** Formats all nodes, and starts those with these ids. */
   static async start(plan: GroupPlan, ids = plan.nodes.map(node => node.id)): Promise<NodeGroup> {
     const programs = await installPrograms()
-    const port = await freeBlock(plan.nodes.length * (Object.keys(plan.listeners).length + 1))
+    const port = await freePort(plan.nodes.length * (Object.keys(plan.listeners).length + 1))
     const group = new NodeGroup(plan, programs, port, 'OAUTH' in plan.listeners ? await IdentityProvider.start() : null)
     try {
       if (group.#usesTls)

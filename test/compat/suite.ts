@@ -1,28 +1,8 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { logDirectory } from './cache.js'
-import { describeEnd, type Finished, type RunOptions, run } from './process.js'
-import { type Codec, codecOfFirstBatch } from './wire.js'
-
-/** The result of a check. `error` is missing if it passed. */
-export interface CheckResult {
-  readonly suite: string
-  readonly check: string
-  readonly tookMs: number
-  readonly error?: string
-}
-
-/** The parameters of a suite. */
-export interface SuiteContext {
-  readonly bootstrap: string
-  /** The prefix for all topics, groups and clients of this run. */
-  readonly prefix: string
-  /** Runs only checks whose name contains this text. Empty: all. */
-  readonly match: string
-  readonly report: (result: Omit<CheckResult, 'suite'>) => void
-  /** Runs one of Kafka's tools by its name. Default: in a new Java process. */
-  readonly runTool?: (tool: string, args: readonly string[], options: RunOptions) => Promise<Finished>
-}
+import { writeFileSync } from 'node:fs'
+import type { SuiteContext } from '../harness/checks.js'
+import { logPath } from '../harness/folders.js'
+import { describeEnd, run } from '../harness/process.js'
+import { type Codec, codecOfFirstBatch } from '../harness/wire.js'
 
 /** Checks of a client or a set of tools. */
 export interface Suite {
@@ -31,26 +11,6 @@ export interface Suite {
   /** Installs everything the suite needs. */
   readonly install: () => Promise<void>
   readonly run: (context: SuiteContext) => Promise<void>
-}
-
-/** Runs a check and reports the result. */
-export async function check(context: SuiteContext, name: string, body: () => Promise<void>): Promise<void> {
-  if (!name.includes(context.match)) return
-  const startedAt = Date.now()
-  try {
-    await body()
-    context.report({ check: name, tookMs: Date.now() - startedAt })
-  } catch (error) {
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    context.report({ check: name, tookMs: Date.now() - startedAt, error: text })
-  }
-}
-
-/** Runs a check that the later ones need, and throws if it fails. */
-export async function step(context: SuiteContext, name: string, body: () => Promise<void>): Promise<void> {
-  let hasPassed = false
-  await check(context, name, () => body().then(() => void (hasPassed = true)))
-  if (!hasPassed) throw new Error('the other checks are left out')
 }
 
 /** A program that runs the checks of a suite in the language of the client. */
@@ -98,8 +58,7 @@ export async function runClientProgram(suite: string, context: SuiteContext, pro
     onLine,
   })
   await Promise.all(looks)
-  mkdirSync(logDirectory, { recursive: true })
-  writeFileSync(join(logDirectory, `${suite}.log`), `${log.join('\n')}\n${finished.stderr}`)
+  writeFileSync(logPath(suite), `${log.join('\n')}\n${finished.stderr}`)
   if (finished.code === 0 && done) return
   const end = describeEnd({ ...finished, stdout: log.join('\n') })
   const how = done ? end : `the program ended before all checks had run\n${end}`

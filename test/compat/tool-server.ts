@@ -1,8 +1,8 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
+import type { Finished, RunOptions } from '../harness/process.js'
 import { oracleScript } from './broker.js'
-import type { Finished, RunOptions } from './process.js'
 
 type Server = ChildProcessByStdio<Writable, Readable, Readable>
 

@@ -2,9 +2,9 @@ import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, syml
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { npmPackages } from '../compat/cache.js'
-import { describeEnd, run } from '../compat/process.js'
-import { matchesAny, requireMatches } from '../compat/selection.js'
 import { versions } from '../compat/versions.js'
+import { describeEnd, run } from '../harness/process.js'
+import { matchesAny, requireMatches } from '../harness/selection.js'
 import { type NodeName, nodes, type Project, projects, tools } from './projects.js'
 import { runSteps, type Step } from './steps.js'
 

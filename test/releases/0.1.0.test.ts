@@ -20,7 +20,8 @@ import {
   startBroker,
   startCluster,
 } from '#src/index.js'
-import { answers, freePort } from '../support/spawned-broker.js'
+import { freePort } from '../harness/ports.js'
+import { answers } from '../support/spawned-broker.js'
 import { checkContents, writeContents } from './contents.js'
 
 function temporaryDirectory(context: TestContext): string {

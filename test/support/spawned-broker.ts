@@ -8,8 +8,6 @@ import { resolve } from 'node:path'
 
 const START_TIMEOUT_MS = 60_000
 const OUTPUT_KEPT_CHARS = 20_000
-/** Systems give higher ports to outgoing connections and to listeners on port 0, so those could be taken at any time. */
-const FREE_PORTS = { from: 20_000, to: 29_000 }
 
 /** The options of Node.js that run a process in the test mode for buffers. */
 export const GUARDING_BUFFERS = ['--require', resolve('dist/test/support/buffer-guard.cjs')]
@@ -85,35 +83,5 @@ export function answers(port: number): Promise<boolean> {
     socket.once('end', () => end(false))
     socket.once('connect', () => socket.write(Buffer.from('0000000a0012000000000001ffff', 'hex')))
     socket.once('data', data => end(data.length >= 10 && data.readInt16BE(8) === 0))
-  })
-}
-
-/**
- * Returns the first of `count` consecutive ports of the loopback interface on which nobody listens. They are reserved
- * until this process ends, so that no test in another process gets them while a server starts or restarts. The
- * reservation is a UDP socket with the same number, which is no obstacle to a TCP listener.
- */
-export async function freePort(count = 1): Promise<number> {
-  for (let attempt = 0; attempt < 1000; attempt++) {
-    const first = randomInt(FREE_PORTS.from, FREE_PORTS.to - count)
-    const ports = Array.from({ length: count }, (_, index) => first + index)
-    const reservations = ports.map(port => createSocket('udp4').bind(port, '127.0.0.1').unref())
-    const areReserved = await Promise.allSettled(reservations.map(socket => once(socket, 'listening')))
-    if (areReserved.every(({ status }) => status === 'fulfilled')) {
-      if ((await Promise.all(ports.map(canListen))).every(Boolean)) return first
-    }
-    for (const socket of reservations) socket.close()
-  }
-  throw new Error(`cannot reserve ${count} ports from ${FREE_PORTS.from} to ${FREE_PORTS.to}`)
-}
-
-function canListen(port: number): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const server = createServer()
-    server.once('error', ({ code, message }: NodeJS.ErrnoException) =>
-      // Windows answers EACCES for the ports that it has set aside.
-      code === 'EADDRINUSE' || code === 'EACCES' ? resolve(false) : reject(new Error(message)),
-    )
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
   })
 }

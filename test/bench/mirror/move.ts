@@ -1,7 +1,7 @@
 /** The pause lasts from the end of the source's producer until each partition of the target has acknowledged a record. */
 import assert from 'node:assert/strict'
 import { PartitionClient } from '../../compat/backup/partition-client.js'
-import { runOrThrow } from '../../compat/process.js'
+import { runOrThrow } from '../../harness/process.js'
 import { OTTLA_MAIN, OTTLA_NODE } from '../brokers.js'
 import { describeRounds, formatCells, publish } from '../page.js'
 import { runLoad } from '../works.js'

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import { goCommand } from '../../compat/cache.js'
-import { runOrThrow } from '../../compat/process.js'
+import { runOrThrow } from '../../harness/process.js'
 
 export const PARTITIONS = 100
 

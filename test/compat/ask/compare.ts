@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { run } from '../../harness/process.js'
 import { oracleScript } from '../broker.js'
-import { run } from '../process.js'
 import type { AllowedDifference } from './allowed.js'
 import type { Step } from './step.js'
 

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { runOrThrow } from '../../harness/process.js'
 import { compatDirectory, oracleScript } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { compileJava } from '../java.js'
-import { runOrThrow } from '../process.js'
 import { type Case, toJson } from './cases.js'
 
 export interface KafkaResponse {

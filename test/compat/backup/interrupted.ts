@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { readRecords } from '#protocol/records/reader.js'
-import { describeEnd } from '../process.js'
+import { describeEnd } from '../../harness/process.js'
 import type { Drill } from './drill.js'
 import { PartitionClient } from './partition-client.js'
 

@@ -3,11 +3,11 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePort } from '../../support/spawned-broker.js'
+import { logDirectory } from '../../harness/folders.js'
+import { freePort } from '../../harness/ports.js'
+import { runOrThrow } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
-import { logDirectory } from '../cache.js'
 import { flags } from '../kubernetes/rig/daemon.js'
-import { runOrThrow } from '../process.js'
 
 export const apiServerLog = join(logDirectory, 'chart-api-server.log')
 

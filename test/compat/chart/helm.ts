@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path'
 import { parseAllDocuments } from 'yaml'
-import { describeEnd, type Finished, run } from '../process.js'
+import { describeEnd, type Finished, run } from '../../harness/process.js'
 
 export const CHART = resolve('deploy/helm/ottla')
 export const NAMESPACE = 'shop'

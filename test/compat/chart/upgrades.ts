@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { RELEASE_COMMITS } from '../../releases/commits.js'
-import { runOrThrow } from '../process.js'
 import type { ApiServer } from './api-server.js'
 import { CHART, type Helm, type Manifest, NAMESPACE, only } from './helm.js'
 

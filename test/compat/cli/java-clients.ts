@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { run, runOrThrow } from '../../harness/process.js'
 import { commandsFor, numbered } from '../../src/cli/admin/run.js'
 import { eventually } from '../../support/wait.js'
 import { oracleScript } from '../broker.js'
-import { run, runOrThrow } from '../process.js'
-import { check, type SuiteContext } from '../suite.js'
 
 /** The commands exchange records with Kafka's own clients and codecs, and describe their groups. */
 export async function checkJavaClients(context: SuiteContext): Promise<void> {

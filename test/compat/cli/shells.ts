@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { runOrThrow } from '../../harness/process.js'
 import { page } from '../../src/cli/admin/manual.js'
 import { eventually } from '../../support/wait.js'
 import { succeeds, systemPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
-import { check, type SuiteContext } from '../suite.js'
 
 interface Place {
   readonly cwd: string

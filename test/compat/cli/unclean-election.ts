@@ -1,7 +1,7 @@
+import { check, type SuiteContext } from '../../harness/checks.js'
 import { checkUncleanElection } from '../../src/cli/admin/elections/unclean-case.js'
 import { commandsFor } from '../../src/cli/admin/run.js'
 import { NodeGroup } from '../node-group.js'
-import { check, type SuiteContext } from '../suite.js'
 
 /** The controller and the broker that must be elected are Kafka's. The other two are Ottla's, which start faster. */
 export async function checkElectionOnKafka(context: SuiteContext): Promise<void> {

@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePort } from '../../harness/ports.js'
+import { runOrThrow } from '../../harness/process.js'
 import { oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
-import { freeBlock } from './ports.js'
 import { killAndWait, NODES, OVERRIDES, type StartedCluster, untilNodeResponds } from './started.js'
 
 /** The script uses this id for every cluster. */
@@ -15,7 +15,7 @@ const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk'
 export async function startKafkaCluster(): Promise<StartedCluster> {
   await javaPackages()
   const folder = mkdtempSync(join(tmpdir(), 'ottla-cluster-kafka-'))
-  const port = await freeBlock(30)
+  const port = await freePort(30)
   const addresses = NODES.map(node => `localhost:${port + 10 * node}`)
   const settings = ['default.replication.factor=3', 'min.insync.replicas=2', ...OVERRIDES]
   const flags = settings.flatMap(setting => ['--set', setting])

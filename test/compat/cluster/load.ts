@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
-import { describeEnd, run } from '../process.js'
+import { describeEnd, run } from '../../harness/process.js'
 
 /** A client that keeps writing while nodes fail and restart. */
 export interface Load {

@@ -2,9 +2,9 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { createWriteStream, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { logDirectory } from '../../harness/folders.js'
+import { freePort } from '../../harness/ports.js'
 import { projectDirectory } from '../broker.js'
-import { logDirectory } from '../cache.js'
-import { freeBlock } from './ports.js'
 import { isAlive, killAndWait, NODES, OVERRIDES, pause, type StartedCluster, untilNodeResponds } from './started.js'
 
 const START_TIMEOUT_MS = 60_000
@@ -32,7 +32,7 @@ async function makeFiles(): Promise<Files> {
   const configs = NODES.map(node => join(projectDirectory, 'config', `broker-${node + 1}.properties`))
   const texts = configs.map(path => readFileSync(path, 'utf8'))
   let all = texts.join('\0').replaceAll('log.dirs=data', `log.dirs=${folder}`)
-  const first = await freeBlock(2 * NODES.length)
+  const first = await freePort(2 * NODES.length)
   for (const node of NODES) {
     const port = first + 2 * node
     all = all.replaceAll(`:9${node + 1}92`, `:${port}`).replaceAll(`:9${node + 1}93`, `:${port + 1}`)

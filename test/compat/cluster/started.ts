@@ -1,4 +1,4 @@
-import { responds } from '../wire.js'
+import { responds } from '../../harness/wire.js'
 
 /** Three nodes that can be killed and restarted one by one (0, 1, 2). */
 export interface StartedCluster {

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { freePort } from '../../harness/ports.js'
+import type { Program } from '../../harness/program.js'
 import { readCommitted, TransactionalProducer } from '../../support/transactional-producer.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
 import { checkSequences, kcatLoad } from '../cluster/load.js'
-import { freeBlock } from '../cluster/ports.js'
 import { kafkaClasspath, startJava } from '../java.js'
 import { kcat, MixedCluster } from '../mixed/mixed-cluster.js'
 import { installPrograms } from '../mixed/programs.js'
-import type { Program } from '../program.js'
-import { check, type SuiteContext } from '../suite.js'
 import { createTopics, withoutNode } from '../three-nodes.js'
 import { type Flow, GO_ON_MS, goOn, groupChecks, PARTITIONS, sequenceOf } from './flows.js'
 import { commitOffsets, committedOffsets } from './offsets.js'
@@ -79,7 +79,7 @@ async function startMaker(region: Region, { east, west }: Record<Region, MixedCl
     .exec(readFileSync(GUIDE, 'utf8'))![1]!
     .replace('east-1:9092', east.allAddresses)
     .replace('west-1:9092', west.allAddresses)
-    .replace(':8080', `:${await freeBlock(1)}`)
+    .replace(':8080', `:${await freePort()}`)
   // Scanning all classes for connectors takes half a minute.
   const quick = ['', 'east.', 'west.'].map(prefix => `${prefix}plugin.discovery=service_load\n`)
   const file = join(west.folder, `${region}.properties`)

@@ -1,8 +1,8 @@
 /** Compares a topic and its groups with the copy that MirrorMaker 2 makes. */
 import assert from 'node:assert/strict'
+import { check, type SuiteContext } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
 import { kcat } from '../mixed/mixed-cluster.js'
-import { check, type SuiteContext } from '../suite.js'
 import { commitOffsets, committedOffsets } from './offsets.js'
 
 export const PARTITIONS = 3

@@ -1,16 +1,16 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { freePort } from '../../harness/ports.js'
+import type { Program } from '../../harness/program.js'
+import { createTopic } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
 import { checkSequences, kcatLoad, type Load } from '../cluster/load.js'
-import { freeBlock } from '../cluster/ports.js'
 import { kafkaClasspath, startJava } from '../java.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
 import { installPrograms } from '../mixed/programs.js'
-import type { Program } from '../program.js'
-import { check, type SuiteContext } from '../suite.js'
 import { createTopics, withoutNode } from '../three-nodes.js'
-import { createTopic } from '../wire.js'
 import { type Flow, GO_ON_MS, goOn, groupChecks, PARTITIONS, sequenceOf } from './flows.js'
 
 /** Copies a topic from a Kafka broker to the three nodes, and another one back, with the offsets of their groups. */
@@ -79,7 +79,7 @@ async function startKafka(): Promise<MixedCluster> {
 }
 
 async function propertiesOf(kafka: string, ottla: string): Promise<string> {
-  const port = await freeBlock(1)
+  const port = await freePort()
   return `clusters=kafka,ottla
 kafka.bootstrap.servers=${kafka}
 ottla.bootstrap.servers=${ottla}

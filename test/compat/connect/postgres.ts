@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { freePort } from '../../harness/ports.js'
+import { runOrThrow } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { systemPackages } from '../cache.js'
-import { freeBlock } from '../cluster/ports.js'
-import { runOrThrow } from '../process.js'
-import { Program } from '../program.js'
 
 const VERSIONS = '/usr/lib/postgresql'
 
@@ -33,7 +33,7 @@ export class Postgres {
 
   /** `folder` must not exist. The server owns it. */
   static async start(folder: string): Promise<Postgres> {
-    const postgres = new Postgres(await freeBlock(1))
+    const postgres = new Postgres(await freePort())
     const data = join(folder, 'data')
     await runOrThrow('install', ['-d', '-m', '700', ...(isRoot() ? ['-o', 'postgres'] : []), folder])
     const [initdb = '', ...args] = postgres.#command('initdb', ['-D', data, '-U', 'postgres', '-A', 'trust', '-N'])

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { freePort } from '../../harness/ports.js'
+import type { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
-import { freeBlock } from '../cluster/ports.js'
 import { startJava } from '../java.js'
-import type { Program } from '../program.js'
 
 const START_TIMEOUT_MS = 120_000
 
@@ -33,7 +33,7 @@ export class ConnectWorker {
   }
 
   static async start(name: string, settings: WorkerSettings): Promise<ConnectWorker> {
-    const port = await freeBlock(1)
+    const port = await freePort()
     const file = join(settings.folder, `${name}.properties`)
     const lines = Object.entries(propertiesOf(settings, port)).map(([key, value]) => `${key}=${value}`)
     writeFileSync(file, `${lines.join('\n')}\n`)

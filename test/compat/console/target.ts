@@ -1,12 +1,12 @@
 import { join } from 'node:path'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { Client } from '#src/kafka-client/client.js'
-import { freePort } from '../../support/spawned-broker.js'
+import { freePort } from '../../harness/ports.js'
+import { runOrThrow } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory, startKafka, startOttla } from '../broker.js'
 import { AUTHORIZER } from '../node-group.js'
-import { runOrThrow } from '../process.js'
-import { Program } from '../program.js'
 
 export const OTTLA = join(projectDirectory, 'dist', 'bundle', 'main.cjs')
 /** ACLs can be stored, but do not restrict the checks. */

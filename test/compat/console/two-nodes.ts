@@ -1,7 +1,7 @@
 import { startCluster } from '#src/index.js'
-import { freePort } from '../../support/spawned-broker.js'
+import { freePort } from '../../harness/ports.js'
+import { Program } from '../../harness/program.js'
 import { NodeGroup } from '../node-group.js'
-import { Program } from '../program.js'
 import { MARKUP } from './tab.js'
 import { type Defer, OTTLA, untilServing } from './target.js'
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { freePort } from '../../support/spawned-broker.js'
+import { freePort } from '../../harness/ports.js'
 import { PATIENT } from './kafkajs.js'
 import { saved } from './pages.js'
 import type { Checks, StartedNode, StartedNodes } from './started-node.js'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { join, resolve } from 'node:path'
-import { freePort } from '../../support/spawned-broker.js'
+import { freePort } from '../../harness/ports.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
-import { Program } from '../program.js'
 
 export const OTTLA = resolve('dist/bundle/main.js')
 

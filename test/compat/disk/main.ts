@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { setAsideName } from '#storage/set-aside/entry.js'
-import { freePort, type SpawnedBroker, spawnBroker } from '../../support/spawned-broker.js'
+import { freePort } from '../../harness/ports.js'
+import { run, runOrThrow } from '../../harness/process.js'
+import { type SpawnedBroker, spawnBroker } from '../../support/spawned-broker.js'
 import { JAVA_OPTIONS, oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
-import { run, runOrThrow } from '../process.js'
 import { check, commit, connect, PARTITIONS, prepare, type Written, write } from './content.js'
 
 const OVERRIDES = { 'offsets.topic.num.partitions': '5', 'log.index.interval.bytes': '4096' }

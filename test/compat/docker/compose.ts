@@ -1,8 +1,8 @@
 import { join } from 'node:path'
+import { logDirectory } from '../../harness/folders.js'
+import { runOrThrow } from '../../harness/process.js'
 import { projectDirectory } from '../broker.js'
-import { logDirectory } from '../cache.js'
 import { pause, type StartedCluster, untilNodeResponds } from '../cluster/started.js'
-import { runOrThrow } from '../process.js'
 import type { Docker } from './daemon.js'
 
 const SERVICES = ['node-1', 'node-2', 'node-3']

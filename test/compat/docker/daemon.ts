@@ -2,8 +2,9 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { cacheDirectory, logDirectory, succeeds, systemPackages } from '../cache.js'
-import { type Finished, type RunOptions, run, runOrThrow } from '../process.js'
+import { cacheDirectory, logDirectory } from '../../harness/folders.js'
+import { type Finished, type RunOptions, run, runOrThrow } from '../../harness/process.js'
+import { succeeds, systemPackages } from '../cache.js'
 
 /** A running Docker daemon. */
 export interface Docker {

@@ -11,9 +11,9 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { projectDirectory } from '../broker.js'
 import { succeeds, systemPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
 import type { Docker } from './daemon.js'
 
 const CERTIFICATES = '/etc/ssl/certs/ca-certificates.crt'

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
 import type { DoctorReport } from '#src/tools/doctor/finding.js'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { freePort } from '../../harness/ports.js'
+import { runOrThrow } from '../../harness/process.js'
 import { diagnose, expectFindings, type Properties } from '../../src/cli/doctor/setups.js'
-import { freePort } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
 import { type Docker, startDocker } from '../docker/daemon.js'
-import { runOrThrow } from '../process.js'
-import { check, type SuiteContext } from '../suite.js'
 
 /** Of the image, the network and the broker's container. */
 const NAME = `ottla-doctor-${process.pid}`

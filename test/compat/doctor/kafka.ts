@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { freePort } from '../../harness/ports.js'
+import { runOrThrow } from '../../harness/process.js'
 import { createTopic, diagnose, expectFindings, login, type Properties, trusting } from '../../src/cli/doctor/setups.js'
-import { freePort } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
 import { oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
-import { check, type SuiteContext } from '../suite.js'
 
 const PROTOCOLS = {
   PLAINTEXT: 'PLAINTEXT',

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import type { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
 import { compileJava, kafkaClasspath, startJava } from '../java.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { Program } from '../program.js'
 import { createTopic, WAIT_MS } from './requests.js'
 
 /** `eager` and `cooperative` use the classic protocol, `consumer` and `regex` the consumer protocol. */

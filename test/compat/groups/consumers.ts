@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
+import { check } from '../../harness/checks.js'
 import { kafkaClasspath, startJava } from '../java.js'
 import { kcat } from '../mixed/mixed-cluster.js'
-import { check } from '../suite.js'
 import { rows, type Tools } from '../suites/tools/tools.js'
 import type { PartContext } from './part.js'
 import { createTopic, shareFromEarliest, WAIT_MS } from './requests.js'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { projectDirectory } from '../broker.js'
 import { newNode } from '../cache.js'
-import { runOrThrow } from '../process.js'
 
 /** The settings of an image, with the names of the OCI image specification. */
 export type ImageConfig = Record<string, unknown>

@@ -1,6 +1,6 @@
 /** Checks of the image's file system. They run in a container, or under chroot. */
 import assert from 'node:assert/strict'
-import { check, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext } from '../../harness/checks.js'
 
 /** Runs a script with `bash -e` in a fresh copy of the image, whose only network is loopback. Returns its output. */
 export type RunInImage = (user: string, script: string) => Promise<string>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
+import { check } from '../../harness/checks.js'
 import { PrintedResults } from '../printed-results.js'
-import { check } from '../suite.js'
 import * as changes from './changes.js'
 import { adminKcat, startClientPod } from './client-pod.js'
 import { smallestIsrs } from './disruption.js'

@@ -1,5 +1,5 @@
 /** A pod with kcat and curl, which uses the cluster through its Services like an application. */
-import { type Finished, run } from '../process.js'
+import { type Finished, run } from '../../harness/process.js'
 import { inNamespace, NAME, NAMESPACE, secret, WAIT_MS } from './release.js'
 import { CLIENT_IMAGE } from './rig/images.js'
 import { apply } from './rig/kubectl.js'

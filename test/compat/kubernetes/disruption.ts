@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { batchPositions, isControl } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { decodeFrame } from '#src/metadata/record-frame.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
-import { Program } from '../program.js'
 import { isUp, NAMESPACE, NODE_SELECTOR, nodePods, type Pod } from './release.js'
 
 /** Runs a change that begins with all pods up. Returns the largest set of these pods that was down at one time. */

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { cacheDirectory } from '../cache.js'
+import { cacheDirectory } from '../../harness/folders.js'
 import { buildImages, importImages, OTTLA_IMAGE } from './rig/images.js'
 import { runIsolated } from './rig/isolation.js'
 import { installPrograms } from './rig/programs.js'

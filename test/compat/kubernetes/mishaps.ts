@@ -1,8 +1,8 @@
 /** Wrong values and pods that are down. Some steps cause an outage, so they have an installation without a writer. */
 
 import assert from 'node:assert/strict'
+import { describeEnd, type Finished } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
-import { describeEnd, type Finished } from '../process.js'
 import { healthy, POLL_MS, succeeded, uninstall } from './changes.js'
 import { mostPodsDown } from './disruption.js'
 import { deploy, helm, inNamespace, isUp, NAME, nodePods, ottla, podName, secret, WAIT_MS } from './release.js'

@@ -1,7 +1,7 @@
 /** The release that the checks install, and what `helm` and `kubectl` tell about it. */
 import { join } from 'node:path'
+import { type Finished, run } from '../../harness/process.js'
 import { projectDirectory } from '../broker.js'
-import { type Finished, run } from '../process.js'
 import { OTTLA_IMAGE } from './rig/images.js'
 import { kubectl } from './rig/kubectl.js'
 

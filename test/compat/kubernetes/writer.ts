@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
-import { Program } from '../program.js'
 import { execArguments, settings } from './client-pod.js'
 import { WAIT_MS } from './release.js'
 import { kubectl } from './rig/kubectl.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync } from 'node:fs'
+import { runOrThrow } from '../../harness/process.js'
 import type { MixedNode } from '../mixed/node.js'
-import { runOrThrow } from '../process.js'
 import { balance } from './balance.js'
 import type { Site } from './site.js'
 import { replicasOn } from './spread.js'

@@ -2,10 +2,10 @@ import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildCommit } from '../../bench/against/build.js'
 import { commandOf } from '../../bench/brokers.js'
+import { run } from '../../harness/process.js'
 import { toGitCommit } from '../../releases/commits.js'
 import { projectDirectory } from '../broker.js'
 import { installed } from '../cache.js'
-import { run } from '../process.js'
 
 /** Builds a commit of this repository into the cache, and returns its command. */
 export async function installCommit(revision: string): Promise<string> {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { SuiteContext } from '../suite.js'
+import type { SuiteContext } from '../../harness/checks.js'
 import { makeTools } from '../suites/tools/tools.js'
 import { ToolServer } from '../tool-server.js'
 import { BULK_PARTITIONS, BULK_TOPIC, bulkRecords } from './load.js'

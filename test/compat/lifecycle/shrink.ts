@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
+import { describeEnd } from '../../harness/process.js'
 import type { MixedNode } from '../mixed/node.js'
-import { describeEnd } from '../process.js'
 import { balance } from './balance.js'
 import { partitionsOf } from './metadata-log.js'
 import { copiesSince, expectHalfway, RunningCommand } from './moves.js'

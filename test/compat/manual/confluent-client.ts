@@ -1,8 +1,8 @@
 import { symlinkSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { installed, succeeds, systemPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 import type { Project } from './project.js'
 

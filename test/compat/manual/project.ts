@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { tools } from '../../install/projects.js'
 import { npmPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 
 const NEST_VERSION = '11.1.6'

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import type { MirrorStatus, Promotion } from '#src/tools/mirror/types.js'
+import { check, type SuiteContext, step } from '../../harness/checks.js'
+import { describeEnd, type Finished, run } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../backup/partition-client.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
 import { builtOttla } from '../mixed/programs.js'
-import { describeEnd, type Finished, run } from '../process.js'
-import { Program } from '../program.js'
-import { check, type SuiteContext, step } from '../suite.js'
 import { ToolServer } from '../tool-server.js'
 
 const POLL_MS = 250

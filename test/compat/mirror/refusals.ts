@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { run } from '../../harness/process.js'
 import { eventually, waitFor } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
 import { compileJava, kafkaClasspath, startJava } from '../java.js'
 import { kcat } from '../mixed/mixed-cluster.js'
-import { run } from '../process.js'
 import { attempt, type ClusterPair, ottla } from './cluster-pair.js'
 
 const TOPIC = 'orders'

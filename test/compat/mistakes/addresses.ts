@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { freePort } from '../../support/spawned-broker.js'
+import { freePort } from '../../harness/ports.js'
 import { eventually } from '../../support/wait.js'
 import { PATIENCE_MS, type Scenario, Site, type SiteNode } from './site.js'
 

@@ -5,8 +5,8 @@ import { once } from 'node:events'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
+import { addressOf, codecOfFirstBatch, fetchBody, frameOf } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
-import { addressOf, codecOfFirstBatch, fetchBody, frameOf } from '../wire.js'
 import { PATIENCE_MS, type Scenario, type Site } from './site.js'
 
 /** Where the records begin in the response to `fetchBody` for the topic t. */

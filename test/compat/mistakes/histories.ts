@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
+import { responds } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
-import { responds } from '../wire.js'
 import { PATIENCE_MS, type Scenario, type Site, type SiteNode } from './site.js'
 
 async function startWithRecords(site: Site, flags: readonly string[] = []): Promise<string[]> {

@@ -4,10 +4,10 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePort } from '../../support/spawned-broker.js'
+import { freePort } from '../../harness/ports.js'
+import { describeEnd, type Finished, type RunOptions, run } from '../../harness/process.js'
+import { responds } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
-import { describeEnd, type Finished, type RunOptions, run } from '../process.js'
-import { responds } from '../wire.js'
 
 /** How long a test waits for something that must happen. Only a failing test waits this long. */
 export const PATIENCE_MS = 90_000

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
+import { check, type SuiteContext } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
 import { kafkajsLoad, kcatLoad, type Load } from '../cluster/load.js'
-import { check, type SuiteContext } from '../suite.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
 import { makeTools, rows, type Tools } from '../suites/tools/tools.js'
 import { adminChecks } from './admin-checks.js'

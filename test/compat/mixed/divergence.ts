@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
+import { check } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
-import { check } from '../suite.js'
 import type { Checks } from './checks.js'
 import { kcat, type MixedCluster, SETTLE_MS } from './mixed-cluster.js'
 import type { MixedNode } from './node.js'

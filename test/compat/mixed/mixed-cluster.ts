@@ -4,11 +4,11 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
+import { logDirectory } from '../../harness/folders.js'
+import { freePort } from '../../harness/ports.js'
+import { describeEnd, run } from '../../harness/process.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
-import { logDirectory } from '../cache.js'
-import { freeBlock } from '../cluster/ports.js'
-import { describeEnd, run } from '../process.js'
 import { type Kind, MixedNode, type MixedPlan, type Place } from './node.js'
 import type { Programs } from './programs.js'
 
@@ -44,7 +44,7 @@ export class MixedCluster {
     options: { port?: number; folder?: string },
   ): Promise<MixedCluster> {
     const folder = options.folder ?? mkdtempSync(join(tmpdir(), 'ottla-mixed-'))
-    const port = options.port ?? (await freeBlock(2 * IDS_MAX))
+    const port = options.port ?? (await freePort(2 * IDS_MAX))
     const clusterId = randomBytes(16).toString('base64url').replace(/^-/, 'A')
     const place: Place = { folder, port, clusterId, programs }
     const nodes = plan.nodes.map(node => new MixedNode(node, plan, place))

@@ -1,9 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { isAlive, pause } from '../cluster/started.js'
-import { runOrThrow } from '../process.js'
-import { responds } from '../wire.js'
+import { runOrThrow } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import type { Programs } from './programs.js'
 
 export type Kind = 'kafka' | 'ottla'
@@ -37,10 +35,7 @@ export interface MixedPlan {
   readonly directories?: number
   /** The metadata.version of the new directories. Default: the latest. */
   readonly releaseVersion?: string
-  /**
-   * The suite has busy clients, which must not starve the nodes. As in the chaos suite, each node then has the normal
-   * priority and its own session.
-   */
+  /** The suite has busy clients, which must not starve the nodes. So the nodes have the normal priority. */
   readonly isUnderLoad?: boolean
   /** Options of all nodes. They override those of every run. */
   readonly options: Readonly<Record<string, string>>
@@ -57,8 +52,6 @@ export interface Place {
 
 /** The number of partitions of __transaction_state, which are the coordinators of transactions. */
 export const TRANSACTION_PARTITIONS = 3
-const START_TIMEOUT_MS = 240_000
-const STOP_TIMEOUT_MS = 60_000
 
 /** Returns the options through which a node finds the voters. */
 function quorumOptions(node: NodePlan, plan: MixedPlan, place: Place): Record<string, string> {
@@ -133,7 +126,7 @@ export class MixedNode {
   #kind: Kind
   /** The command of Ottla that the node runs. */
   #ottla: string
-  #process: ChildProcess | null = null
+  #process: Program | null = null
 
   constructor(node: NodePlan, plan: MixedPlan, place: Place) {
     this.#kind = node.kind
@@ -176,7 +169,7 @@ export class MixedNode {
   }
 
   get isRunning(): boolean {
-    return this.#process !== null
+    return this.#process?.isRunning === true
   }
 
   /** The name in the output. */
@@ -203,25 +196,13 @@ export class MixedNode {
 
   /** Starts the node. Resolves when it responds. */
   async start(): Promise<void> {
-    if (this.#process !== null) throw new Error(`${this.name} runs already`)
+    if (this.isRunning) throw new Error(`${this.name} runs already`)
     const { kafkaServer } = this.#place.programs
     const ottlaArgs = [this.#ottla, 'start', this.properties, '--log-level', 'debug', '--log-format', 'text']
     const command = this.kind === 'kafka' ? kafkaServer(this.properties) : [process.execPath, ...ottlaArgs]
-    const log = openSync(this.logFile, 'a')
-    const detached = this.#plan.isUnderLoad === true
-    const child = spawn('nice', ['-n', detached ? '0' : '5', ...command], { stdio: ['ignore', log, log], detached })
-    closeSync(log)
-    this.#process = child
-    child.once('exit', () => {
-      if (this.#process === child) this.#process = null
-    })
-    const address = this.address === '' ? this.controllerAddress : this.address
-    const deadline = Date.now() + START_TIMEOUT_MS
-    while (!(await responds(address))) {
-      if (!this.isRunning) throw new Error(`${this.name} ended: see ${this.logFile}\n${this.lastLines()}`)
-      if (Date.now() > deadline) throw new Error(`${this.name} does not respond at ${address}: see ${this.logFile}`)
-      await pause(50)
-    }
+    const niceness = this.#plan.isUnderLoad === true ? 0 : 5
+    this.#process = new Program(this.name, command, { logFile: this.logFile, niceness })
+    await this.#process.untilServing(this.address || this.controllerAddress)
   }
 
   /** Starts the program of this kind with the same options and directories. */
@@ -232,22 +213,23 @@ export class MixedNode {
 
   /** Kills the node with SIGKILL. */
   async kill(): Promise<void> {
-    await this.#end('SIGKILL')
+    await this.#process?.stop('SIGKILL')
   }
 
   /** Freezes the process (SIGSTOP). */
   freeze(): void {
-    this.#process?.kill('SIGSTOP')
+    this.#process?.signal('SIGSTOP')
   }
 
   /** Continues a frozen process. */
   thaw(): void {
-    this.#process?.kill('SIGCONT')
+    this.#process?.signal('SIGCONT')
   }
 
   /** Stops the node. Throws unless it shuts down in a controlled way. */
   async stop(): Promise<void> {
-    const code = await this.#end('SIGTERM')
+    if (!this.isRunning) return
+    const code = await this.#process!.stop()
     // Java exits with status 143 after SIGTERM.
     const good = this.kind === 'kafka' ? [0, 143] : [0]
     if (!good.includes(code)) throw new Error(`${this.name} ended with ${code}: see ${this.logFile}`)
@@ -257,22 +239,6 @@ export class MixedNode {
   wipe(): void {
     if (this.isRunning) throw new Error(`${this.name} runs`)
     for (const directory of this.directories) rmSync(directory, { recursive: true, force: true })
-  }
-
-  lastLines(): string {
-    return readFileSync(this.logFile, 'utf8').trimEnd().split('\n').slice(-20).join('\n')
-  }
-
-  async #end(signal: NodeJS.Signals): Promise<number> {
-    const child = this.#process
-    if (child === null) return 0
-    const ended = new Promise<number>(resolve => child.once('exit', code => resolve(code ?? -1)))
-    child.kill(signal)
-    const late = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS)
-    const code = await ended
-    clearTimeout(late)
-    if (isAlive(child.pid!)) throw new Error(`${this.name} is there after its end`)
-    return code
   }
 }
 

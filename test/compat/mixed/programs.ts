@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { oracleScript, projectDirectory } from '../broker.js'
 import { installed, javaPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
 
 /** The commands that start Ottla and Apache Kafka. */
 export interface Programs {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { freePort } from '../../harness/ports.js'
+import { runOrThrow } from '../../harness/process.js'
 import { fieldsAt, startMockCollector } from '../../src/services/metrics/mock-collector.js'
-import { freePort } from '../../support/spawned-broker.js'
-import { runOrThrow } from '../process.js'
-import { check, type SuiteContext } from '../suite.js'
 import type { MonitoredNode } from './nodes.js'
 
 /** The examples of the manual in one language. */

@@ -4,11 +4,11 @@ import { once } from 'node:events'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { logDirectory } from '../../harness/folders.js'
+import { freePort } from '../../harness/ports.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { freePort } from '../../support/spawned-broker.js'
 import { storeOptions } from '../../support/tiered-topic.js'
 import { eventually } from '../../support/wait.js'
-import { logDirectory } from '../cache.js'
 
 export const LOG = join(logDirectory, 'monitoring.log')
 export const WAIT_MS = 60_000

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { runOrThrow } from '../process.js'
+import { runOrThrow } from '../../harness/process.js'
 import { RULES } from './prometheus.js'
 
 interface Story {

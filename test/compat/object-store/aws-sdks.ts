@@ -8,6 +8,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { runOrThrow } from '../../harness/process.js'
 import {
   AWS_ANSWERS_FILE,
   AWS_CASES,
@@ -16,7 +17,6 @@ import {
   withDefaults,
 } from '../../support/stores/aws-cases.js'
 import { npmPackages, pythonPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 
 interface PreparedCase {

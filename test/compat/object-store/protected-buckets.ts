@@ -6,9 +6,9 @@ import { type BucketLocation, parseStoreUrl } from '#src/config/tiering/store-ur
 import { startBroker } from '#src/index.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { childrenOf, parseXml, textAt } from '#src/object-store/s3/xml.js'
+import { run } from '../../harness/process.js'
 import { failsAs, keysIn } from '../../support/stores/store-contract.js'
 import { projectDirectory } from '../broker.js'
-import { run } from '../process.js'
 import { KMS_KEY, type S3Server } from './servers.js'
 
 type Environment = S3Server['env']

@@ -7,11 +7,11 @@ import { type BucketLocation, parseStoreUrl } from '#src/config/tiering/store-ur
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-import { freePort } from '../../support/spawned-broker.js'
+import { freePort } from '../../harness/ports.js'
+import { runOrThrow } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { condaPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
-import { Program } from '../program.js'
 
 export const S3_SERVERS = ['seaweedfs', 'minio', 'garage'] as const
 export type S3ServerName = (typeof S3_SERVERS)[number]

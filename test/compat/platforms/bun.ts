@@ -1,6 +1,6 @@
 import { join } from 'node:path'
+import { run, runOrThrow } from '../../harness/process.js'
 import { npmPackages } from '../cache.js'
-import { run, runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 import type { Runtime } from './runtime.js'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { copyFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { describeEnd, run, runOrThrow } from '../../harness/process.js'
 import { newNode, npmPackages } from '../cache.js'
-import { describeEnd, run, runOrThrow } from '../process.js'
 import { bunProgram } from './bun.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { npmPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 

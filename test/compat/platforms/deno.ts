@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { describeEnd, run, runOrThrow } from '../../harness/process.js'
 import { npmPackages } from '../cache.js'
-import { describeEnd, run, runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 

@@ -1,4 +1,4 @@
-import { run } from '../process.js'
+import { run } from '../../harness/process.js'
 import type { Runtime } from './runtime.js'
 
 /** The Node.js that runs the suite. It shows that the scenarios themselves are right. */

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { compatDirectory, projectDirectory } from '../broker.js'
-import { runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 
 /** The files that are copied into each project. */

@@ -1,4 +1,4 @@
-import type { Finished } from '../process.js'
+import type { Finished } from '../../harness/process.js'
 
 /** A JavaScript runtime on which the scenarios run. */
 export interface Runtime {

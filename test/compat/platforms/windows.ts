@@ -1,8 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { type Finished, run, runOrThrow } from '../../harness/process.js'
 import { installed, succeeds, systemPackages } from '../cache.js'
-import { type Finished, run, runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 import type { Runtime, ScriptOptions } from './runtime.js'
 

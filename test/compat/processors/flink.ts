@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { SuiteContext } from '../../harness/checks.js'
 import { compileJava, mavenPackages, startJava } from '../java.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
 import { loggerJar } from '../mixed/programs.js'
-import type { SuiteContext } from '../suite.js'
 import { versions } from '../versions.js'
 import { copyLetters, sourceFolder } from './letters.js'
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import type { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
 import { CommittedReader } from '../committed-reader.js'
 import { compileJava, kafkaClasspath, startJava } from '../java.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { Program } from '../program.js'
-import { check, type SuiteContext } from '../suite.js'
 import { createTopics, withoutNode } from '../three-nodes.js'
 
 const PARTITIONS = 3

@@ -3,10 +3,10 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { type CheckResult, check, type SuiteContext } from '../../harness/checks.js'
+import { describeEnd, run } from '../../harness/process.js'
 import { answers } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
-import { describeEnd, run } from '../process.js'
-import { type CheckResult, check, type SuiteContext } from '../suite.js'
 import { kcatSuite } from '../suites/kcat.js'
 
 /*

@@ -8,9 +8,10 @@ import { join } from 'node:path'
 import { RecordCodec } from '#src/serde/record-codec.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
+import { check, type SuiteContext } from '../../harness/checks.js'
 import { registryJson } from '../../support/registry/registry-request.js'
 import { compatDirectory } from '../broker.js'
-import { type ClientProgram, check, runClientProgram, type SuiteContext } from '../suite.js'
+import { type ClientProgram, runClientProgram } from '../suite.js'
 
 const TOPIC = 'values'
 const logical = (type: string, logicalType: string, more = {}) => ({ type, logicalType, ...more })

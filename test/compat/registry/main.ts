@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util'
 import { startCluster } from '#src/index.js'
+import type { SuiteContext } from '../../harness/checks.js'
 import { PrintedResults } from '../printed-results.js'
-import type { SuiteContext } from '../suite.js'
 import { checkAnswers, printSideBySide } from './answers.js'
 import { checkAvroValues } from './avro-values.js'
 import { checkConverters } from './converters.js'

@@ -14,8 +14,9 @@ import { protobufFormat } from '#src/serde/formats/protobuf/format.js'
 import { RecordCodec, toInput } from '#src/serde/record-codec.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
+import { check, type SuiteContext } from '../../harness/checks.js'
 import { compatDirectory } from '../broker.js'
-import { type ClientProgram, check, runClientProgram, type SuiteContext } from '../suite.js'
+import { type ClientProgram, runClientProgram } from '../suite.js'
 
 const IMPORTS = 'protobuf/timestamp protobuf/duration protobuf/wrappers protobuf/any type/date type/money'.split(' ')
 const CUSTOMER = 'syntax = "proto3"; package shop; message Customer { string full_name = 1; }'

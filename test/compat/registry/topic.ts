@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type EmbeddedBroker, type RecordToProduce, type StartBrokerOptions, startBroker } from '#src/index.js'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { freePort } from '../../harness/ports.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
-import { freeBlock } from '../cluster/ports.js'
-import { Program } from '../program.js'
-import { check, type SuiteContext } from '../suite.js'
 import { demand, runScript } from './exchange.js'
 import { readRecorded, writeRecorded } from './recorded.js'
 import { BASIC, type Chapters, STORED } from './script/chapters.js'
@@ -38,7 +38,7 @@ async function withDirectory(body: (dataDirectory: string) => Promise<void>): Pr
 
 /** Runs a shell command that starts another registry on the broker. */
 async function withOther<T>(command: string, broker: EmbeddedBroker, body: (url: string) => Promise<T>): Promise<T> {
-  const port = await freeBlock(1)
+  const port = await freePort()
   const url = `http://127.0.0.1:${port}`
   const program = new Program('other-registry', [
     'env',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { startBroker } from '#src/index.js'
-import { check } from '../suite.js'
+import { check } from '../../harness/checks.js'
 import { assertComplete, createTopics, tripOf } from './clients.js'
 import type { SecurityContext } from './context.js'
 import type { Login } from './login.js'

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { check } from '../../harness/checks.js'
+import { freePort } from '../../harness/ports.js'
+import { runOrThrow } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
-import { freeBlock } from '../cluster/ports.js'
-import { runOrThrow } from '../process.js'
-import { Program } from '../program.js'
-import { check } from '../suite.js'
 import { kcatSuite } from '../suites/kcat.js'
 import type { SecurityContext } from './context.js'
 
@@ -15,7 +15,7 @@ import type { SecurityContext } from './context.js'
 export function guideChecks(context: SecurityContext): Promise<void> {
   return check(context, 'the files and commands of docs/operate/security.md work', async () => {
     await kcatSuite.install()
-    const port = await freeBlock(2)
+    const port = await freePort(2)
     const blocks = (language: string, page = 'security.md') =>
       readFileSync(join(projectDirectory, 'docs/operate', page), 'utf8')
         .replace(/:909([23])/g, (_, last) => `:${port + Number(last) - 2}`)

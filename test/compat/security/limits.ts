@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
+import { check } from '../../harness/checks.js'
 import type { NodeGroup } from '../node-group.js'
-import { check } from '../suite.js'
 import { assertComplete, createTopics, tripOf } from './clients.js'
 import type { SecurityContext } from './context.js'
 import { loginOf } from './login.js'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
-import { Program } from '../program.js'
 import { confluentPython } from '../suites/confluent.js'
 import type { Login } from './login.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
+import { check } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
 import type { NodeGroup } from '../node-group.js'
-import { check } from '../suite.js'
 import type { SecurityContext } from './context.js'
 import type { JavaTools } from './java-tools.js'
 import { loginOf } from './login.js'

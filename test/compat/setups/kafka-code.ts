@@ -1,8 +1,8 @@
 import { basename, join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { compatDirectory, oracleScript } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { compileJava } from '../java.js'
-import { runOrThrow } from '../process.js'
 
 const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto']
 const RUN_MS_MAX = 900_000

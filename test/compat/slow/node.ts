@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { logDirectory } from '../../harness/folders.js'
+import { runOrThrow } from '../../harness/process.js'
+import { responds } from '../../harness/wire.js'
 import type { SlowDisk } from '../../support/slow/disk.js'
-import { logDirectory } from '../cache.js'
 import { pause } from '../cluster/started.js'
-import { runOrThrow } from '../process.js'
-import { responds } from '../wire.js'
 
 const CLUSTER_ID = 'b3R0bGEtc2xvdy1kaXNrcw'
 const START_MS_MAX = 180_000

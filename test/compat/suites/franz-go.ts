@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { compatDirectory } from '../broker.js'
 import { goCommand, installed } from '../cache.js'
-import { runOrThrow } from '../process.js'
 import { runClientProgram, type Suite } from '../suite.js'
 
 const source = join(compatDirectory, 'clients', 'franz-go')

@@ -1,6 +1,6 @@
+import { runOrThrow } from '../../harness/process.js'
 import { oracleScript } from '../broker.js'
 import { javaPackages } from '../cache.js'
-import { runOrThrow } from '../process.js'
 import type { Suite } from '../suite.js'
 import { clusterChecks } from './tools/cluster.js'
 import { groupChecks } from './tools/groups.js'

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { describeEnd, type Finished, run } from '../../harness/process.js'
+import { codecOfFirstBatch, createTopic } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
 import { succeeds, systemPackages } from '../cache.js'
-import { describeEnd, type Finished, run } from '../process.js'
-import { check, type Suite, type SuiteContext } from '../suite.js'
-import { codecOfFirstBatch, createTopic } from '../wire.js'
+import type { Suite } from '../suite.js'
 
 /** Checks of kcat from Debian, which uses an older librdkafka. It chooses features according to ApiVersions. */
 export const kcatSuite: Suite = {

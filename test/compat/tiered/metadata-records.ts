@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { describeEnd } from '../../harness/process.js'
 import type { MixedNode } from '../mixed/node.js'
-import { describeEnd } from '../process.js'
 import type { ToolServer } from '../tool-server.js'
 import { METADATA_TOPIC } from './script/options.js'
 

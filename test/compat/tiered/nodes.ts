@@ -1,9 +1,9 @@
 import { join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { installed } from '../cache.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
 import type { Kind } from '../mixed/node.js'
 import type { Programs } from '../mixed/programs.js'
-import { runOrThrow } from '../process.js'
 
 const FIXTURES = 'org.apache.kafka:kafka-storage:4.4.0:jar:test-fixtures'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
+import { check } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../mixed/mixed-cluster.js'
-import { check } from '../suite.js'
 import { TOPIC, type ToolCluster } from './checks.js'
 
 const LOSSY = 'lossy'

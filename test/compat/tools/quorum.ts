@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { check } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../mixed/mixed-cluster.js'
 import type { MixedNode } from '../mixed/node.js'
-import { check } from '../suite.js'
 import { rows } from '../suites/tools/tools.js'
 import type { ToolCluster } from './checks.js'
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { check } from '../../harness/checks.js'
+import { describeEnd } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
-import { describeEnd } from '../process.js'
-import { check } from '../suite.js'
 import { TOPIC, type ToolCluster } from './checks.js'
 
 /** Checks metadata-shell with the latest snapshot of a node. */

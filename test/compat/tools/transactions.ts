@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { check } from '../../harness/checks.js'
+import { describeEnd } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../mixed/mixed-cluster.js'
-import { describeEnd } from '../process.js'
-import { check } from '../suite.js'
 import { rowsOf } from '../suites/tools/tools.js'
 import type { ToolCluster } from './checks.js'
 

@@ -1,10 +1,10 @@
 import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { describeEnd, run, runOrThrow } from '../../harness/process.js'
 import { compatDirectory } from '../broker.js'
 import { goCommand, installed } from '../cache.js'
 import { saslOptions, scramUser } from '../jaas.js'
 import type { Access } from '../node-group.js'
-import { describeEnd, run, runOrThrow } from '../process.js'
 import { readRecord, reasonLeftOut } from './record.js'
 import type { CaseResult, InstalledSuite, UpstreamContext, UpstreamSuite } from './suite.js'
 

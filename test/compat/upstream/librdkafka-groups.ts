@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { installed } from '../cache.js'
-import { runOrThrow } from '../process.js'
 import { build, installBuildTools, parts } from './librdkafka.js'
 import { readTable, runUnits } from './librdkafka-run.js'
 import type { InstalledSuite, UpstreamSuite } from './suite.js'

@@ -1,8 +1,8 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { type Finished, run } from '../../harness/process.js'
 import { oracleScript } from '../broker.js'
-import { type Finished, run } from '../process.js'
 import type { Outcome } from './record.js'
 import type { UpstreamContext } from './suite.js'
 

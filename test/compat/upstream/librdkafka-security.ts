@@ -1,7 +1,7 @@
 import { join } from 'node:path'
+import { runOrThrow } from '../../harness/process.js'
 import { saslOptions, scramUser } from '../jaas.js'
 import { AUTHORIZER, type NodeGroup } from '../node-group.js'
-import { runOrThrow } from '../process.js'
 import type { ClientSetup } from './librdkafka-run.js'
 import type { BrokerWanted } from './suite.js'
 

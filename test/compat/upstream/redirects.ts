@@ -1,4 +1,4 @@
-import { addressOf } from '../wire.js'
+import { addressOf } from '../../harness/wire.js'
 
 /** Maps the fixed ports of a client's tests to the ports of these brokers, for ports.cjs. */
 export function redirects(fixed: readonly number[], bootstrap: string): Record<number, number> {

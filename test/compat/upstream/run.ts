@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { logDirectory } from '../cache.js'
+import { logDirectory } from '../../harness/folders.js'
 import type { SuiteBrokers } from './nodes.js'
 import {
   type BrokerKind,

@@ -1,6 +1,6 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
 
-import { takeEvery } from '../../compat/selection.js'
+import { takeEvery } from '../../harness/selection.js'
 import { type Edit, findMutants, type MutableBuild } from '../mutants/mutable-build.js'
 import type { SearchFlags } from '../search.js'
 import type { Episode } from './operator.js'

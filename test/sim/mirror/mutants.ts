@@ -1,5 +1,5 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
-import { takeEvery } from '../../compat/selection.js'
+import { takeEvery } from '../../harness/selection.js'
 import { type Edit, findMutants } from '../mutants/mutable-build.js'
 import type { SearchFlags } from '../search.js'
 import type { Episode } from './plan.js'

@@ -4,7 +4,7 @@
  * replaces a piece of text in a compiled file.
  */
 
-import { requireMatches, takeEvery } from '../../compat/selection.js'
+import { requireMatches, takeEvery } from '../../harness/selection.js'
 import type { IoChoice } from '../io-plan.js'
 import { OPERATOR_MUTANTS } from '../operator/mutants.js'
 import type { SearchFlags } from '../search.js'

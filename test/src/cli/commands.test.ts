@@ -17,7 +17,8 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-import { answers, freePort } from '../../support/spawned-broker.js'
+import { freePort } from '../../harness/ports.js'
+import { answers } from '../../support/spawned-broker.js'
 
 const main = resolve('dist/src/main.js')
 /** It is removed after all tests, when no node writes into it any more. */

@@ -11,8 +11,9 @@ import { storeOptionsOf } from '#src/config/tiering/tiering-settings.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { startCluster } from '#src/testing/start-cluster.js'
+import { freePort } from '../../harness/ports.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { freePort, spawnBroker } from '../../support/spawned-broker.js'
+import { spawnBroker } from '../../support/spawned-broker.js'
 import { waitFor } from '../../support/wait.js'
 
 const EARLIEST_LOCAL = -4

@@ -2,8 +2,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePort } from '../../../harness/ports.js'
 import { securedOptions } from '../../../support/secured-options.js'
-import { freePort, spawnBroker } from '../../../support/spawned-broker.js'
+import { spawnBroker } from '../../../support/spawned-broker.js'
 import { type StartedBroker, startKafka } from '../../broker.js'
 
 export function startSecuredKafka(): Promise<StartedBroker> {

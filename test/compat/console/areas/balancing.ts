@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { runOrThrow } from '../../process.js'
+import { runOrThrow } from '../../../harness/process.js'
 import type { ConsoleSuite } from '../suite.js'
 import type { Tab } from '../tab.js'
 import { OTTLA } from '../target.js'

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { freePort } from '../../../harness/ports.js'
 import { eventually } from '../../../support/wait.js'
-import { freeBlock } from '../../cluster/ports.js'
 import { registryClient } from '../registry-client.js'
 import type { ConsoleSuite } from '../suite.js'
 import type { Tab } from '../tab.js'
@@ -60,7 +60,7 @@ async function registerAndProduce(tab: Tab, name: string): Promise<void> {
 async function startNodes(defer: Defer) {
   const { path, remove } = makeTemporaryDirectory()
   defer(remove)
-  const port = await freeBlock(PORTS)
+  const port = await freePort(PORTS)
   const args = `cluster --nodes 3 --host 127.0.0.1 --port ${port} --registry 0 --console 0`.split(' ')
   const child = spawn(process.execPath, [OTTLA, ...args, '--data', path], { stdio: ['ignore', 'pipe', 'inherit'] })
   const ended = once(child, 'exit')

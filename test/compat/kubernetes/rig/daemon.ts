@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { join } from 'node:path'
-import { logDirectory } from '../../cache.js'
+import { logDirectory } from '../../../harness/folders.js'
 
 /** The folder for the logs of the programs of Kubernetes. */
 export const daemonLogs = join(logDirectory, 'kubernetes')

@@ -1,8 +1,8 @@
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { runOrThrow } from '../../../harness/process.js'
 import { projectDirectory } from '../../broker.js'
 import { assembleImage, type ImageConfig } from '../../image/assemble.js'
-import { runOrThrow } from '../../process.js'
 import { filesOf, workers } from './layout.js'
 import { CURL, INIT, KCAT } from './programs.js'
 

@@ -1,4 +1,4 @@
-import { type RunOptions, runOrThrow } from '../../process.js'
+import { type RunOptions, runOrThrow } from '../../../harness/process.js'
 
 /** Runs `kubectl` inside the rig and returns its standard output. Throws if it fails. */
 export async function kubectl(args: readonly string[], options: RunOptions = {}): Promise<string> {

@@ -1,4 +1,4 @@
-import { runOrThrow } from '../../process.js'
+import { runOrThrow } from '../../../harness/process.js'
 import { CONTROL_ADDRESS, POD_RANGE, type Worker, workers } from './layout.js'
 
 /** Creates a network namespace for each worker, and the bridge between them that layout.ts shows. */

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { runOrThrow } from '../../../harness/process.js'
 import { eventually } from '../../../support/wait.js'
-import { runOrThrow } from '../../process.js'
 import { type Cgroup, enterCommands, mountCommands } from './cgroups.js'
 import { daemonLogs, flags, startDaemon } from './daemon.js'
 import { PAUSE_IMAGE } from './images.js'

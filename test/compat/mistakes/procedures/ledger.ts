@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { Finished } from '../../process.js'
+import type { Finished } from '../../../harness/process.js'
 
 /** Runs an `ottla` command for the applications of a cluster. */
 export type RunClient = (line: string, input?: string) => Promise<Pick<Finished, 'code' | 'stdout' | 'stderr'>>

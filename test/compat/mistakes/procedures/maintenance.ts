@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePort } from '../../../support/spawned-broker.js'
+import { freePort } from '../../../harness/ports.js'
 import { installCommit } from '../../lifecycle/earlier-version.js'
 import type { Site } from '../site.js'
 import { LATEST_RELEASE } from '../upgrades.js'

@@ -1,6 +1,7 @@
 /** The procedures that replace Apache Kafka. */
+
+import { run, runOrThrow } from '../../../harness/process.js'
 import { installPrograms } from '../../mixed/programs.js'
-import { run, runOrThrow } from '../../process.js'
 import { backupFolder, restore, restoreAgain } from './disasters.js'
 import { type Operator, Refusal } from './operator.js'
 import { type Procedure, procedure } from './procedure.js'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { existsSync, renameSync } from 'node:fs'
+import { describeEnd, type Finished } from '../../../harness/process.js'
+import { responds } from '../../../harness/wire.js'
 import { commandsFor } from '../../../src/cli/admin/run.js'
 import { eventually } from '../../../support/wait.js'
-import { describeEnd, type Finished } from '../../process.js'
-import { responds } from '../../wire.js'
 import { PATIENCE_MS, type Site } from '../site.js'
 import { type IsStated, Ledger, type RunClient } from './ledger.js'
 

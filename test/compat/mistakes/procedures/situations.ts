@@ -1,5 +1,5 @@
 /** What several procedures on machines begin or end with. */
-import { freePort } from '../../../support/spawned-broker.js'
+import { freePort } from '../../../harness/ports.js'
 import { type Properties, type Site, SiteNode } from '../site.js'
 import type { Operator } from './operator.js'
 

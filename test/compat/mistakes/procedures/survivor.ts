@@ -1,7 +1,7 @@
 /** What the last node of three serves after a lost quorum, before any other node is replaced. */
 
 import assert from 'node:assert/strict'
-import { freePort } from '../../../support/spawned-broker.js'
+import { freePort } from '../../../harness/ports.js'
 import { eventually } from '../../../support/wait.js'
 import { PATIENCE_MS, type Scenario } from '../site.js'
 

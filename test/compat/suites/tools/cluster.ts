@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { check, type SuiteContext } from '../../suite.js'
+import { check, type SuiteContext } from '../../../harness/checks.js'
 import { rows, type Tools } from './tools.js'
 
 /** Checks of the tools for the cluster, offsets and log directories. */

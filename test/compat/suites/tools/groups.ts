@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { check, type SuiteContext } from '../../../harness/checks.js'
 import { eventually } from '../../../support/wait.js'
-import { check, type SuiteContext } from '../../suite.js'
 import { rowsOf, type Tools } from './tools.js'
 
 /** Checks of the tools for groups. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { check, type SuiteContext } from '../../suite.js'
-import { codecOfFirstBatch } from '../../wire.js'
+import { check, type SuiteContext } from '../../../harness/checks.js'
+import { codecOfFirstBatch } from '../../../harness/wire.js'
 import type { Tools } from './tools.js'
 
 /** Checks of the tools that write and read records. */

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { SuiteContext } from '../../../harness/checks.js'
+import { logDirectory } from '../../../harness/folders.js'
+import { describeEnd, type Finished, type RunOptions, run } from '../../../harness/process.js'
 import { oracleScript } from '../../broker.js'
-import { logDirectory } from '../../cache.js'
-import { describeEnd, type Finished, type RunOptions, run } from '../../process.js'
-import type { SuiteContext } from '../../suite.js'
 
 /** Runs Kafka's command line tools, named like their scripts, against the tested broker. */
 export interface Tools {

@@ -5,9 +5,9 @@ import { buildBatch } from '#protocol/records/build.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { check, type SuiteContext } from '../../../harness/checks.js'
+import { addressOf } from '../../../harness/wire.js'
 import { eventually } from '../../../support/wait.js'
-import { check, type SuiteContext } from '../../suite.js'
-import { addressOf } from '../../wire.js'
 import { rows, rowsOf, type Tools } from './tools.js'
 
 /** Checks of the tools for transactions. */

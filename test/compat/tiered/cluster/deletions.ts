@@ -1,4 +1,4 @@
-import { check, type SuiteContext } from '../../suite.js'
+import { check, type SuiteContext } from '../../../harness/checks.js'
 import type { Site } from './site.js'
 import { LOCAL_RETENTION_BYTES, TieredTopic } from './tiered-topic.js'
 import { RECORD_BYTES, Writer } from './writer.js'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { Program } from '../../../harness/program.js'
 import { eventually } from '../../../support/wait.js'
 import { compatDirectory } from '../../broker.js'
 import { compileJava, kafkaClasspath, startJava } from '../../java.js'
-import { Program } from '../../program.js'
 import { confluentPython } from '../../suites/confluent.js'
 import { kafkajsPackages } from '../../suites/kafkajs.js'
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { Program } from '../../program.js'
+import { Program } from '../../../harness/program.js'
 
 export const RECORD_BYTES = 1000
 const INTERVAL_MS = 50

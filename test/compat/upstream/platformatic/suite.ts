@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
+import { describeEnd, run } from '../../../harness/process.js'
 import { compatDirectory } from '../../broker.js'
 import { newNode } from '../../cache.js'
 import { saslOptions } from '../../jaas.js'
 import { AUTHORIZER } from '../../node-group.js'
-import { describeEnd, run } from '../../process.js'
 import { redirects } from '../redirects.js'
 import type { CaseResult, InstalledSuite, UpstreamContext, UpstreamSuite } from '../suite.js'
 

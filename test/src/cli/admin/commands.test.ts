@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { freePort } from '../../../support/spawned-broker.js'
+import { freePort } from '../../../harness/ports.js'
 import { examples, prepareExamples, stable } from './manual.js'
 import { commandsFor, numbered } from './run.js'
 

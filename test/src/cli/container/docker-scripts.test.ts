@@ -9,8 +9,8 @@ import { createInterface } from 'node:readline'
 import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
 import { runTool } from '#src/cli/container/kafka-tools/run-tool.js'
+import { freePort } from '../../../harness/ports.js'
 import { composeCommands, UNUSUAL_VARIABLES } from '../../../support/compose-commands.js'
-import { freePort } from '../../../support/spawned-broker.js'
 
 const withBash = { skip: !existsSync('/bin/bash') }
 /** The image is made of the programs and libraries of a Linux system. */

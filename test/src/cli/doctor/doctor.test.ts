@@ -10,7 +10,7 @@ import { parseAddress } from '#src/kafka-client/address.js'
 import { addressText } from '#src/runtime/host-addresses.js'
 import { type DoctorReport, FINDING_IDS } from '#src/tools/doctor/finding.js'
 import { parseReply } from '#src/tools/doctor/probe.js'
-import { run } from '../../../compat/process.js'
+import { run } from '../../../harness/process.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { broker, refusing } from './setups.js'
 

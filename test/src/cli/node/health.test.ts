@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
-import { freePort } from '../../../support/spawned-broker.js'
+import { freePort } from '../../../harness/ports.js'
 
 type Variables = Readonly<Record<string, string | undefined>>
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runOrThrow } from '../../../compat/process.js'
+import { runOrThrow } from '../../../harness/process.js'
 
 test('a client that raises the log level does not silence the audit log', async () => {
   const script = `

@@ -12,7 +12,7 @@ import { clusterIdOfVoters } from '#src/cli/node/first-format.js'
 import type { NodeConfig } from '#src/config/broker-config.js'
 import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { freePort } from '../../../support/spawned-broker.js'
+import { freePort } from '../../../harness/ports.js'
 import { until } from '../../../support/wait.js'
 
 const OWN_ID = 'eS0PFeKVQqyUm5wZqnI2Ug'

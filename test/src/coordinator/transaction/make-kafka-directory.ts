@@ -29,12 +29,12 @@ import { Produce } from '#protocol/messages/produce.js'
 import { TxnOffsetCommit } from '#protocol/messages/txn-offset-commit.js'
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { freeBlock } from '../../../compat/cluster/ports.js'
+import { freePort } from '../../../harness/ports.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { until } from '../../../support/wait.js'
 
 const oracle = resolve('test/compat/oracle/kafka')
-const port = await freeBlock(3)
+const port = await freePort(3)
 const MS_MAX = 120_000
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk'
 const address = `localhost:${port}`

@@ -1,0 +1,121 @@
+/** The one way to run checks and to report them. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Finished, RunOptions } from './process.js'
+
+/** The result of a check. `error` is missing if it passed. */
+export interface CheckResult {
+  readonly check: string
+  readonly tookMs: number
+  readonly error?: string
+  /** What the check has measured. It is printed, but is no part of the name. */
+  readonly remark?: string
+}
+
+type CleanUp = () => unknown
+
+/** What a suite or one of its parts gets. */
+export interface SuiteContext {
+  /** The addresses of the brokers. Empty until the suite has started some. */
+  readonly bootstrap: string
+  /** The prefix for all topics, groups and clients of this run. */
+  readonly prefix: string
+  /** Runs only checks whose name contains this text. Empty: all. */
+  readonly match: string
+  readonly report: (result: CheckResult) => void
+  /** Calls `cleanUp` when the part or the suite ends, fails or is interrupted. Later ones are called first. */
+  readonly defer: (cleanUp: CleanUp) => void
+  /** Runs one of Kafka's tools by its name. Default: in a new Java process. */
+  readonly runTool?: (tool: string, args: readonly string[], options: RunOptions) => Promise<Finished>
+}
+
+/** Ends a part after a failed step, which has been reported already. */
+class StepFailed extends Error {}
+
+/** The clean-ups of all scopes that are open, oldest scope first. */
+const openScopes = new Set<CleanUp[]>()
+
+/** Runs a check and reports the result. If `body` resolves with a text, that is the remark. */
+export async function check(context: SuiteContext, name: string, body: () => unknown): Promise<void> {
+  if (name.includes(context.match)) await attempt(context, name, body)
+}
+
+/** Runs a check that the later ones need, whatever `match` says. If it fails, the rest of the part is left out. */
+export async function step(context: SuiteContext, name: string, body: () => unknown): Promise<void> {
+  if (!(await attempt(context, name, body))) throw new StepFailed(`the next checks depend on: ${name}`)
+}
+
+async function attempt(context: SuiteContext, name: string, body: () => unknown): Promise<boolean> {
+  const startedAt = Date.now()
+  try {
+    const remark = await body()
+    context.report({ check: name, tookMs: Date.now() - startedAt, ...(typeof remark === 'string' ? { remark } : {}) })
+    return true
+  } catch (error) {
+    context.report({ check: name, tookMs: Date.now() - startedAt, error: describeError(error) })
+    return false
+  }
+}
+
+/**
+ * Runs `body` with clean-ups of its own. An error that it throws is reported as a failed check, so the next part still
+ * runs. The names of its checks begin with `name`, unless that is empty.
+ */
+export async function part<Context extends SuiteContext>(
+  parent: Context,
+  name: string,
+  body: (context: Context) => Promise<unknown>,
+): Promise<void> {
+  const cleanUps: CleanUp[] = []
+  const report = (result: CheckResult) =>
+    parent.report(name === '' ? result : { ...result, check: `${name}: ${result.check}` })
+  const fail = (check: string, error: unknown) => report({ check, tookMs: 0, error: describeError(error) })
+  openScopes.add(cleanUps)
+  try {
+    await body({ ...parent, report, defer: cleanUp => cleanUps.push(cleanUp) })
+  } catch (error) {
+    if (!(error instanceof StepFailed)) fail('the checks run to the end', error)
+  }
+  await runCleanUps(cleanUps, error => fail('the checks clean up', error))
+  openScopes.delete(cleanUps)
+}
+
+/** Runs the clean-ups of all open parts. Called when this process is interrupted. */
+export async function cleanUpAllParts(): Promise<void> {
+  for (const cleanUps of [...openScopes].reverse()) await runCleanUps(cleanUps, console.error)
+}
+
+async function runCleanUps(cleanUps: CleanUp[], onError: (error: unknown) => void): Promise<void> {
+  for (let cleanUp = cleanUps.pop(); cleanUp !== undefined; cleanUp = cleanUps.pop()) {
+    try {
+      await cleanUp()
+    } catch (error) {
+      onError(error)
+    }
+  }
+}
+
+/** Calls `work` for each item in order, with at most `jobs` calls at a time. */
+export async function inParallel<Item>(
+  items: Iterable<Item>,
+  jobs: number,
+  work: (item: Item) => Promise<unknown>,
+): Promise<void> {
+  const waiting = [...items].values()
+  const worker = async () => {
+    for (const item of waiting) await work(item)
+  }
+  await Promise.all(Array.from({ length: Math.max(1, jobs) }, worker))
+}
+
+/** Creates a folder that is removed with the part. */
+export function temporaryFolder(context: SuiteContext, name: string): string {
+  const folder = mkdtempSync(join(tmpdir(), `ottla-${name}-`))
+  context.defer(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
+  return folder
+}
+
+function describeError(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : String(error)
+}

@@ -1,0 +1,137 @@
+/** What all suites share: the command line, the help text, the report, interrupts and the exit status. */
+import { existsSync } from 'node:fs'
+import { type CheckResult, cleanUpAllParts, part, type SuiteContext } from './checks.js'
+import {
+  choices,
+  describeFlags,
+  describeList,
+  type Flags,
+  type FlagValues,
+  parseFlags,
+  toggle,
+  UsageError,
+} from './flags.js'
+import { cacheDirectory, logDirectory } from './folders.js'
+import { endAllProcesses } from './process.js'
+
+/** The command line of one run. */
+export interface Selection<Declared extends Flags> {
+  readonly flags: FlagValues<Declared>
+  readonly operands: readonly string[]
+  /** The parts that `--only` names, or else all. */
+  readonly parts: readonly string[]
+  /** Whether `--only` was given. A suite with long parts runs those that are named. */
+  readonly isNarrowed: boolean
+}
+
+export interface SuiteDefinition<Declared extends Flags> {
+  /** The first paragraph of the help text. */
+  readonly about: string
+  /** The operands in the help text, such as `[PAGE]...`. Without it, operands are refused. */
+  readonly operands?: string
+  /** The names of the parts, each with a line for the help text. They add the flag `--only`. */
+  readonly parts?: Readonly<Record<string, string | { readonly about: string }>>
+  readonly flags?: Declared
+  /** Installs what `run` needs. It adds the flag `--install`, which stops after it. */
+  readonly install?: (selection: Selection<Declared>) => Promise<unknown>
+  readonly run: (context: SuiteContext, selection: Selection<Declared>) => Promise<unknown>
+}
+
+/** Runs a suite with its arguments, and ends the process: 0 if there were checks and all passed, 2 for bad usage. */
+export type SuiteMain = (command: string, args: readonly string[]) => Promise<never>
+
+export function defineSuite<const Declared extends Flags = Record<never, never>>(
+  definition: SuiteDefinition<Declared>,
+): SuiteMain {
+  return async (command, args) => {
+    try {
+      return await exitAfterOutput(await runSuite(definition, command, args))
+    } catch (error) {
+      console.error(error instanceof UsageError ? `${error.message}\nSee ${command} --help` : error)
+      return await exitAfterOutput(2)
+    }
+  }
+}
+
+async function runSuite<Declared extends Flags>(
+  definition: SuiteDefinition<Declared>,
+  command: string,
+  args: readonly string[],
+): Promise<number> {
+  const partNames = Object.keys(definition.parts ?? {})
+  const declared: Flags = {
+    ...(partNames.length > 0 ? { only: { ...choices(partNames, ''), help: 'only run these parts' } } : {}),
+    ...definition.flags,
+    ...(definition.install ? { install: toggle(`only install what is needed, into ${cacheDirectory}`) } : {}),
+    help: toggle('print this text'),
+  }
+  const { flags, operands } = parseFlags(declared, args, definition.operands !== undefined)
+  if (flags.help) {
+    const parts = Object.entries(definition.parts ?? {}).map(
+      ([name, one]) => [name, typeof one === 'string' ? one : one.about] as const,
+    )
+    const usage = `${command} [options] ${definition.operands ?? ''}`.trim()
+    console.log([usage, definition.about, describeList(parts), describeFlags(declared)].filter(Boolean).join('\n\n'))
+    return 0
+  }
+
+  const only = partNames.length > 0 ? (flags.only as string[] | undefined) : undefined
+  const selection = { flags: flags as FlagValues<Declared>, operands, parts: only ?? partNames, isNarrowed: !!only }
+  const report = new Report()
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt(report))
+  await definition.install?.(selection)
+  if (definition.install !== undefined && flags.install) return 0
+
+  const match = typeof flags.match === 'string' ? flags.match : ''
+  const root: SuiteContext = { bootstrap: '', prefix: '', match, report: report.add, defer: () => {} }
+  let misuse: UsageError | undefined
+  await part(root, '', context =>
+    definition.run(context, selection).catch(error => {
+      if (!(error instanceof UsageError)) throw error
+      misuse = error
+    }),
+  )
+  if (misuse !== undefined) throw misuse
+  return report.end()
+}
+
+async function interrupt(report: Report): Promise<void> {
+  report.isInterrupted = true
+  endAllProcesses()
+  await cleanUpAllParts()
+  process.exit(130)
+}
+
+/** Exits although clients of a failed check may still be trying to reach their nodes. */
+async function exitAfterOutput(status: number): Promise<never> {
+  for (const stream of [process.stdout, process.stderr]) await new Promise(resolve => stream.write('', resolve))
+  process.exit(status)
+}
+
+/** Prints the result of each check as it arrives, and at the end how many passed. */
+class Report {
+  /** Checks fail when their processes are killed, which says nothing about the product. */
+  isInterrupted = false
+  readonly #startedAt = Date.now()
+  readonly #failed: string[] = []
+  #passed = 0
+
+  readonly add = ({ check, tookMs, error, remark }: CheckResult): void => {
+    if (this.isInterrupted) return
+    if (error === undefined) this.#passed++
+    else this.#failed.push(check)
+    console.log(`${error === undefined ? 'ok  ' : 'FAIL'} ${check} (${Math.round(tookMs)} ms)`)
+    for (const details of [remark, error]) if (details) console.log(details.replace(/^/gm, '       '))
+  }
+
+  /** Returns the exit status. */
+  end(): number {
+    if (this.isInterrupted) return 130
+    const failed = this.#failed
+    if (failed.length > 0) console.log(`\nfailed:\n${failed.map(name => `  ${name}`).join('\n')}`)
+    if (failed.length > 0 && existsSync(logDirectory)) console.log(`logs: ${logDirectory}`)
+    const seconds = Math.round((Date.now() - this.#startedAt) / 1000)
+    console.log(`\n${this.#passed} passed, ${failed.length} failed (${seconds} s)`)
+    return failed.length > 0 || this.#passed === 0 ? 1 : 0
+  }
+}
