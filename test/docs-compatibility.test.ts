@@ -1,6 +1,6 @@
 /** Checks the generated parts of docs/reference/compatibility.md. `UPDATE=1 npm test -- docs-compatibility` rewrites them. */
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { APIS } from '#protocol/messages/index.js'
 import type { NodeServices } from '#src/broker/network/serving.js'
@@ -8,6 +8,7 @@ import { brokerHandlers } from '#src/handlers/broker.js'
 import { controllerHandlers } from '#src/handlers/controller.js'
 import { supportedFeatures } from '#src/metadata/supported-features.js'
 import { advertisedApis, servedApis } from '#src/request/api-table.js'
+import { expectBetween } from './support/generated-text.js'
 
 const FILE = 'docs/reference/compatibility.md'
 const tables = { broker: brokerHandlers, controller: controllerHandlers }
@@ -32,19 +33,9 @@ function featureTable(): string {
   return ['| feature | levels | why |', '|---|---|---|', ...rows].join('\n')
 }
 
-/** Compares the text between two markers with the expected text, or rewrites it if UPDATE=1. */
-function expectBetween(marker: string, expected: string): void {
-  const text = readFileSync(FILE, 'utf8')
-  const pattern = new RegExp(`(<!-- ${marker} -->\n)[\\s\\S]*?(<!-- /${marker} -->)`)
-  assert.match(text, pattern)
-  const updated = text.replace(pattern, `$1${expected}\n$2`)
-  if (process.env.UPDATE === '1') writeFileSync(FILE, updated)
-  else assert.equal(text, updated, `${FILE} is out of date: UPDATE=1 npm test`)
-}
+test('the table of supported APIs is that of the handlers', () => expectBetween(FILE, 'apis', apiTable()))
 
-test('the table of supported APIs is that of the handlers', () => expectBetween('apis', apiTable()))
-
-test('the table of features is that of the code', () => expectBetween('features', featureTable()))
+test('the table of features is that of the code', () => expectBetween(FILE, 'features', featureTable()))
 
 test('the private tagged fields are those of the code', () => {
   const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(path => path.endsWith('.ts'))

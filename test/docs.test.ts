@@ -81,15 +81,6 @@ test('pages for users name no test suites and no commits', () => {
   assert.deepEqual(findAll(forUsers, pattern), [], 'Move it to docs/internals/, or name the version.')
 })
 
-test('each suite is in the manual and in .ci/run --long, and the nightly workflow runs its part', () => {
-  const namesIn = (path: string, pattern: RegExp) => new Set([...textOf(path).matchAll(pattern)].map(match => match[1]))
-  const suites = namesIn('test/compat/main.ts', /^ {2}'?([\w-]+)'?: async .*\.\w+Main,$/gm)
-  assert.deepEqual(namesIn('.ci/run', /\b(?:both|long) compat (\w[\w-]*)/g), suites)
-  assert.deepEqual(namesIn('docs/internals/development.md', /npm run compat -- (\w[\w-]*)/g), suites)
-  const nightly = /part: \[(.*)\]/.exec(textOf('.github/workflows/nightly.yml'))![1]!.split(', ')
-  assert.deepEqual(new Set([...nightly, 'kubernetes']), namesIn('.ci/run', /^part_(\w+)\(\)/gm))
-})
-
 /** Headings as GitHub turns them into anchors. */
 function anchorsOf(text: string): string[] {
   return [...text.replace(/^```[\s\S]*?^```/gm, '').matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>

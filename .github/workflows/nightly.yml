@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The part kubernetes needs cgroup v1, which GitHub's runners do not have.
+        # From test/harness/suites.ts. The part kubernetes needs cgroup v1, which GitHub's runners do not have.
         part: [package, simulator, protocol, clients, clusters, security, stores, services, system, docker, tests]
     uses: ./.github/workflows/part.yml
     with:

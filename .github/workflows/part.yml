@@ -40,4 +40,5 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: logs-${{ inputs.part }}
-          path: ~/.cache/ottla-compat/logs
+          path: .cache/ci
+          include-hidden-files: true

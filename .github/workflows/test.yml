@@ -52,7 +52,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [package, simulator, protocol, clients, clusters, security, stores, services]
+        # From test/harness/suites.ts.
+        part: [package, simulator, protocol, clients, clusters, security, stores, services, docker]
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { cacheDirectory } from '../harness/folders.js'
+import { withInstallLock } from '../harness/install-lock.js'
 import { run, runOrThrow } from '../harness/process.js'
 import { versions } from './versions.js'
 
@@ -17,19 +18,20 @@ export async function installed(
   const hash = createHash('sha256').update(JSON.stringify(spec)).digest('hex').slice(0, 12)
   const directory = join(cacheDirectory, `${name}-${hash}`)
   if (existsSync(directory)) return directory
-  process.stdout.write(`install ${name}\n`)
-  const partial = `${directory}.${process.pid}.partial`
-  rmSync(partial, { recursive: true, force: true })
-  mkdirSync(partial, { recursive: true })
-  try {
-    await fill(partial)
-  } catch (error) {
+  return withInstallLock(async () => {
+    if (existsSync(directory)) return directory
+    process.stdout.write(`install ${name}\n`)
+    const partial = `${directory}.${process.pid}.partial`
     rmSync(partial, { recursive: true, force: true })
-    throw error
-  }
-  if (existsSync(directory)) rmSync(partial, { recursive: true, force: true })
-  else renameSync(partial, directory)
-  return directory
+    mkdirSync(partial, { recursive: true })
+    try {
+      await fill(partial)
+      if (!existsSync(directory)) renameSync(partial, directory)
+    } finally {
+      rmSync(partial, { recursive: true, force: true })
+    }
+    return directory
+  })
 }
 
 /** Installs npm packages into a separate folder. Returns the folder that contains `node_modules`. */
@@ -119,9 +121,11 @@ export async function systemPackages(wanted: readonly SystemPackage[]): Promise<
     if (process.getuid?.() === 0) await runOrThrow('apt-get', args, { env, timeoutMs: 900_000 })
     else await runOrThrow('sudo', ['-n', '-E', 'apt-get', ...args], { env, timeoutMs: 900_000 })
   }
-  if (!aptListsAreFresh) await apt('update')
-  aptListsAreFresh = true
-  await apt('install', '-y', '--no-install-recommends', ...missing)
+  await withInstallLock(async () => {
+    if (!aptListsAreFresh) await apt('update')
+    aptListsAreFresh = true
+    await apt('install', '-y', '--no-install-recommends', ...missing)
+  })
 }
 
 /** Whether a program runs and exits with status 0. */

@@ -1,6 +1,6 @@
 /** The one way to start a node, or another program that runs beside the checks. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, openSync, readFileSync, statSync, writeSync } from 'node:fs'
+import { closeSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs'
 import { setPriority } from 'node:os'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -140,10 +140,21 @@ export class Program {
     this.child.kill(signal)
   }
 
+  /** Sends a signal to the program and its children, also to those that have outlived it. */
+  signalGroup(signal: NodeJS.Signals): void {
+    if (this.child.pid !== undefined) ignoreError(() => process.kill(-this.child.pid!, signal))
+  }
+
+  /** Lowers the priority against other sessions too. Linux may share the CPU by session before it looks at processes. */
+  yieldCpu(niceness: number): void {
+    ignoreError(() => setPriority(this.pid, niceness))
+    ignoreError(() => writeFileSync(`/proc/${this.pid}/autogroup`, String(niceness)))
+  }
+
   /** Kills the program and its children with SIGKILL. */
   kill(): void {
-    if (!this.isRunning || this.child.pid === undefined) return
-    ignoreError(() => process.kill(-this.child.pid!, 'SIGKILL'))
+    if (!this.isRunning) return
+    this.signalGroup('SIGKILL')
     // Windows has no process groups.
     this.child.kill('SIGKILL')
   }

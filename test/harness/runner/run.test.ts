@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { until } from '../../support/wait.js'
+import { Journal } from './journal.js'
+import { Run } from './run.js'
+import type { Step } from './steps.js'
+
+function stepOf(name: string, script: string, more: Partial<Step> = {}): Step {
+  return { name, part: 'all', command: `npm run ${name}`, shellLine: `bash -c '${script}'`, load: 'cpu', ...more }
+}
+
+function setUp(t: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-runner-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const start = (steps: readonly Step[], { resumes = false, timeoutMs = 60_000 } = {}) => {
+    const lines: string[] = []
+    const journal = new Journal(join(folder, 'passed.json'), 1, resumes)
+    const run = new Run(steps, { cores: 2, folder, timeoutMs, journal, version: 'v', print: line => lines.push(line) })
+    return Object.assign(
+      run.complete().then(status => ({ status, text: lines.join('\n') })),
+      { run },
+    )
+  }
+  return { folder, start }
+}
+
+test('a failed suite shows its output and its command, the others still run, and --resume repeats only it', async t => {
+  const { folder, start } = setUp(t)
+  const steps = [
+    stepOf('bad', `echo the reason; test -e ${folder}/fixed`),
+    stepOf('good', `echo x >> ${folder}/runs; echo 3 passed, 0 failed`, { budget: -1 }),
+  ]
+  const { status, text } = await start(steps)
+  assert.equal(status, 1)
+  assert.match(text, /FAIL +bad .*\n {2}\| the reason\n.*\n {2}repeat it: npm run bad/)
+  assert.match(text, /ok +good +\d+ s {2}3 passed, 0 failed/)
+  assert.match(text, /commands: 1 passed, 1 failed$/)
+
+  await start([stepOf('fix', `touch ${folder}/fixed`)], { resumes: true })
+  assert.equal((await start(steps, { resumes: true })).status, 0)
+  assert.equal(readFileSync(join(folder, 'runs'), 'utf8'), 'x\n')
+
+  const again = await start(steps)
+  assert.equal(readFileSync(join(folder, 'runs'), 'utf8'), 'x\nx\n')
+  assert.match(again.text, /over budget: good/)
+  assert.equal(again.status, 0)
+})
+
+test('a failure of a first step ends the run', async t => {
+  const { status, text } = await setUp(t).start([stepOf('later', 'true'), stepOf('lint', 'false', { load: 'first' })])
+  assert.equal(status, 1)
+  assert.doesNotMatch(text, /start later/)
+  assert.match(text, /0 passed, 1 failed, 1 skipped$/)
+})
+
+test('a suite has folders of its own, and its temporary one is removed', async t => {
+  const { folder, start } = setUp(t)
+  await start([stepOf('one', 'touch $TMPDIR/file; echo -n $TMPDIR > $OTTLA_TEST_LOGS/node.log')])
+  const temporary = readFileSync(join(folder, 'one', 'node.log'), 'utf8')
+  assert.match(temporary, /ci-\w+$/)
+  assert(!existsSync(temporary))
+})
+
+test('a suite that hangs or is interrupted may clean up, and has not passed even if it ends with 0', async t => {
+  const { folder, start } = setUp(t)
+  const hang = stepOf('hang', `trap "touch ${folder}/clean; exit 0" TERM; touch ${folder}/up; sleep 60 & wait`)
+  const running = start([hang])
+  await until(() => existsSync(join(folder, 'up')))
+  running.run.interrupt()
+  assert.equal((await running).status, 130)
+  assert(existsSync(join(folder, 'clean')))
+
+  const { status, text } = await start([hang], { resumes: true, timeoutMs: 100 })
+  assert.equal(status, 1)
+  assert.match(text, /FAIL +hang .* did not end in time/)
+})

@@ -1,0 +1,132 @@
+import { cpus } from 'node:os'
+import { join } from 'node:path'
+import type { Journal } from './journal.js'
+import { RunningStep, type StepResult } from './running-step.js'
+import { inStartOrder, nextJob } from './schedule.js'
+import type { Step } from './steps.js'
+
+/** Of a longer output, only the end is shown. It has the list of the failed checks. */
+const OUTPUT_LINES_SHOWN = 300
+
+export interface RunSettings {
+  readonly cores: number
+  /** Gets a folder of logs for each step. */
+  readonly folder: string
+  /** A step that takes longer hangs. */
+  readonly timeoutMs: number
+  readonly journal: Journal
+  /** The version of the checkout. */
+  readonly version: string
+  readonly print: (line: string) => void
+}
+
+/** One run of the steps. A failure among the first steps ends it. After that, all steps run. */
+export class Run {
+  readonly #steps: readonly Step[]
+  readonly #settings: RunSettings
+  readonly #running = new Map<Step, RunningStep>()
+  readonly #results = new Map<Step, StepResult>()
+  readonly #passed = new Set<Step>()
+  readonly #startedAt = performance.now()
+  readonly #cpuAtStart = cpuTimes()
+  #waiting: Step[] = []
+  #isInterrupted = false
+
+  constructor(steps: readonly Step[], settings: RunSettings) {
+    this.#steps = steps
+    this.#settings = settings
+  }
+
+  /** Resolves with the exit status. */
+  async complete(): Promise<number> {
+    const { cores, journal, version, print } = this.#settings
+    for (const step of this.#steps) {
+      const earlier = journal.passed(step.command)
+      if (earlier === undefined) continue
+      this.#passed.add(step)
+      const when = earlier.version === version ? 'earlier' : `on ${earlier.version}`
+      print(this.#line('ok', step, earlier.seconds, `${earlier.summary} (${when})`))
+    }
+
+    this.#waiting = inStartOrder(this.#steps.filter(step => !this.#passed.has(step)))
+    while (this.#waiting.length > 0 || this.#running.size > 0) {
+      const step = nextJob(this.#waiting, [...this.#running.keys()], cores)
+      if (step !== undefined) this.#start(step)
+      else await this.#finishOne()
+    }
+    return this.#summarize()
+  }
+
+  /** Ends the running steps, and starts no more. */
+  interrupt(): void {
+    this.#isInterrupted = true
+    this.#waiting = []
+    for (const running of this.#running.values()) void running.interrupt()
+  }
+
+  #start(step: Step): void {
+    const { folder, timeoutMs, print } = this.#settings
+    this.#waiting = this.#waiting.filter(other => other !== step)
+    this.#running.set(step, new RunningStep(step, join(folder, step.name), timeoutMs))
+    print(`${this.#clock()} start ${step.name}`)
+  }
+
+  async #finishOne(): Promise<void> {
+    const { journal, version, print } = this.#settings
+    const ends = [...this.#running].map(async ([step, { result }]) => ({ step, result: await result }))
+    const { step, result } = await Promise.race(ends)
+    this.#running.delete(step)
+    if (this.#isInterrupted) return
+
+    const { hasPassed, seconds, summary, output, logFile } = result
+    this.#results.set(step, result)
+    print(this.#line(hasPassed ? 'ok' : 'FAIL', step, seconds, summary))
+    if (hasPassed) {
+      this.#passed.add(step)
+      journal.add(step.command, { seconds, summary, version })
+      return
+    }
+    const shown = output.trimEnd().split('\n').slice(-OUTPUT_LINES_SHOWN)
+    print(`${shown.map(line => `  | ${line}`).join('\n')}\n  whole output: ${logFile}\n  repeat it: ${step.command}`)
+    if (step.load === 'first') this.#waiting = []
+  }
+
+  #summarize(): number {
+    const { print } = this.#settings
+    const results = [...this.#results]
+    const failed = results.filter(([, { hasPassed }]) => !hasPassed)
+    const notRun = this.#steps.length - this.#passed.size - failed.length
+    print('')
+    for (const part of new Set(this.#steps.map(step => step.part))) {
+      const own = this.#steps.filter(step => step.part === part)
+      print(`${part}: ${own.filter(step => this.#passed.has(step)).length} of ${own.length} commands passed`)
+    }
+
+    // Background steps get the CPU last, so their time says nothing about them.
+    for (const [{ name, budget = Number.POSITIVE_INFINITY, load }, { seconds }] of results) {
+      if (seconds > budget && load !== 'background') print(`over budget: ${name} took ${seconds} s of ${budget} s`)
+    }
+    for (const [{ command }, { logFile }] of failed) print(`failed: ${command}\n        ${logFile}`)
+    if (failed.length + notRun > 0) print('To run only what has not passed, repeat this command with --resume.')
+
+    const [now, before] = [cpuTimes(), this.#cpuAtStart]
+    const busyPercent = Math.round((100 * (now.busy - before.busy)) / Math.max(1, now.all - before.all))
+    print(`\nThe suites took ${this.#clock().trim()} min, and the cores were ${busyPercent} % busy.`)
+    print(`commands: ${this.#passed.size} passed, ${failed.length} failed${notRun > 0 ? `, ${notRun} skipped` : ''}`)
+    return this.#isInterrupted ? 130 : failed.length > 0 ? 1 : 0
+  }
+
+  #line(mark: string, step: Step, seconds: number, summary: string): string {
+    return `${this.#clock()} ${mark.padEnd(5)} ${step.name.padEnd(16)}${String(seconds).padStart(5)} s  ${summary}`
+  }
+
+  #clock(): string {
+    const seconds = Math.round((performance.now() - this.#startedAt) / 1000)
+    return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`.padStart(6)
+  }
+}
+
+function cpuTimes(): { busy: number; all: number } {
+  const all = cpus().reduce((sum, { times }) => sum + Object.values(times).reduce((a, b) => a + b), 0)
+  return { all, busy: cpus().reduce((rest, { times }) => rest - times.idle, all) }
+}

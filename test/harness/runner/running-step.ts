@@ -1,0 +1,89 @@
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, join, resolve } from 'node:path'
+import { Program } from '../program.js'
+import type { Step } from './steps.js'
+
+/** How long an interrupted suite may take to remove its nodes, mounts and containers. */
+const CLEAN_UP_MS_MAX = 120_000
+const LOWEST_PRIORITY = 19
+
+export interface StepResult {
+  readonly hasPassed: boolean
+  readonly seconds: number
+  /** The counts of its checks, or why it has none. */
+  readonly summary: string
+  readonly output: string
+  readonly logFile: string
+}
+
+/** The process of a step, with its own temporary folder and its own folder for logs. */
+export class RunningStep {
+  readonly result: Promise<StepResult>
+  readonly #program: Program
+  #isLate = false
+
+  constructor(step: Step, logs: string, timeoutMs: number) {
+    rmSync(logs, { recursive: true, force: true })
+    mkdirSync(logs, { recursive: true })
+    // The name is short, because the path of a Unix socket is limited. Some suites run programs as other users.
+    const temporary = realpathSync(mkdtempSync(join(tmpdir(), 'ci-')))
+    chmodSync(temporary, 0o1777)
+
+    const PATH = `${resolve('node_modules/.bin')}${delimiter}${process.env.PATH}`
+    this.#program = new Program(step.name, ['bash', '-c', `exec ${step.shellLine} < /dev/null`], {
+      logFile: join(logs, 'output.txt'),
+      env: { PATH, TMPDIR: temporary, OTTLA_TEST_LOGS: logs },
+      niceness: 0,
+    })
+    if (step.load === 'background') this.#program.yieldCpu(LOWEST_PRIORITY)
+    this.result = this.#untilEnd(timeoutMs).finally(() => removeUnlessMounted(temporary))
+  }
+
+  /** Asks the suite to clean up, and kills it if that takes too long. */
+  async interrupt(): Promise<void> {
+    this.#program.signalGroup('SIGTERM')
+    await this.#program.ended(CLEAN_UP_MS_MAX)
+  }
+
+  async #untilEnd(timeoutMs: number): Promise<StepResult> {
+    const startedAt = performance.now()
+    const late = setTimeout(() => {
+      this.#isLate = true
+      void this.interrupt()
+    }, timeoutMs)
+    const status = await this.#program.exited
+    clearTimeout(late)
+    // A failed suite may have left processes behind.
+    this.#program.signalGroup('SIGKILL')
+
+    const output = this.#program.output()
+    return {
+      hasPassed: status === 0 && !this.#isLate,
+      seconds: Math.round((performance.now() - startedAt) / 1000),
+      summary: this.#isLate ? 'did not end in time' : summaryOf(output),
+      output,
+      logFile: this.#program.logFile,
+    }
+  }
+}
+
+/** Reads the counts of our report or of Node's test runner. Other programs say in their last line what they did. */
+function summaryOf(output: string): string {
+  const ours = output.match(/^\d+ passed, \d+ failed/gm)?.at(-1)
+  const [, passed, failed] = /^[#ℹ] pass (\d+)\n[#ℹ] fail (\d+)$/m.exec(output) ?? []
+  return passed !== undefined ? `${passed} passed, ${failed} failed` : (ours ?? output.trimEnd().split('\n').at(-1)!)
+}
+
+/** A suite that was killed may have left a bind mount, and the files behind that are not ours. */
+function removeUnlessMounted(folder: string): void {
+  if (existsSync('/proc/mounts') && readFileSync('/proc/mounts', 'utf8').includes(folder)) {
+    console.log(`${folder} is kept, because something is mounted in it`)
+    return
+  }
+  try {
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+  } catch (error) {
+    console.log(`${folder} is kept: ${(error as Error).message}`)
+  }
+}

@@ -1,0 +1,61 @@
+import { readFileSync } from 'node:fs'
+import { UsageError } from '../flags.js'
+import { PARTS, SUITES } from '../suites.js'
+import type { Job } from './schedule.js'
+
+/** The runner has built everything. A suite that built again could change the files from which the others run. */
+const BUILD = 'node build.mjs tests && '
+
+/** One command of a suite. */
+export interface Step extends Job {
+  /** The name of the suite, with a number if that has several commands. */
+  readonly name: string
+  readonly part: string
+  /** What the runner gives to a shell. */
+  readonly shellLine: string
+  /** What a person types to run it. */
+  readonly command: string
+}
+
+export interface RunPlan {
+  /** Names of parts and suites. Empty: all. */
+  readonly names: readonly string[]
+  readonly isLong: boolean
+  readonly seed: number
+  readonly mayPull: boolean
+}
+
+/** Throws if a name is unknown, or if it names a suite that has no such form. */
+export function stepsOf({ names, isLong, seed, mayPull }: RunPlan): Step[] {
+  for (const name of names.filter(name => !Object.hasOwn(PARTS, name))) {
+    const suite = SUITES.find(suite => suite.name === name)
+    if (suite === undefined) {
+      throw new UsageError(`There is no part or suite ${name}. The parts are: ${Object.keys(PARTS).join(' ')}`)
+    }
+    if (!isLong && suite.short === undefined) throw new UsageError(`${name} has no short form: add --long`)
+  }
+  const variables = { SEED: String(seed), NEW_SEEDS: '--new-seeds', NO_PULL: mayPull ? '' : '--no-pull' }
+  const scripts: Record<string, string> = JSON.parse(readFileSync('package.json', 'utf8')).scripts
+  const chosen = SUITES.filter(({ name, part }) => names.length === 0 || names.includes(name) || names.includes(part))
+  return chosen.flatMap(({ name, part, script, short = [], long = [''], budget, load, hasFixedPorts = false }) =>
+    (isLong ? long : short).map((line, index, lines) => {
+      const own = line.replace(/\$(\w+)/g, (_, variable: keyof typeof variables) => variables[variable])
+      const args = `${script === undefined ? name : ''} ${own}`.trim()
+      const command = commandOf(script ?? 'compat', args)
+      return {
+        name: lines.length > 1 ? `${name}-${index + 1}` : name,
+        part,
+        command,
+        // The README's test command runs word for word.
+        shellLine: script === 'test' ? command : `${scripts[script ?? 'compat']!.replace(BUILD, '')} ${args}`,
+        load,
+        hasFixedPorts,
+        ...(isLong || budget === undefined ? {} : { budget }),
+      }
+    }),
+  )
+}
+
+export function commandOf(script: string, args: string): string {
+  return `npm ${script === 'test' ? '' : 'run '}${script}${args === '' ? '' : ` -- ${args}`}`
+}

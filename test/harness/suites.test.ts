@@ -1,0 +1,65 @@
+/** Checks what comes from the table of suites. `UPDATE=1 npm test -- harness/suites` rewrites it. */
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { expectBetween, expectGenerated } from '../support/generated-text.js'
+import { commandOf, stepsOf } from './runner/steps.js'
+import { PARTS, SUITES } from './suites.js'
+
+const WHOLE = { names: [], isLong: false, seed: 7, mayPull: true }
+const commandsOf = (plan: Partial<Parameters<typeof stepsOf>[0]>) =>
+  stepsOf({ ...WHOLE, ...plan }).map(({ command }) => command)
+
+test('each suite is in the manual and in .ci/run --long, and the nightly workflow runs its part', () => {
+  const mains = readdirSync('test', { recursive: true, encoding: 'utf8' })
+    .map(path => path.replaceAll('\\', '/'))
+    .filter(path => /^(compat|install)\b.*\/main\.ts$/.test(path) && path !== 'compat/main.ts')
+  const listed = SUITES.filter(({ script }) => script === undefined)
+  assert.deepEqual(listed.map(({ name, folder }) => `${folder ?? `compat/${name}`}/main.ts`).sort(), mains.sort())
+  const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'))
+  for (const { script = 'compat' } of SUITES) assert(script in scripts, `there is no script ${script}`)
+
+  const rows = SUITES.map(({ part, name, question, script, budget }) => {
+    const command = commandOf(script ?? 'compat', script === undefined ? name : '')
+    return `| ${part} | \`${name}\` | ${question} | \`${command}\` | ${budget === undefined ? 'no' : 'yes'} |`
+  })
+  const head = ['| Part | Suite | Question | Script | In each run |', '|---|---|---|---|---|']
+  expectBetween('docs/internals/development.md', 'suites', [...head, ...rows].join('\n'))
+
+  // GitHub's runners have no cgroup v1, which Kubernetes needs here. Another job runs the tests on each Node.js.
+  const nightly = Object.keys(PARTS).filter(part => part !== 'kubernetes')
+  const eachChange = nightly.filter(part => part !== 'tests' && commandsOf({ names: [part] }).length > 0)
+  expectGenerated('.github/workflows/nightly.yml', /(part: \[).*(\])/, nightly.join(', '))
+  expectGenerated('.github/workflows/test.yml', /(part: \[).*(\])/, eachChange.join(', '))
+})
+
+test('a suite has a budget exactly if it has a short form, and its name is not that of another one', () => {
+  for (const { name, short, budget } of SUITES) assert.equal(short === undefined, budget === undefined, name)
+  assert.equal(new Set(SUITES.map(({ name }) => name)).size, SUITES.length)
+})
+
+test("each run has the README's test command and all kept seeds", () => {
+  for (const isLong of [false, true]) {
+    const commands = commandsOf({ isLong })
+    assert(commands.some(command => /^npm test\b/.test(command)))
+    for (const script of ['sim', 'sim:backup', 'sim:mirror']) assert(commands.includes(`npm run ${script} -- --kept`))
+  }
+})
+
+test('names choose parts and suites, and the commands get the seed', () => {
+  assert.deepEqual(commandsOf({ names: ['chaos'] }), ['npm run chaos -- --minutes 0.5 --seed 7'])
+  assert.deepEqual(commandsOf({ names: ['docker'], isLong: true }), ['npm run compat -- docker'])
+  assert.deepEqual(commandsOf({ names: ['docker'], isLong: true, mayPull: false }), [
+    'npm run compat -- docker --no-pull',
+  ])
+  assert.equal(commandsOf({ names: ['stores'], isLong: true }).length, 6)
+  assert.deepEqual(
+    commandsOf({ isLong: true }).filter(command => /\$|undefined/.test(command)),
+    [],
+  )
+})
+
+test('an unknown name is refused, and so is a suite without a short form', () => {
+  assert.throws(() => commandsOf({ names: ['mirrors'] }), /no part or suite mirrors\. The parts are: package /)
+  assert.throws(() => commandsOf({ names: ['connect'] }), /connect has no short form: add --long/)
+})
