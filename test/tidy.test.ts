@@ -410,7 +410,7 @@ test('no test sleeps', () => {
 test('every test stands where its subject stands', () => {
   const subjects = new Set([...layers, ...page].map(source => source.path.replace(/\.tsx?$/, '')))
   const free =
-    /^test\/(tidy|docs|readme|package|quick-start|crash|chaos|soak|fuzz|e2e|sim|compat|bench|vectors|releases|support|broker)/
+    /^test\/(tidy|docs|readme|package|quick-start|crash|chaos|soak|fuzz|mutate|e2e|sim|compat|bench|vectors|releases|support|broker)/
   const problems = tests
     .map(source => source.path)
     .filter(path => path.endsWith('.test.ts') && !free.test(path))

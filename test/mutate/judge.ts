@@ -1,0 +1,129 @@
+/** Decides whether the tests kill a mutant, with as little CPU time as possible. docs/internals/mutants.md explains how. */
+import { readFileSync } from 'node:fs'
+import { compileMutant, compileProbes, type Mutant } from './mutants.js'
+import { compiledPathOf, type Sandbox } from './sandbox.js'
+import {
+  distanceOf,
+  listTestFiles,
+  type Recording,
+  remember,
+  storeProbed,
+  type TestFile,
+  wasProbed,
+} from './test-files.js'
+
+const RECORDING_LIMITS = { cpu: 300, elapsed: 600 }
+/** Tests up to this distance always run, and their recordings must be of the current code. */
+const OWN_FOLDER = 1
+
+export interface Verdict {
+  readonly killer: string | null
+  /** The number of test files that infect the mutant, and how many of them ran against it. */
+  readonly infecting: number
+  readonly ran: number
+}
+
+export interface JudgeOptions {
+  /** The text of each source, and all of its mutants. One recording of a test file serves all of them. */
+  readonly sources: ReadonlyMap<string, { readonly text: string; readonly mutants: readonly Mutant[] }>
+  readonly cpuSecondsPerMutant: number
+  readonly distanceMax: number
+}
+
+export class Judge {
+  /** Test files that fail without a mutant. They never count. */
+  readonly #failing = new Set<TestFile>()
+  readonly #options: JudgeOptions
+  readonly #tests = listTestFiles()
+  readonly #probed: string
+  readonly #recordings = new Map<TestFile, Promise<void>>()
+  readonly #probesBySandbox = new Map<Sandbox, Map<string, string>>()
+
+  constructor(options: JudgeOptions) {
+    this.#options = options
+    this.#probed = storeProbed([...options.sources.values()].flatMap(({ mutants }) => mutants.map(({ id }) => id)))
+  }
+
+  async judge(mutant: Mutant, sandbox: Sandbox): Promise<Verdict> {
+    const loading = this.#tests.filter(test => test.imports.has(compiledPathOf(mutant.path)))
+    let secondsLeft = this.#options.cpuSecondsPerMutant
+    let infecting = 0
+    let ran = 0
+    for (let distance = 0; distance <= this.#options.distanceMax; distance++) {
+      const tests = loading.filter(test => distanceOf(test.path, mutant.path) === distance)
+      const find = (test: TestFile) => findRecording(test, mutant, distance <= OWN_FOLDER)
+      const missing = tests.filter(test => find(test) === undefined)
+      const unstarted = missing.filter(test => !this.#recordings.has(test))
+      if (unstarted.length >= 20) console.log(`Recording what ${unstarted.length} test files reach.`)
+      // Jobs that need the same recordings share the work, and then wait for each other.
+      for (const test of missing) if (!this.#recordings.has(test)) await this.#record(test, sandbox)
+      for (const test of missing) await this.#record(test, sandbox)
+
+      const candidates = tests
+        .filter(test => !this.#failing.has(test) && find(test)!.infected.includes(mutant.id))
+        .map(test => ({ test, recording: find(test)! }))
+        .sort((a, b) => a.recording.cpu - b.recording.cpu)
+      infecting += candidates.length
+      for (const { test, recording } of candidates) {
+        if (distance > OWN_FOLDER && recording.cpu > secondsLeft) break
+        secondsLeft -= recording.cpu
+        ran++
+        if (await this.#kills(test, recording, mutant, sandbox)) return { killer: test.path, infecting, ran }
+      }
+    }
+    return { killer: null, infecting, ran }
+  }
+
+  /** Records a test file at most once per run. */
+  #record(test: TestFile, sandbox: Sandbox): Promise<void> {
+    if (!this.#recordings.has(test)) this.#recordings.set(test, this.#runWithProbes(test, sandbox))
+    return this.#recordings.get(test)!
+  }
+
+  async #runWithProbes(test: TestFile, sandbox: Sandbox): Promise<void> {
+    if (!this.#probesBySandbox.has(sandbox)) {
+      const probes = new Map<string, string>()
+      for (const [path, { text, mutants }] of this.#options.sources) {
+        probes.set(path, compileProbes(path, text, mutants, sandbox.reportPath))
+      }
+      this.#probesBySandbox.set(sandbox, probes)
+    }
+    const probes = new Map(
+      [...this.#probesBySandbox.get(sandbox)!].filter(([path]) => test.imports.has(compiledPathOf(path))),
+    )
+    let run = await sandbox.run(test.path, probes, RECORDING_LIMITS)
+    if (run.end === 'failed') run = await sandbox.run(test.path, probes, RECORDING_LIMITS)
+    if (run.end !== 'passed') {
+      this.#failing.add(test)
+      console.log(`Left out, because it fails without a mutant: ${test.path}`)
+      return
+    }
+    const infected = [...new Set(readFileSync(sandbox.reportPath, 'utf8').match(/\w+/g))]
+    remember(test, { version: test.version, probed: this.#probed, infected, cpu: run.cpu, elapsed: run.elapsed })
+  }
+
+  async #kills(test: TestFile, recording: Recording, mutant: Mutant, sandbox: Sandbox): Promise<boolean> {
+    const known = test.trials.find(trial => trial.mutant === mutant.id && trial.version === test.version)
+    if (known !== undefined) return known.killed
+
+    const code = new Map([[mutant.path, compileMutant(this.#options.sources.get(mutant.path)!.text, mutant)]])
+    const limits = { cpu: 2 * recording.cpu + 3, elapsed: 2 * recording.elapsed + 8 }
+    let { end } = await sandbox.run(test.path, code, limits)
+    // An old recording does not prove that the test still passes without the mutant.
+    if (end !== 'passed' && recording.version !== test.version) await this.#record(test, sandbox)
+    if (this.#failing.has(test)) return false
+    // A test with sockets or processes can fail by chance, and any test can stall on a loaded machine.
+    const usesWorld = test.imports.has('node:net') || test.imports.has('node:child_process')
+    const isDoubtful = end === 'stalled' || (end === 'failed' && usesWorld)
+    if (isDoubtful) ({ end } = await sandbox.run(test.path, code, { ...limits, elapsed: 2 * limits.elapsed }))
+
+    remember(test, { version: test.version, mutant: mutant.id, killed: end !== 'passed' })
+    return end !== 'passed'
+  }
+}
+
+/** Prefers a recording of the current code. An older one can hide a kill, but it cannot cause one. */
+function findRecording(test: TestFile, mutant: Mutant, mustBeCurrent: boolean): Recording | undefined {
+  const usable = test.recordings.filter(recording => wasProbed(recording, mutant.id))
+  return usable.find(({ version }) => version === test.version) ?? (mustBeCurrent ? undefined : usable.at(-1))
+}

@@ -1,0 +1,130 @@
+/** A private copy of the project, in which one test file at a time runs against changed code. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+
+const POLL_MS = 50
+const TICKS_PER_SECOND = 100
+
+export interface Times {
+  /** Seconds of CPU time. */
+  readonly cpu: number
+  /** Seconds since the start, without those in which the process waited for a free core. */
+  readonly elapsed: number
+}
+
+export interface Run extends Times {
+  /** `busy` and `stalled` mean that the run exceeded its limit of `cpu` or `elapsed`. */
+  readonly end: 'passed' | 'failed' | 'busy' | 'stalled'
+}
+
+export function compiledPathOf(source: string): string {
+  return `dist/${source.replace(/\.ts$/, '.js')}`
+}
+
+/** Both times are nearly independent of the machine's load. Without Linux's /proc, both are the wall time. */
+function readTimes(pid: number, wall: number): Times {
+  try {
+    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ')
+    const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0)
+    const waitedNs = Number(readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')[1])
+    return { cpu: ticks / TICKS_PER_SECOND, elapsed: wall - waitedNs / 1e9 }
+  } catch {
+    return { cpu: wall, elapsed: wall }
+  }
+}
+
+export class Sandbox {
+  readonly #root = mkdtempSync(join(tmpdir(), 'mutate-'))
+  readonly reportPath = join(this.#root, 'infected')
+  #pid: number | undefined
+
+  /** Node.js resolves `#src/` from the real place of package.json, so that file and dist/ cannot be links. */
+  fill(): void {
+    for (const name of readdirSync('.')) {
+      const filter = (path: string) => !path.endsWith('.map')
+      if (name === 'dist' || name === 'package.json') cpSync(name, join(this.#root, name), { recursive: true, filter })
+      else symlinkSync(resolve(name), join(this.#root, name))
+    }
+  }
+
+  /** Runs a test file until its first failure. `code` replaces the compiled form of the sources that are its keys. */
+  async run(test: string, code: ReadonlyMap<string, string>, limits: Times): Promise<Run> {
+    const temporary = join(this.#root, 't')
+    const originals = new Map<string, Buffer>()
+    for (const [source, text] of code) {
+      const path = join(this.#root, compiledPathOf(source))
+      originals.set(path, readFileSync(path))
+      writeFileSync(path, text)
+    }
+    writeFileSync(this.reportPath, '')
+    mkdirSync(temporary, { recursive: true })
+    const run = await this.#watch(test, temporary, limits)
+    for (const [path, bytes] of originals) writeFileSync(path, bytes)
+    rmSync(temporary, { recursive: true, force: true, maxRetries: 5 })
+    return run
+  }
+
+  async #watch(test: string, temporary: string, limits: Times): Promise<Run> {
+    // The environment is that of test/run.ts. A killed test cannot delete its files, so they go into the sandbox.
+    const hidden = /^(NODE_EXTRA_CA_CERTS|NODE_TEST_CONTEXT|OTTLA_(PROFILE|BOOTSTRAP_SERVER|COMMAND_CONFIG|REGISTRY))$/
+    const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !hidden.test(name)))
+    const env = {
+      ...inherited,
+      DEFAULT_SEED: '1',
+      OTTLA_CONFIG_DIR: join(this.#root, 'no-profiles'),
+      TMPDIR: temporary,
+    }
+    const guard = join(this.#root, 'dist/test/support/buffer-guard.cjs')
+    const args = ['--require', guard, '--test-reporter=tap', compiledPathOf(test)]
+    const child = spawn(process.execPath, args, {
+      cwd: this.#root,
+      env,
+      detached: true,
+      stdio: ['ignore', 'pipe', 'ignore'],
+    })
+    this.#pid = child.pid
+
+    const start = performance.now()
+    let times: Times = { cpu: 0, elapsed: 0 }
+    let end: Run['end'] | undefined
+    const stop = (reason: Run['end']) => {
+      end ??= reason
+      this.#kill()
+    }
+    const timer = setInterval(() => {
+      times = readTimes(child.pid!, (performance.now() - start) / 1000)
+      if (times.cpu > limits.cpu) stop('busy')
+      if (times.elapsed > limits.elapsed) stop('stalled')
+    }, POLL_MS)
+    let unfinishedLine = ''
+    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      const lines = (unfinishedLine + text).split('\n')
+      unfinishedLine = lines.pop()!
+      if (lines.some(line => /^ *not ok \d(?!.* # TODO)/.test(line))) stop('failed')
+    })
+
+    const [status] = await once(child, 'exit')
+    clearInterval(timer)
+    this.#kill()
+    child.stdout.destroy()
+    return { ...times, end: end ?? (status === 0 ? 'passed' : 'failed') }
+  }
+
+  /** Ends the test's process group, which includes the nodes that it has started. */
+  #kill(): void {
+    try {
+      if (this.#pid !== undefined) process.kill(-this.#pid, 'SIGKILL')
+    } catch {
+      // All of its processes have ended.
+    }
+    this.#pid = undefined
+  }
+
+  remove(): void {
+    this.#kill()
+    rmSync(this.#root, { recursive: true, force: true, maxRetries: 5 })
+  }
+}
