@@ -28,6 +28,8 @@ export interface JudgeOptions {
   readonly sources: ReadonlyMap<string, { readonly text: string; readonly mutants: readonly Mutant[] }>
   readonly cpuSecondsPerMutant: number
   readonly distanceMax: number
+  /** If false, a verdict only says whether a test file infects the mutant. */
+  readonly runsMutants: boolean
 }
 
 export class Judge {
@@ -64,6 +66,7 @@ export class Judge {
         .map(test => ({ test, recording: find(test)! }))
         .sort((a, b) => a.recording.cpu - b.recording.cpu)
       infecting += candidates.length
+      if (infecting > 0 && !this.#options.runsMutants) break
       for (const { test, recording } of candidates) {
         if (distance > OWN_FOLDER && recording.cpu > secondsLeft) break
         secondsLeft -= recording.cpu

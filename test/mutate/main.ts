@@ -2,14 +2,26 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism, constants } from 'node:os'
 import { relative } from 'node:path'
-import { parseArgs } from 'node:util'
+import { describeFlags, number, parseFlags, text, toggle, UsageError } from '../harness/flags.js'
 import { Judge, type Verdict } from './judge.js'
 import { findMutants, type Mutant } from './mutants.js'
 import { Sandbox } from './sandbox.js'
-import { BadInput, listSources, PRODUCT_FOLDERS, readChanges, readEquivalents, shuffle } from './selection.js'
+import { listSources, PRODUCT_FOLDERS, readChanges, readEquivalents, shuffle } from './selection.js'
 
-const USAGE = `npm run mutate -- PATH... [--seed N] [--sample N] [--minutes N] [--since REV] [--jobs N]
-                  [--seconds N] [--near] [--only ID,...] [--list] [--verbose]`
+const FLAGS = {
+  sample: number('judge this many mutants of each path, instead of all'),
+  seed: number('chooses the sample and its order', 1),
+  minutes: number('stop after this time'),
+  since: text('REV', 'only lines that changed since this Git revision'),
+  near: toggle("only use the tests of the source's folder and of the folder above it"),
+  unreached: toggle('run no mutant, and list those that no test infects'),
+  seconds: number('the CPU time for the tests of one mutant', 15),
+  jobs: number('how many tests run at once', Math.min(availableParallelism(), 8)),
+  only: text('ID,ID', 'only these mutants'),
+  list: toggle('list the mutants without judging them'),
+  verbose: toggle('also print each kill and its test file'),
+  help: toggle('print this text'),
+}
 
 /** The mutants of one PATH, in the order in which they are judged. */
 interface Group {
@@ -17,35 +29,25 @@ interface Group {
   readonly total: number
   readonly sample: readonly Mutant[]
 }
-type Outcome = 'killed' | 'survived' | 'equivalent'
+/** `reached`: with --unreached, a test infects the mutant, but has not run against it. */
+type Outcome = 'killed' | 'survived' | 'equivalent' | 'reached'
 
 function readFlags() {
-  const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const
-  const numbers = { seed: text, sample: text, minutes: text, jobs: text, seconds: text }
-  const options = { ...numbers, since: text, only: text, near: flag, list: flag, verbose: flag, help: flag }
-  const { values, positionals } = parseArgs({ options, allowPositionals: true })
-  const readNumber = (name: keyof typeof numbers, fallback: number) => {
-    const value = values[name]
-    if (value === undefined) return fallback
-    const isTime = name === 'minutes' || name === 'seconds'
-    if ((isTime ? /^\d*\.?\d+$/ : /^\d+$/).test(value) && (Number(value) > 0 || name === 'seed')) return Number(value)
-    throw new BadInput(`--${name} needs a positive ${isTime ? 'number' : 'integer'}, not "${value}".`)
+  const { flags, operands } = parseFlags(FLAGS, process.argv.slice(2), true)
+  for (const name of ['sample', 'jobs', 'minutes', 'seconds'] as const) {
+    const isCount = name === 'sample' || name === 'jobs'
+    const value = flags[name] ?? 1
+    if (value > 0 && (!isCount || Number.isInteger(value))) continue
+    throw new UsageError(`--${name}: expected a positive ${isCount ? 'integer' : 'number'}, not "${value}"`)
   }
-  return {
-    ...values,
-    paths: [...new Set(positionals.map(path => relative('.', path) || '.'))],
-    only: values.only?.split(','),
-    seed: readNumber('seed', 1),
-    sample: readNumber('sample', Infinity),
-    minutes: readNumber('minutes', Infinity),
-    jobs: readNumber('jobs', Math.min(availableParallelism(), 8)),
-    seconds: readNumber('seconds', 15),
-  }
+  const paths = [...new Set(operands.map(path => relative('.', path) || '.'))]
+  const { sample = Infinity, minutes = Infinity } = flags
+  return { ...flags, paths, sample, minutes, only: flags.only?.split(',') }
 }
 type Flags = ReturnType<typeof readFlags>
 
 function select({ paths, since, only, seed, sample }: Flags) {
-  if (paths.length === 0 && since === undefined) throw new BadInput('Give a PATH or --since.')
+  if (paths.length === 0 && since === undefined) throw new UsageError('Give a PATH or --since.')
   const changes = since === undefined ? null : readChanges(since)
   const isChanged = ({ path, line, lastLine }: Mutant) =>
     changes === null || changes.get(path)!.some(([first, last]) => line <= last && lastLine >= first)
@@ -61,7 +63,7 @@ function select({ paths, since, only, seed, sample }: Flags) {
     return { path, total: mutants.length, sample: shuffle(wanted, seed).slice(0, sample) }
   })
   const unknown = only?.find(id => !groups.some(group => group.sample.some(mutant => mutant.id === id)))
-  if (unknown !== undefined) throw new BadInput(`No mutant there has the id "${unknown}". Its code may have changed.`)
+  if (unknown !== undefined) throw new UsageError(`No mutant there has the id "${unknown}". Its code may have changed.`)
   return { sources, groups }
 }
 
@@ -79,6 +81,7 @@ function summarize({ path, total, sample }: Group, outcomes: ReadonlyMap<Mutant,
   const judged = firstOpen < 0 ? sample : sample.slice(0, firstOpen)
   const count = (outcome: Outcome) => judged.filter(mutant => outcomes.get(mutant) === outcome).length
   const [killed, survived] = [count('killed'), count('survived')]
+  if (count('reached') > 0) return `${path}: no test infects ${survived} of ${judged.length} mutants`
   const share = killed + survived === 0 ? '' : `: ${((100 * killed) / (killed + survived)).toFixed(1)} % killed`
   const counts = `${killed} killed, ${survived} survived, ${count('equivalent')} equivalent`
   return `${path}: judged ${judged.length} of ${total} mutants, ${counts}${share}`
@@ -113,10 +116,15 @@ async function judgeAll(flags: Flags, { sources, groups }: ReturnType<typeof sel
   if (flags.minutes < Infinity) setTimeout(finish, Math.min(flags.minutes * 60_000 - performance.now(), 2 ** 31 - 1))
 
   for (const sandbox of sandboxes) sandbox.fill()
-  const judge = new Judge({ sources, cpuSecondsPerMutant: flags.seconds, distanceMax: flags.near ? 2 : 3 })
+  const { seconds, near, unreached } = flags
+  const judge = new Judge({ sources, cpuSecondsPerMutant: seconds, distanceMax: near ? 2 : 3, runsMutants: !unreached })
   const work = async (sandbox: Sandbox) => {
     for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
       const verdict = equivalents.has(mutant.key) ? null : await judge.judge(mutant, sandbox)
+      if (unreached && verdict !== null && verdict.infecting > 0) {
+        outcomes.set(mutant, 'reached')
+        continue
+      }
       outcomes.set(mutant, verdict === null ? 'equivalent' : verdict.killer === null ? 'survived' : 'killed')
       if (verdict?.killer === null) console.log(describeSurvivor(mutant, verdict, flags.near))
       else if (flags.verbose || flags.only) {
@@ -131,13 +139,12 @@ async function judgeAll(flags: Flags, { sources, groups }: ReturnType<typeof sel
 
 try {
   const flags = readFlags()
-  if (flags.help) console.log(USAGE)
+  if (flags.help) console.log(`npm run mutate -- [options] PATH...\n\n${describeFlags(FLAGS)}`)
   else if (flags.list) {
     const mutants = select(flags).groups.flatMap(group => group.sample)
     for (const { id, line, key } of mutants) console.log(`${id} line ${line}: ${key}`)
   } else await judgeAll(flags, select(flags))
 } catch (error) {
-  const isBadInput = error instanceof BadInput || String((error as { code?: string }).code).startsWith('ERR_PARSE_ARGS')
-  console.error(isBadInput ? `${(error as Error).message}\nUsage: ${USAGE}` : error)
+  console.error(error instanceof UsageError ? `${error.message}\nSee npm run mutate -- --help` : error)
   process.exit(2)
 }

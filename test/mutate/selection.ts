@@ -1,22 +1,21 @@
 /** Chooses the mutants of a run: by path, by changed lines and by seed. */
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { UsageError } from '../harness/flags.js'
 import { hashOf, type Mutant } from './mutants.js'
 
 export const PRODUCT_FOLDERS = ['protocol', 'storage', 'src']
 const EQUIVALENT_FOLDER = 'test/mutate/equivalent'
 
-export class BadInput extends Error {}
-
 /** Files named invariants.ts hold only assertions. */
 export function listSources(path: string): string[] {
   const stats = statSync(path, { throwIfNoEntry: false })
-  if (stats === undefined) throw new BadInput(`${path} does not exist.`)
+  if (stats === undefined) throw new UsageError(`${path} does not exist.`)
   if (!PRODUCT_FOLDERS.includes(path.split('/')[0]!))
-    throw new BadInput(`${path} is not in ${PRODUCT_FOLDERS.join(', ')}.`)
+    throw new UsageError(`${path} is not in ${PRODUCT_FOLDERS.join(', ')}.`)
   const names = stats.isDirectory() ? readdirSync(path, { recursive: true, encoding: 'utf8' }) : null
   const files = (names?.map(name => `${path}/${name}`) ?? [path]).filter(file => /(?<!\.d|invariants)\.ts$/.test(file))
-  if (files.length === 0) throw new BadInput(`${path} has no TypeScript code that can be mutated.`)
+  if (files.length === 0) throw new UsageError(`${path} has no TypeScript code that can be mutated.`)
   return files.sort()
 }
 
@@ -44,7 +43,7 @@ export function readChanges(revision: string): Changes {
       maxBuffer: 2 ** 30,
     })
     if (status !== 0)
-      throw new BadInput(`Cannot list the changes since "${revision}": ${stderr?.trim() ?? 'Git is missing.'}`)
+      throw new UsageError(`Cannot list the changes since "${revision}": ${stderr?.trim() ?? 'Git is missing.'}`)
     return stdout
   }
   const changes = parseDiff(
@@ -64,7 +63,7 @@ export function shuffle(mutants: readonly Mutant[], seed: number): Mutant[] {
 /** Returns the keys in a list of equivalent mutants. Each key is followed by its reason, in indented lines. */
 export function parseEquivalents(name: string, text: string): string[] {
   return [...text.matchAll(/^([^\s#].*)(\n[ \t]+\S)?/gm)].map(([, key, reason]) => {
-    if (reason === undefined) throw new BadInput(`${name}: add an indented line with the reason below "${key}".`)
+    if (reason === undefined) throw new UsageError(`${name}: add an indented line with the reason below "${key}".`)
     return key!.trim()
   })
 }
