@@ -1,12 +1,13 @@
-import { spawn } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs'
+import assert from 'node:assert/strict'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { logDirectory } from '../harness/folders.js'
 import { freePort } from '../harness/ports.js'
 import { runOrThrow } from '../harness/process.js'
+import { Program } from '../harness/program.js'
 import { responds } from '../harness/wire.js'
+import { eventually } from '../support/wait.js'
 import { javaPackages } from './cache.js'
 
 /** The root of the project. This file runs as dist/test/compat/broker.js. */
@@ -25,107 +26,85 @@ export interface StartedBroker {
   readonly name: string
   /** The path of its log, if this process started it. */
   readonly logFile?: string
-  /** Stops it and deletes its data. */
-  readonly stop: () => Promise<void>
+  /** Stops it, and deletes its data unless the caller gave the folder. Default: SIGTERM, but SIGKILL for Kafka. */
+  readonly stop: (signal?: 'SIGTERM' | 'SIGKILL') => Promise<void>
 }
 
 export interface BrokerOptions {
   /** Options of the broker as `name=value`. They override those of every run. */
   readonly overrides: readonly string[]
-  /** The node id that a client's tests expect. Default: 1. */
-  readonly nodeId?: number
+  /** The port for clients. The controller listens on the next one. Default: free ones. */
+  readonly port?: number
+  /** A folder that outlives the broker. Kafka's data is in its subfolder node-1/data. Default: a temporary one. */
+  readonly folder?: string
 }
 
 /** Groups start without a delay, and the offsets topic has few partitions. */
-const overridesOfEveryRun = ['group.initial.rebalance.delay.ms=0', 'offsets.topic.num.partitions=5']
+export const OVERRIDES = ['group.initial.rebalance.delay.ms=0', 'offsets.topic.num.partitions=5']
+/** A controlled shutdown of Kafka waits up to five minutes for a controller. */
+const STOP_MS_MAX = 360_000
 
-function overridesOf({ nodeId, overrides }: BrokerOptions, controllerPort: number): string[] {
-  const identity =
-    nodeId === undefined ? [] : [`node.id=${nodeId}`, `controller.quorum.voters=${nodeId}@localhost:${controllerPort}`]
-  return [...overridesOfEveryRun, ...identity, ...overrides]
+/** The command of the Ottla in this working directory. */
+export function builtOttla(): string {
+  const ottla = join(projectDirectory, 'dist', 'bundle', 'main.js')
+  if (!existsSync(ottla)) throw new Error(`${ottla} is not there: run npm run build`)
+  return ottla
+}
+
+const classpaths = new Map<string, Promise<string>>()
+
+/** Installs Java and Kafka's jars, and returns their class path: `core` for the broker, `all` for clients and tools. */
+export function kafkaJars(set: 'core' | 'all'): Promise<string> {
+  const install = async () => {
+    await ([...classpaths.values()][0] ?? javaPackages())
+    const options = { env: { KAFKA: set }, timeoutMs: 900_000 }
+    return (await runOrThrow('bash', [oracleScript, 'classpath'], options)).stdout.trim()
+  }
+  if (!classpaths.has(set)) classpaths.set(set, install())
+  return classpaths.get(set)!
 }
 
 /** Uses a broker that is already running. */
 export async function attachToBroker(bootstrap: string): Promise<StartedBroker> {
-  await untilItResponds(bootstrap, 10_000, () => undefined)
+  await eventually(async () => assert.ok(await responds(bootstrap), `no response from ${bootstrap}`), 10_000)
   return { bootstrap, name: 'the broker', stop: async () => {} }
 }
 
-/** Starts Ottla on a free port with a new data directory. */
 export async function startOttla(options: BrokerOptions): Promise<StartedBroker> {
-  const main = join(projectDirectory, 'dist', 'bundle', 'main.js')
-  if (!existsSync(main)) throw new Error(`${main} does not exist: run npm run build`)
-  const data = mkdtempSync(join(tmpdir(), 'ottla-compat-'))
-  const port = await freePort(2)
-  mkdirSync(logDirectory, { recursive: true })
-  const logFile = join(logDirectory, 'ottla.log')
-  const log = openSync(logFile, 'w')
-  const args = [main, 'start', '--port', String(port), '--data', data]
-  for (const override of overridesOf(options, 0)) args.push('--override', override)
-  const child = spawn(process.execPath, args, { stdio: ['ignore', log, log] })
-  closeSync(log)
-  let ended: string | undefined
-  const gone = new Promise<void>(resolve => {
-    child.on('exit', (code, signal) => {
-      ended = `the broker ended with ${signal ?? `status ${code}`}: see ${logFile}`
-      resolve()
-    })
-  })
-  const stop = async () => {
-    child.kill('SIGTERM')
-    const kill = setTimeout(() => child.kill('SIGKILL'), 10_000)
-    await gone
-    clearTimeout(kill)
-    rmSync(data, { recursive: true, force: true })
+  return startNode('ottla', [process.execPath, builtOttla(), 'start'], options)
+}
+
+export async function startKafka(options: BrokerOptions): Promise<StartedBroker> {
+  await kafkaJars('core')
+  return startNode('kafka', ['bash', oracleScript, 'run'], options)
+}
+
+const KINDS = {
+  ottla: { name: 'Ottla', folderFlag: '--data', optionFlag: '--override', signal: 'SIGTERM', stopMs: 10_000 },
+  kafka: { name: 'Apache Kafka', folderFlag: '--dir', optionFlag: '--set', signal: 'SIGKILL', stopMs: STOP_MS_MAX },
+} as const
+
+async function startNode(kind: keyof typeof KINDS, command: string[], options: BrokerOptions): Promise<StartedBroker> {
+  const { name, folderFlag, optionFlag, signal: usualSignal, stopMs } = KINDS[kind]
+  const { port = await freePort(2), folder = mkdtempSync(join(tmpdir(), `ottla-compat-${kind}-`)) } = options
+  const flags = [...OVERRIDES, ...options.overrides].flatMap(override => [optionFlag, override])
+  const program = new Program(kind, [...command, '--port', String(port), folderFlag, folder, ...flags], { niceness: 0 })
+  const stop: StartedBroker['stop'] = async (signal = usualSignal) => {
+    await program.stop(signal, stopMs)
+    if (options.folder === undefined) rmSync(folder, { recursive: true, force: true })
   }
   const bootstrap = `localhost:${port}`
-  try {
-    await untilItResponds(bootstrap, 30_000, () => ended)
-  } catch (error) {
+  await program.untilServing(bootstrap).catch(async error => {
     await stop()
     throw error
-  }
-  return { bootstrap, name: 'Ottla', logFile, stop }
+  })
+  return { bootstrap, name, logFile: program.logFile, stop }
 }
 
 /** In a short run, the optimizing compiler and the concurrent collector cost more CPU time than they save. */
 export const JAVA_OPTIONS = '-Xmx1G -XX:+UseSerialGC -XX:TieredStopAtLevel=1'
 
-/** Starts Apache Kafka on a free port with a new data directory. */
-export async function startKafka(options: BrokerOptions): Promise<StartedBroker> {
-  await javaPackages()
-  const data = mkdtempSync(join(tmpdir(), 'ottla-compat-kafka-'))
-  const port = await freePort(2)
-  const args = ['start', '--port', String(port), '--dir', data]
-  for (const override of overridesOf(options, port + 1)) args.push('--set', override)
-  await runOrThrow('bash', [oracleScript, ...args], { env: { KAFKA_HEAP: JAVA_OPTIONS }, timeoutMs: 900_000 })
-  const stop = async () => {
-    await stopKafka(data, 'SIGKILL')
-    rmSync(data, { recursive: true, force: true })
-  }
-  const bootstrap = `localhost:${port}`
-  await untilItResponds(bootstrap, 60_000, () => undefined)
-  return { bootstrap, name: 'Apache Kafka', stop }
-}
-
-/** A controlled shutdown waits up to five minutes for a controller. */
-const STOP_MS_MAX = 360_000
-
 /** Ends the nodes that the script started in a folder. Resolves when they are gone, so the folder can be removed. */
 export async function stopKafka(folder: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
   await runOrThrow('bash', [oracleScript, 'stop', '--dir', folder, '--signal', signal], { timeoutMs: STOP_MS_MAX })
-}
-
-async function untilItResponds(bootstrap: string, timeoutMs: number, problem: () => string | undefined): Promise<void> {
-  const deadline = Date.now() + timeoutMs
-  while (!(await responds(bootstrap))) {
-    const why = problem()
-    if (why !== undefined) throw new Error(why)
-    if (Date.now() > deadline) throw new Error(`no response from ${bootstrap}`)
-    await pause(20)
-  }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise(resolve => setTimeout(resolve, ms))
 }

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runOrThrow } from '../harness/process.js'
 import { Program } from '../harness/program.js'
-import { oracleScript } from './broker.js'
+import { kafkaJars } from './broker.js'
 import { installed } from './cache.js'
 import { loggerJar } from './mixed/programs.js'
 
@@ -12,8 +12,8 @@ const LOGGING = ['-Dorg.slf4j.simpleLogger.showDateTime=true', '-Dorg.slf4j.simp
 
 /** Returns the class path of Kafka's clients, Streams, Connect and MirrorMaker, with a logger. */
 export async function kafkaClasspath(): Promise<string> {
-  const { stdout } = await runOrThrow('bash', [oracleScript, 'classpath'], { timeoutMs: 900_000 })
-  return `${await loggerJar()}/*:${stdout.trim()}`
+  const jars = await kafkaJars('all')
+  return `${await loggerJar()}/*:${jars}`
 }
 
 /** Compiles Java files. Returns the class path that contains them and `classpath`. */

@@ -2,18 +2,15 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { SecurityProtocol } from '#src/config/listeners.js'
-import { logDirectory } from '../harness/folders.js'
+import { logPath } from '../harness/folders.js'
 import { freePort } from '../harness/ports.js'
 import { runOrThrow } from '../harness/process.js'
 import { Program } from '../harness/program.js'
-import { responds } from '../harness/wire.js'
 import { createCertificates } from './certificates.js'
-import { pause } from './cluster/started.js'
 import { allowUrls, IdentityProvider } from './identity-provider.js'
 import type { Kind, Roles } from './mixed/node.js'
-import { installPrograms, type Programs } from './mixed/programs.js'
+import { installPrograms, type Programs, withoutJava } from './mixed/programs.js'
 
-const START_MS_MAX = 240_000
 const KAFKA_FLAGS = [
   '-Xmx768M',
   '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
@@ -73,7 +70,7 @@ export class NodeGroup {
 
   /** Formats all nodes, and starts those with these ids. */
   static async start(plan: GroupPlan, ids = plan.nodes.map(node => node.id)): Promise<NodeGroup> {
-    const programs = await installPrograms()
+    const programs = plan.nodes.some(({ kind }) => kind === 'kafka') ? await installPrograms() : withoutJava()
     const port = await freePort(plan.nodes.length * (Object.keys(plan.listeners).length + 1))
     const group = new NodeGroup(plan, programs, port, 'OAUTH' in plan.listeners ? await IdentityProvider.start() : null)
     try {
@@ -116,7 +113,7 @@ export class NodeGroup {
   }
 
   logFile(id: number): string {
-    return join(logDirectory, `${this.plan.name}-${id}.log`)
+    return logPath(`${this.plan.name}-${id}`)
   }
 
   /** Resolves when the node responds. */
@@ -132,17 +129,12 @@ export class NodeGroup {
     const [listener, protocol] = Object.entries(this.plan.listeners)[0]!
     const address = this.address(roles === 'controller' ? 'CONTROLLER' : listener, id)
     const ca = protocol.endsWith('SSL') ? readFileSync(this.ca) : undefined
-    const deadline = Date.now() + START_MS_MAX
-    while (!(await responds(address, ca))) {
-      program.assertRunning()
-      if (Date.now() > deadline) throw new Error(`no response from ${address}: see ${program.logFile}`)
-      await pause(100)
-    }
+    await program.untilServing(address, ca)
   }
 
   /** Kills a node with SIGKILL. */
   async kill(id: number): Promise<void> {
-    await this.#running.get(id)?.ended(0)
+    await this.#running.get(id)?.stop('SIGKILL')
     this.#running.delete(id)
   }
 

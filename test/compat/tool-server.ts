@@ -1,14 +1,14 @@
-import { type ChildProcessByStdio, spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
-import type { Readable, Writable } from 'node:stream'
+import type { SuiteContext } from '../harness/checks.js'
 import type { Finished, RunOptions } from '../harness/process.js'
+import { Program } from '../harness/program.js'
 import { oracleScript } from './broker.js'
 
-type Server = ChildProcessByStdio<Writable, Readable, Readable>
-
-/** How many characters of standard error are kept. */
-const ERROR_CHARS_MAX = 4000
-const JAVA_OPTIONS = '-Xmx256M -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto'
+/** Returns a context whose tools all run in one Java process, which ends with the part. */
+export function withToolServer<Context extends SuiteContext>(context: Context): Context {
+  const server = new ToolServer()
+  context.defer(() => server.end())
+  return { ...context, runTool: server.run.bind(server) }
+}
 
 /**
  * Runs Kafka's command line tools one after another in one Java process, which starts with the first tool. See
@@ -16,8 +16,9 @@ const JAVA_OPTIONS = '-Xmx256M -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:
  */
 export class ToolServer {
   readonly #javaFlags: readonly string[]
-  #server: Server | null = null
+  #server: Program | null = null
   #last: Promise<unknown> = Promise.resolve()
+  #onAnswer: (line: string) => void = () => {}
 
   constructor(javaFlags: readonly string[] = []) {
     this.#javaFlags = javaFlags
@@ -25,62 +26,38 @@ export class ToolServer {
 
   /** Runs a tool after the previous ones have ended. Uses only the options `input` and `timeoutMs`. */
   run(tool: string, args: readonly string[], { input = '', timeoutMs = 60_000 }: RunOptions): Promise<Finished> {
-    const line = `${JSON.stringify({ tool, args, input: input.toString() })}\n`
+    const line = JSON.stringify({ tool, args, input: input.toString() })
     const finished = this.#last.then(() => this.#ask(line, timeoutMs))
     this.#last = finished
     return finished
   }
 
   end(): void {
-    this.#server?.kill('SIGKILL')
+    this.#server?.kill()
     this.#server = null
   }
 
   /** Never rejects: if the Java process ends, the tool has ended too. */
-  #ask(line: string, timeoutMs: number): Promise<Finished> {
-    const server = (this.#server ??= start(this.#javaFlags))
-    return new Promise(resolve => {
-      let timedOut = false
-      let errors = ''
-      const settle = (finished: Finished) => {
-        clearTimeout(timer)
-        lines.close()
-        server.stderr.removeAllListeners('data')
-        server.removeAllListeners('close')
-        resolve(finished)
-      }
-      const lines = createInterface({ input: server.stdout }).once('line', text => {
-        settle({ ...(JSON.parse(text) as Result), signal: null, timedOut: false })
-      })
-      server.stderr.on('data', (text: string) => {
-        errors = (errors + text).slice(-ERROR_CHARS_MAX)
-      })
-      server.once('close', (code, signal) => {
-        if (this.#server === server) this.#server = null
-        settle({ code, signal, stdout: '', stderr: errors, timedOut })
-      })
-      const timer = setTimeout(() => {
-        timedOut = true
-        server.kill('SIGKILL')
-      }, timeoutMs)
-      server.stdin.write(line)
-    })
+  async #ask(line: string, timeoutMs: number): Promise<Finished> {
+    if (this.#server?.isRunning !== true) {
+      const env = { KAFKA_HEAP: ['-Xmx256M', ...this.#javaFlags].join(' ') }
+      const options = { env, niceness: 0, onLine: (text: string) => this.#onAnswer(text) }
+      this.#server = new Program('tool-server', ['bash', oracleScript, 'serve'], options)
+    }
+    const server = this.#server
+    let timedOut = false
+    const timer = setTimeout(() => {
+      timedOut = true
+      server.kill()
+    }, timeoutMs)
+    server.writeLine(line)
+    const answer = await Promise.race([new Promise<string>(resolve => (this.#onAnswer = resolve)), server.exited])
+    clearTimeout(timer)
+
+    if (timedOut) await server.exited
+    if (typeof answer === 'string') return { ...JSON.parse(answer), signal: null, timedOut: false }
+    // The log also has the answers for earlier tools, which must not count as the output of this one.
+    const stderr = server.lastLines().replace(/^\{"code".*\n?/gm, '')
+    return { code: server.child.exitCode, signal: server.child.signalCode, stdout: '', stderr, timedOut }
   }
-}
-
-interface Result {
-  readonly code: number
-  readonly stdout: string
-  readonly stderr: string
-}
-
-function start(javaFlags: readonly string[]): Server {
-  const server = spawn('bash', [oracleScript, 'serve'], {
-    env: { ...process.env, KAFKA_HEAP: [JAVA_OPTIONS, ...javaFlags].join(' ') },
-    stdio: ['pipe', 'pipe', 'pipe'],
-  })
-  server.stderr.setEncoding('utf8')
-  // Writing fails if the process has ended, which is handled elsewhere.
-  server.stdin.on('error', () => {})
-  return server
 }

@@ -92,10 +92,12 @@ function startLoad(python: string, { cluster }: Drill, topic: string) {
   const committed: number[] = []
   const errors: string[] = []
   const script = join(compatDirectory, 'clients', 'confluent', 'keyed_transactions.py')
-  const program = new Program(`backup-${topic}`, [python, '-B', script, cluster.allAddresses, topic], line => {
-    const event: { committed: number } | { error: string } = JSON.parse(line)
-    if ('error' in event) errors.push(event.error)
-    else committed.push(event.committed)
+  const program = new Program(`backup-${topic}`, [python, '-B', script, cluster.allAddresses, topic], {
+    onLine: line => {
+      const event: { committed: number } | { error: string } = JSON.parse(line)
+      if ('error' in event) errors.push(event.error)
+      else committed.push(event.committed)
+    },
   })
   return {
     committed,

@@ -5,23 +5,20 @@ import { check, type SuiteContext, step } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { describeEnd, type Finished, type RunOptions, run } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
-import { responds } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { Kind, MixedPlan } from '../mixed/node.js'
+import { combinedNodes, type Kind, type MixedPlan } from '../mixed/node.js'
 import type { S3Server } from '../object-store/servers.js'
 import type { StoreProxy } from '../object-store/store-proxy.js'
 import { SETTLE_MS } from './partition-client.js'
 
 export function planNodes(kind: Kind, count: number): MixedPlan {
-  const voters = Array.from({ length: count }, (_, at) => at + 1)
-  const nodes = voters.map(id => ({ kind, id, roles: 'broker,controller' }) as const)
   const topics = ['default', 'offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic']
   const options = {
     'auto.create.topics.enable': 'false',
     ...Object.fromEntries(topics.map(prefix => [`${prefix}.replication.factor`, String(count)])),
   }
-  return { nodes, quorum: { kind: 'static', voters }, directories: 2, isUnderLoad: true, options }
+  return { ...combinedNodes(kind, count), directories: 2, isUnderLoad: true, options }
 }
 
 /** What each part of the suite works with: the source cluster, a bucket behind a proxy, and the `ottla` command. */
@@ -78,8 +75,7 @@ export class Drill {
     const command = [process.execPath, this.#script, 'start', '--data', data, '--port', String(port)]
     const node = new Program('backup-restored', command)
     try {
-      await eventually(async () => assert.ok(!node.isRunning || (await responds(address))), SETTLE_MS)
-      node.assertRunning()
+      await node.untilServing(address)
       return await body(address)
     } finally {
       await node.ended(0)

@@ -6,7 +6,7 @@ import type { SuiteContext } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { describeEnd } from '../../harness/process.js'
 import { makeTools } from '../suites/tools/tools.js'
-import { ToolServer } from '../tool-server.js'
+import { withToolServer } from '../tool-server.js'
 import type { Drill } from './drill.js'
 import { GROUP, INPUT, INPUT_PARTITIONS, Ledger, OUTPUT } from './ledger.js'
 import { IDLE_GROUP, IDLE_OFFSET, loseCluster, type Site } from './scenario.js'
@@ -52,29 +52,23 @@ export async function lostCluster(drill: Drill, backups: number, usesFolder: boo
 }
 
 async function readWithTools(site: Site, context: SuiteContext): Promise<void> {
-  const server = new ToolServer()
-  const tools = makeTools({ ...context, runTool: (...call) => server.run(...call) })
+  const tools = makeTools(withToolServer(context))
   const ledger = new Ledger(site.addresses())
   const consume = async (topic: string, count: number, ...flags: string[]) => {
     const lines = await tools.succeed('console-consumer', ['--topic', topic, '--max-messages', `${count}`, ...flags])
     return lines.trim().split('\n')
   }
-  try {
-    const offsets = await ledger.expectExact()
-    const booked = await ledger.values(OUTPUT, 0)
-    const committed = ['--partition', '0', '--offset', 'earliest', '--isolation-level', 'read_committed']
-    assert.deepEqual(await consume(OUTPUT, booked.length, ...committed), booked)
-    const described = await tools.succeed('consumer-groups', ['--describe', '--group', GROUP])
-    for (const [at, offset] of offsets.entries()) assert.match(described, new RegExp(`${INPUT} +${at} +${offset} `))
-    // Nothing has committed for this group since the restore.
-    const inputs = await Promise.all(INPUT_PARTITIONS.map(partition => ledger.values(INPUT, partition)))
-    const rest = inputs.flatMap(values => values.slice(IDLE_OFFSET))
-    assert.deepEqual((await consume(INPUT, rest.length, '--group', IDLE_GROUP)).sort(), rest.sort())
-    assert.equal((await tools.succeed('topics', ['--describe', '--under-replicated-partitions'])).trim(), '')
-  } finally {
-    ledger.close()
-    server.end()
-  }
+  const offsets = await ledger.expectExact()
+  const booked = await ledger.values(OUTPUT, 0)
+  const committed = ['--partition', '0', '--offset', 'earliest', '--isolation-level', 'read_committed']
+  assert.deepEqual(await consume(OUTPUT, booked.length, ...committed), booked)
+  const described = await tools.succeed('consumer-groups', ['--describe', '--group', GROUP])
+  for (const [at, offset] of offsets.entries()) assert.match(described, new RegExp(`${INPUT} +${at} +${offset} `))
+  // Nothing has committed for this group since the restore.
+  const inputs = await Promise.all(INPUT_PARTITIONS.map(partition => ledger.values(INPUT, partition)))
+  const rest = inputs.flatMap(values => values.slice(IDLE_OFFSET))
+  assert.deepEqual((await consume(INPUT, rest.length, '--group', IDLE_GROUP)).sort(), rest.sort())
+  assert.equal((await tools.succeed('topics', ['--describe', '--under-replicated-partitions'])).trim(), '')
 }
 
 async function expectNamed({ store, url }: Site, drill: Drill): Promise<void> {

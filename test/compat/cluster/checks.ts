@@ -1,76 +1,62 @@
 import assert from 'node:assert/strict'
 import { check, type SuiteContext } from '../../harness/checks.js'
-import { describeEnd, run } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
+import { brokersKnownTo, kcat, partitionsKnownTo } from '../mixed/mixed-cluster.js'
 import { kafkaToolsSuite } from '../suites/kafka-tools.js'
 import { copyClient, kafkajsPackages, kafkajsSuite } from '../suites/kafkajs.js'
 import { kcatSuite } from '../suites/kcat.js'
 import { makeTools, rows, type Tools } from '../suites/tools/tools.js'
-import { endLoads, kafkajsLoad, kcatLoad, type Load } from './load.js'
-import type { StartedCluster } from './started.js'
+import { createTopicsAt } from '../three-nodes.js'
+import { endLoads, goOn, kafkajsLoad, kcatLoad, type Load } from './load.js'
+import { NODES, type StartedCluster } from './started.js'
 
-const NODES = [0, 1, 2]
+const EACH_ADDRESS = 'each address leads to all three brokers'
+const THROUGH_EACH = 'kcat: writes with acks=all and reads through each address'
 /** This node loses its disk when it is killed. */
 const ERASED = 1
 /** How long clients may be interrupted when a node fails, ms. */
 const GO_ON_MS = 60_000
-/** A client works again when it has written this many records. */
-const GOES_ON_RECORDS = 50
 
 /** Installs kcat, kafkajs and Kafka's tools. */
 export async function installClients(): Promise<void> {
   for (const suite of [kcatSuite, kafkajsSuite, kafkaToolsSuite]) await suite.install()
 }
 
+/** Returns the context for the checks of this cluster. */
+export function contextOf(parent: SuiteContext, { name, addresses }: StartedCluster): SuiteContext {
+  console.log(`${name} at ${addresses.join(', ')}`)
+  return { ...parent, bootstrap: addresses.join(), prefix: `cluster-${Math.random().toString(36).slice(2, 8)}-` }
+}
+
 /** Checks three nodes with clients. The checks run in order, because later ones use the topics of earlier ones. */
 export async function clusterChecks(context: SuiteContext, cluster: StartedCluster): Promise<void> {
   const { addresses } = cluster
   const tools = makeTools(context)
-  await check(context, 'each address leads to all three brokers', () => eachAddress(addresses))
+  await check(context, EACH_ADDRESS, () => eachAddress(addresses))
   await check(context, 'topics: three replicas of every partition, leaders on every node', () => copies(tools, context))
   await check(context, 'console-producer with acks=all, console-consumer through another address', () =>
     consoles(context, addresses),
   )
   await check(context, 'metadata-quorum: three voters without lag', () => quorum(tools))
-  await check(context, 'kcat: writes with acks=all and reads through each address', () =>
-    throughEach(context, addresses),
-  )
-  await losses(context, cluster)
+  await check(context, THROUGH_EACH, () => throughEach(context, addresses))
+  await losses(context, cluster, NODES)
   await check(context, 'all nodes shut down in a controlled way and restart with every record', () =>
     restart(context, cluster),
   )
 }
 
-interface Listing {
-  readonly brokers: readonly { readonly id: number; readonly name: string }[]
-  readonly topics: readonly {
-    readonly topic: string
-    readonly partitions: readonly {
-      readonly partition: number
-      readonly leader: number
-      readonly replicas: readonly { readonly id: number }[]
-      readonly isrs: readonly { readonly id: number }[]
-    }[]
-  }[]
-}
-
-async function kcat(args: readonly string[], input?: string): Promise<string> {
-  const finished = await run('kcat', args, { timeoutMs: 60_000, ...(input === undefined ? {} : { input }) })
-  assert.equal(finished.code, 0, `kcat ${args.join(' ')} ${describeEnd(finished)}`)
-  return finished.stdout
-}
-
-async function listing(bootstrap: string, topic?: string): Promise<Listing> {
-  const one = topic === undefined ? [] : ['-t', topic]
-  return JSON.parse(await kcat(['-b', bootstrap, '-L', '-J', ...one])) as Listing
+/** Needs no Java, and kills only one node. */
+export async function shortClusterChecks(context: SuiteContext, cluster: StartedCluster): Promise<void> {
+  await check(context, EACH_ADDRESS, () => eachAddress(cluster.addresses))
+  await check(context, THROUGH_EACH, () => throughEach(context, cluster.addresses))
+  await losses(context, cluster, [0])
 }
 
 async function eachAddress(addresses: readonly string[]): Promise<void> {
   for (const address of addresses) {
-    await eventually(async () => {
-      const { brokers } = await listing(address)
-      assert.deepEqual(brokers.map(({ name }) => name).sort(), [...addresses].sort(), `through ${address}`)
-    })
+    await eventually(async () =>
+      assert.deepEqual(await brokersKnownTo(address), addresses.toSorted(), `through ${address}`),
+    )
   }
 }
 
@@ -133,8 +119,7 @@ async function quorum(tools: Tools): Promise<void> {
 
 async function throughEach(context: SuiteContext, addresses: readonly string[]): Promise<void> {
   const topic = `${context.prefix}each`
-  const tools = makeTools(context)
-  await tools.succeed('topics', ['--create', '--topic', topic, '--partitions', '3', '--replication-factor', '3'])
+  await createTopicsAt(addresses[0]!, [topic], 3)
   const expected: string[] = []
   for (const address of addresses) {
     const lines = Array.from({ length: 200 }, (_, i) => `${address} ${i}`)
@@ -148,30 +133,22 @@ async function throughEach(context: SuiteContext, addresses: readonly string[]):
   }
 }
 
-/** Kills and restarts each node while two clients write with acks=all. */
-async function losses(context: SuiteContext, cluster: StartedCluster): Promise<void> {
+/** Kills and restarts nodes while two clients write with acks=all. */
+async function losses(context: SuiteContext, cluster: StartedCluster, nodes: readonly number[]): Promise<void> {
   const packages = await kafkajsPackages()
   copyClient('kafkajs', packages)
   const loads: Load[] = []
+  context.defer(endLoads)
   const topics = ['loads-kafkajs', 'loads-kcat'].map(name => context.prefix + name)
-  try {
-    await check(context, 'clients start to write', async () => {
-      const tools = makeTools(context)
-      for (const topic of topics) {
-        const args = ['--topic', topic, '--partitions', '6', '--replication-factor', '3']
-        await tools.succeed('topics', ['--create', ...args, '--config', 'min.insync.replicas=2'])
-      }
-      loads.push(kafkajsLoad(context.bootstrap, topics[0]!, packages), kcatLoad(context.bootstrap, topics[1]!))
-      await goOn(loads)
-    })
-    for (const node of NODES) await lose(context, cluster, node, loads, topics)
-    for (const load of loads) {
-      await check(context, `${load.name}: no record lost, duplicated or out of order`, async () => {
-        process.stdout.write(`     ${load.name}: ${await load.stop()}\n`)
-      })
-    }
-  } finally {
-    endLoads()
+  await check(context, 'clients start to write', async () => {
+    await createTopicsAt(cluster.addresses[0]!, topics, 6, [{ name: 'min.insync.replicas', value: '2' }])
+    await eventually(() => inSync(context.bootstrap, topics, 3), GO_ON_MS)
+    loads.push(kafkajsLoad(context.bootstrap, topics[0]!, packages), kcatLoad(context.bootstrap, topics[1]!))
+    await goOn(loads)
+  })
+  for (const node of nodes) await lose(context, cluster, node, loads, topics)
+  for (const load of loads) {
+    await check(context, `${load.name}: no record lost, duplicated or out of order`, () => load.stop())
   }
 }
 
@@ -198,24 +175,13 @@ async function lose(
   })
 }
 
-/** Waits until every client has written more records. */
-async function goOn(loads: readonly Load[]): Promise<void> {
-  const before = loads.map(load => load.written())
-  const progress = async (): Promise<void> => {
-    for (const [index, load] of loads.entries()) {
-      const more = load.written() - before[index]!
-      assert.ok(more >= GOES_ON_RECORDS, `${load.name} has written ${more} records since`)
-    }
-  }
-  await eventually(progress, GO_ON_MS)
-}
-
 async function inSync(bootstrap: string, topics: readonly string[], count: number): Promise<void> {
   for (const topic of topics) {
-    const { topics: found } = await listing(bootstrap, topic)
-    for (const { partition, leader, isrs } of found[0]?.partitions ?? []) {
+    const partitions = await partitionsKnownTo(bootstrap, topic)
+    assert.ok(partitions.length > 0, `${topic} is not there`)
+    for (const { partition, leader, isr } of partitions) {
       assert.ok(leader > 0, `${topic}-${partition} has no leader`)
-      assert.equal(isrs.length, count, `in-sync replicas of ${topic}-${partition}: ${isrs.map(({ id }) => id)}`)
+      assert.equal(isr.length, count, `in-sync replicas of ${topic}-${partition}: ${isr}`)
     }
   }
 }

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { createInterface } from 'node:readline'
-import { describeEnd, run } from '../../harness/process.js'
+import { Program, type ProgramOptions } from '../../harness/program.js'
+import { eventually } from '../../support/wait.js'
+import { kcat, SETTLE_MS } from '../mixed/mixed-cluster.js'
 
 /** A client that keeps writing while nodes fail and restart. */
 export interface Load {
@@ -15,54 +14,51 @@ export interface Load {
 
 /** Stops loads that are still running after a failed check. */
 export function endLoads(): void {
-  for (const child of running) child.kill('SIGKILL')
+  for (const program of started.splice(0)) program.kill()
 }
 
-const running = new Set<ChildProcess>()
+const started: Program[] = []
+/** A client works again when it has written this many records. */
+const GOES_ON_RECORDS = 50
 /** How long a client may take to finish its requests, ms. */
 const STOP_TIMEOUT_MS = 150_000
 /** The time between two records, ms. */
 const KCAT_INTERVAL_MS = 10
 
-function start(command: string, args: readonly string[], cwd?: string, env?: Readonly<Record<string, string>>) {
-  const child = spawn(command, args, { cwd, env: { ...process.env, ...env }, stdio: ['pipe', 'pipe', 'pipe'] })
-  running.add(child)
-  let errors = ''
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    errors = (errors + text).slice(-4000)
-  })
-  child.stdin.on('error', () => {})
-  const ended = once(child, 'close').then(([code]) => {
-    running.delete(child)
-    return code as number | null
-  })
-  const endedInTime = async (): Promise<number | null> => {
-    const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS)
-    const code = await ended
-    clearTimeout(timer)
-    return code
-  }
-  return { child, errors: () => errors, endedInTime }
+function start(name: string, command: readonly string[], options: ProgramOptions = {}): Program {
+  const program = new Program(name, command, { ...options, niceness: 0 })
+  started.push(program)
+  return program
+}
+
+/** Waits until every client has written more records. */
+export async function goOn(loads: readonly Load[]): Promise<void> {
+  const before = loads.map(load => load.written())
+  await eventually(async () => {
+    for (const [index, load] of loads.entries()) {
+      const more = load.written() - before[index]!
+      assert.ok(more >= GOES_ON_RECORDS, `${load.name} has written ${more} records since`)
+    }
+  }, SETTLE_MS)
 }
 
 /** kafkajs writes one record at a time with acks=all, and a group reads them. */
 export function kafkajsLoad(bootstrap: string, topic: string, packages: string): Load {
-  const { child, errors, endedInTime } = start(process.execPath, ['load.mjs'], packages, {
-    COMPAT_BOOTSTRAP: bootstrap,
-    COMPAT_TOPIC: topic,
-    KAFKAJS_NO_PARTITIONER_WARNING: '1',
-  })
   let acknowledged = 0
   let summary: LoadSummary | undefined
-  createInterface({ input: child.stdout }).on('line', line => {
-    const message = JSON.parse(line) as { acknowledged?: number; summary?: LoadSummary }
-    acknowledged = message.acknowledged ?? acknowledged
-    summary = message.summary ?? summary
+  const program = start('load-kafkajs', [process.execPath, 'load.mjs'], {
+    cwd: packages,
+    env: { COMPAT_BOOTSTRAP: bootstrap, COMPAT_TOPIC: topic, KAFKAJS_NO_PARTITIONER_WARNING: '1' },
+    onLine: line => {
+      const message = JSON.parse(line) as { acknowledged?: number; summary?: LoadSummary }
+      acknowledged = message.acknowledged ?? acknowledged
+      summary = message.summary ?? summary
+    },
   })
   const stop = async () => {
-    child.stdin.write('stop\n')
-    const code = await endedInTime()
-    assert.ok(summary !== undefined, `kafkajs ended with status ${code} and no summary\n${errors()}`)
+    program.writeLine('stop')
+    const code = await program.ended(STOP_TIMEOUT_MS)
+    assert.ok(summary !== undefined, `kafkajs ended with status ${code} and no summary\n${program.lastLines()}`)
     const { acknowledged: count, longestGapMs, ...wrong } = summary
     assert.deepEqual(wrong, { failures: [], missing: [], doubled: 0, disordered: [], changed: [] })
     return `${count} records acknowledged, longest gap ${longestGapMs} ms`
@@ -81,24 +77,19 @@ export function kcatLoad(bootstrap: string, topic: string): Load {
   // The client gives up on a node that does not respond for this long.
   settings.push('socket.timeout.ms=10000', 'reconnect.backoff.max.ms=500')
   const flags = settings.flatMap(setting => ['-X', setting])
-  const { child, errors, endedInTime } = start('kcat', ['-b', bootstrap, '-E', '-P', '-t', topic, '-K', ':', ...flags])
-  child.stdout.resume()
+  const program = start('load-kcat', ['kcat', '-b', bootstrap, '-E', '-P', '-t', topic, '-K', ':', ...flags])
   let written = 0
   const timer = setInterval(() => {
-    if (!child.stdin.writable) return
-    child.stdin.write(`${written % 10}:load ${written}\n`)
+    if (!program.child.stdin?.writable) return
+    program.writeLine(`${written % 10}:load ${written}`)
     written++
   }, KCAT_INTERVAL_MS)
   const stop = async () => {
     clearInterval(timer)
-    child.stdin.end()
-    const code = await endedInTime()
-    assert.equal(code, 0, `kcat could not deliver all records\n${errors()}`)
-    const read = await run('kcat', ['-b', bootstrap, '-C', '-t', topic, '-e', '-q', '-f', '%p %s\n'], {
-      timeoutMs: 60_000,
-    })
-    assert.equal(read.code, 0, describeEnd(read))
-    const values = read.stdout.split('\n').filter(line => line !== '')
+    program.endInput()
+    assert.equal(await program.ended(STOP_TIMEOUT_MS), 0, `kcat could not deliver all records\n${program.lastLines()}`)
+    const read = await kcat(['-b', bootstrap, '-C', '-t', topic, '-e', '-q', '-f', '%p %s\n'])
+    const values = read.split('\n').filter(line => line !== '')
     checkSequences(values, written)
     return `${written} records delivered`
   }

@@ -24,7 +24,7 @@ type Region = (typeof REGIONS)[number]
 
 export async function activeActiveChecks(context: SuiteContext, east: MixedCluster): Promise<void> {
   const west = await MixedCluster.make(east.plan, await installPrograms(), {})
-  process.once('exit', () => west.nodes.map(node => node.kill()))
+  context.defer(() => west.remove())
   const clusters = { east, west }
   const flow = (from: Region, to: Region): Flow => {
     const [source, target] = [clusters[from].allAddresses, clusters[to].allAddresses]
@@ -32,46 +32,43 @@ export async function activeActiveChecks(context: SuiteContext, east: MixedClust
   }
   const flows = [flow('east', 'west'), flow('west', 'east')] as const
   const makers = new Map<Region, Program>()
+  context.defer(() => Promise.all([...makers.values()].map(maker => maker.stop('SIGKILL'))))
   const start = async (region: Region) => makers.set(region, await startMaker(region, clusters))
-  try {
+  await west.startAll()
+  for (const cluster of [east, west]) await createTopics(cluster, [TOPIC], PARTITIONS)
+  const loads = flows.map(({ source }) => kcatLoad(source, TOPIC))
+  await check(context, 'two active clusters copy the same topic to each other', async () => {
+    for (const region of REGIONS) await start(region)
+    await goOn(flows)
+  })
+  await check(context, 'a node is killed on each side, and both directions continue', () =>
+    withoutNode(east, 1, () => withoutNode(west, 2, () => goOn(flows))),
+  )
+  await check(context, 'the west fails with its MirrorMaker, the east goes on, and the west returns', async () => {
+    await Promise.all([makers.get('west')!.ended(0), ...west.nodes.map(node => node.kill())])
+    await goOn([{ ...flows[0], target: east.allAddresses, copy: TOPIC }])
     await west.startAll()
-    for (const cluster of [east, west]) await createTopics(cluster, [TOPIC], PARTITIONS)
-    const loads = flows.map(({ source }) => kcatLoad(source, TOPIC))
-    await check(context, 'two active clusters copy the same topic to each other', async () => {
-      for (const region of REGIONS) await start(region)
-      await goOn(flows)
+    await start('west')
+    await goOn(flows)
+  })
+  for (const [at, one] of flows.entries()) {
+    await check(context, `${one.name}: each record is copied exactly once and in order`, async () => {
+      const remark = await loads[at]!.stop()
+      await eventually(async () => checkSequences(await sequenceOf(one), loads[at]!.written()), GO_ON_MS)
+      return remark
     })
-    await check(context, 'a node is killed on each side, and both directions continue', () =>
-      withoutNode(east, 1, () => withoutNode(west, 2, () => goOn(flows))),
-    )
-    await check(context, 'the west fails with its MirrorMaker, the east goes on, and the west returns', async () => {
-      await Promise.all([makers.get('west')!.ended(0), ...west.nodes.map(node => node.kill())])
-      await goOn([{ ...flows[0], target: east.allAddresses, copy: TOPIC }])
-      await west.startAll()
-      await start('west')
-      await goOn(flows)
-    })
-    for (const [at, one] of flows.entries()) {
-      await check(context, `${one.name}: each record is copied exactly once and in order`, async () => {
-        process.stdout.write(`     ${await loads[at]!.stop()}\n`)
-        await eventually(async () => checkSequences(await sequenceOf(one), loads[at]!.written()), GO_ON_MS)
+  }
+  await check(context, 'the pattern of the guide reads both regions, and no record has come back', async () => {
+    for (const [at, { target, copy }] of flows.entries()) {
+      assert.deepEqual(await countByTopic(target), {
+        [copy]: loads[at]!.written(),
+        [TOPIC]: loads[1 - at]!.written(),
       })
     }
-    await check(context, 'the pattern of the guide reads both regions, and no record has come back', async () => {
-      for (const [at, { target, copy }] of flows.entries()) {
-        assert.deepEqual(await countByTopic(target), {
-          [copy]: loads[at]!.written(),
-          [TOPIC]: loads[1 - at]!.written(),
-        })
-      }
-    })
-    await check(context, 'offsets in a copy are not translated back', () => expectOneWayOffsets(flows[1], flows[0]))
-    await groupChecks(context, flows[1])
-    await check(context, 'aborted records are not copied', () => expectOnlyCommitted(flows[0]))
-  } finally {
-    for (const maker of makers.values()) await maker.ended(0)
-    await west.remove()
-  }
+  })
+  await check(context, 'offsets in a copy are not translated back', () => expectOneWayOffsets(flows[1], flows[0]))
+  await groupChecks(context, flows[1])
+  await check(context, 'aborted records are not copied', () => expectOnlyCommitted(flows[0]))
 }
 
 async function startMaker(region: Region, { east, west }: Record<Region, MixedCluster>): Promise<Program> {

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
 import { CommittedReader } from '../committed-reader.js'
 import { kafkaClasspath } from '../java.js'
@@ -25,36 +24,32 @@ const GO_ON_MS = 180_000
  * killed meanwhile.
  */
 export async function connectChecks(context: SuiteContext, cluster: MixedCluster): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-connect-'))
+  const folder = temporaryFolder(context, 'connect')
   const lines = new Lines(context, folder)
   const settings = { bootstrap: context.bootstrap, prefix: context.prefix, folder, classpath: await kafkaClasspath() }
   const workers: ConnectWorker[] = []
-  try {
-    await createTopics(cluster, [lines.topic], PARTITIONS)
-    lines.start()
-    await check(context, 'two workers run two exactly-once sources and a sink', async () => {
-      for (const name of ['connect-1', 'connect-2']) workers.push(await ConnectWorker.start(name, settings))
-      await configure(workers[0]!, lines)
-      await lines.goOn()
-    })
-    await check(context, 'a worker is killed, and the other one continues its tasks', () =>
-      loseWorker(workers, settings, lines),
-    )
-    await check(context, 'a node is killed, and the connectors continue', () =>
-      withoutNode(cluster, 1, () => lines.goOn()),
-    )
-    await check(context, 'each line of the files is in the topic exactly once', () => lines.areInTopic())
-    await check(context, 'the committed positions of the sources are the ends of their files', async () => {
-      for (const source of SOURCES) {
-        await eventually(async () => assert.equal(await workers[0]!.positionOf(source), lines.sizeOf(source)))
-      }
-    })
-    await check(context, 'the sink has written each line', () => lines.areInSink())
-  } finally {
-    lines.end()
-    for (const worker of workers) await worker.kill()
-    rmSync(folder, { recursive: true, force: true })
-  }
+  context.defer(() => Promise.all(workers.map(worker => worker.kill())))
+  context.defer(() => lines.end())
+  await createTopics(cluster, [lines.topic], PARTITIONS)
+  lines.start()
+  await check(context, 'two workers run two exactly-once sources and a sink', async () => {
+    for (const name of ['connect-1', 'connect-2']) workers.push(await ConnectWorker.start(name, settings))
+    await configure(workers[0]!, lines)
+    await lines.goOn()
+  })
+  await check(context, 'a worker is killed, and the other one continues its tasks', () =>
+    loseWorker(workers, settings, lines),
+  )
+  await check(context, 'a node is killed, and the connectors continue', () =>
+    withoutNode(cluster, 1, () => lines.goOn()),
+  )
+  await check(context, 'each line of the files is in the topic exactly once', () => lines.areInTopic())
+  await check(context, 'the committed positions of the sources are the ends of their files', async () => {
+    for (const source of SOURCES) {
+      await eventually(async () => assert.equal(await workers[0]!.positionOf(source), lines.sizeOf(source)))
+    }
+  })
+  await check(context, 'the sink has written each line', () => lines.areInSink())
 }
 
 async function configure(worker: ConnectWorker, lines: Lines): Promise<void> {
@@ -145,12 +140,12 @@ class Lines {
     return new Map([...counts, [SINK, this.#inSink().length]])
   }
 
-  async areInTopic(): Promise<void> {
+  async areInTopic(): Promise<string> {
     clearInterval(this.#timer)
     const expected = this.#expected()
     await eventually(async () => assert.ok(this.#inTopic().length >= expected.length), GO_ON_MS)
     assert.deepEqual(this.#inTopic().toSorted(), expected)
-    process.stdout.write(`     ${expected.length} lines\n`)
+    return `${expected.length} lines`
   }
 
   /** The file sink may repeat lines after a failure, because it stores no offsets with them. */

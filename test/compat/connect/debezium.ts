@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { rmSync } from 'node:fs'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
 import { CommittedReader } from '../committed-reader.js'
 import { kafkaClasspath, mavenPackages } from '../java.js'
@@ -38,17 +36,21 @@ export async function installDebezium(): Promise<string> {
 export async function debeziumChecks(context: SuiteContext, cluster: MixedCluster): Promise<void> {
   const { bootstrap, prefix } = context
   const classpath = await installDebezium()
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-debezium-'))
+  const folder = temporaryFolder(context, 'debezium')
   const topicPrefix = `${prefix}database`
   const topic = `${topicPrefix}.public.letters`
   await createTopics(cluster, [topic], 1)
   // PostgreSQL runs as another user, who may not enter the folder of this one.
   const databaseFolder = `${folder}-postgres`
+  context.defer(() => rmSync(databaseFolder, { recursive: true, force: true }))
   const postgres = await Postgres.start(databaseFolder)
+  context.defer(() => postgres.kill())
   const reader = new CommittedReader(bootstrap, topic)
+  context.defer(() => reader.stop())
   const startWorker = () =>
     ConnectWorker.start('connect-debezium', { bootstrap, prefix: `${prefix}debezium-`, folder, classpath })
   let worker: ConnectWorker | undefined
+  context.defer(() => worker?.kill())
   const goOn = async () => {
     const before = reader.lines.length
     await eventually(async () => {
@@ -56,36 +58,29 @@ export async function debeziumChecks(context: SuiteContext, cluster: MixedCluste
       assert.ok(reader.lines.length >= before + GOES_ON_ROWS, `${reader.lines.length - before} more rows`)
     }, GO_ON_MS)
   }
-  try {
-    await postgres.ask('CREATE TABLE letters (id int PRIMARY KEY, text text); CREATE TABLE finished ()')
-    const inserted = postgres.ask(INSERT_ROWS)
-    inserted.catch(() => {})
-    await check(context, 'Debezium copies a table of PostgreSQL into a topic', async () => {
-      worker = await startWorker()
-      await worker.configure(CONNECTOR, configOf(postgres.port, topicPrefix))
-      await goOn()
-    })
-    await check(context, 'a node is killed, and Debezium continues', () => withoutNode(cluster, 1, goOn))
-    await check(context, 'the worker is killed, and a new one continues', async () => {
-      await worker?.kill()
-      worker = await startWorker()
-      await goOn()
-    })
-    await check(context, 'each row is in the topic exactly once, in the order of the commits', async () => {
-      await postgres.ask('INSERT INTO finished DEFAULT VALUES')
-      await inserted
-      const rows = Number(await postgres.ask('SELECT count(*) FROM letters'))
-      await eventually(async () => assert.ok(reader.lines.length >= rows), GO_ON_MS)
-      const expected = Array.from({ length: rows }, (_, id) => `{"id":${id}} {"id":${id},"text":"letter ${id}"}`)
-      assert.deepEqual(reader.lines, expected)
-      process.stdout.write(`     ${rows} rows\n`)
-    })
-  } finally {
+  await postgres.ask('CREATE TABLE letters (id int PRIMARY KEY, text text); CREATE TABLE finished ()')
+  const inserted = postgres.ask(INSERT_ROWS)
+  inserted.catch(() => {})
+  await check(context, 'Debezium copies a table of PostgreSQL into a topic', async () => {
+    worker = await startWorker()
+    await worker.configure(CONNECTOR, configOf(postgres.port, topicPrefix))
+    await goOn()
+  })
+  await check(context, 'a node is killed, and Debezium continues', () => withoutNode(cluster, 1, goOn))
+  await check(context, 'the worker is killed, and a new one continues', async () => {
     await worker?.kill()
-    reader.stop()
-    await postgres.kill()
-    for (const one of [folder, databaseFolder]) rmSync(one, { recursive: true, force: true })
-  }
+    worker = await startWorker()
+    await goOn()
+  })
+  await check(context, 'each row is in the topic exactly once, in the order of the commits', async () => {
+    await postgres.ask('INSERT INTO finished DEFAULT VALUES')
+    await inserted
+    const rows = Number(await postgres.ask('SELECT count(*) FROM letters'))
+    await eventually(async () => assert.ok(reader.lines.length >= rows), GO_ON_MS)
+    const expected = Array.from({ length: rows }, (_, id) => `{"id":${id}} {"id":${id},"text":"letter ${id}"}`)
+    assert.deepEqual(reader.lines, expected)
+    return `${rows} rows`
+  })
 }
 
 function configOf(port: number, topicPrefix: string): Record<string, string> {

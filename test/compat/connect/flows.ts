@@ -103,6 +103,6 @@ export async function groupChecks(context: SuiteContext, { name, source, target,
       [],
     )
     assert.ok(again.length < copied.length, `the group starts from the beginning`)
-    process.stdout.write(`     ${unread.length} unread records, ${again.length - unread.length} are read again\n`)
+    return `${unread.length} unread records, ${again.length - unread.length} are read again`
   })
 }

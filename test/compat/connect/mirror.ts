@@ -1,22 +1,22 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import type { Program } from '../../harness/program.js'
 import { createTopic } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
+import { startKafka } from '../broker.js'
 import { checkSequences, kcatLoad, type Load } from '../cluster/load.js'
 import { kafkaClasspath, startJava } from '../java.js'
-import { MixedCluster } from '../mixed/mixed-cluster.js'
-import { installPrograms } from '../mixed/programs.js'
+import type { MixedCluster } from '../mixed/mixed-cluster.js'
 import { createTopics, withoutNode } from '../three-nodes.js'
 import { type Flow, GO_ON_MS, goOn, groupChecks, PARTITIONS, sequenceOf } from './flows.js'
 
 /** Copies a topic from a Kafka broker to the three nodes, and another one back, with the offsets of their groups. */
 export async function mirrorChecks(context: SuiteContext, cluster: MixedCluster): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-mirror-'))
-  const kafka = await startKafka()
+  const folder = temporaryFolder(context, 'mirror')
+  const kafka = await startKafka({ overrides: [] })
+  context.defer(kafka.stop)
   const there = { source: kafka.bootstrap, target: context.bootstrap, topic: 'orders', copy: 'kafka.orders' }
   const back = { source: context.bootstrap, target: kafka.bootstrap, topic: 'invoices', copy: 'ottla.invoices' }
   const flows: Flow[] = [
@@ -24,58 +24,36 @@ export async function mirrorChecks(context: SuiteContext, cluster: MixedCluster)
     { name: 'to Kafka', ...back },
   ]
   let maker: Program | undefined
+  context.defer(() => maker?.stop('SIGKILL'))
   const loads: Load[] = []
-  try {
-    await createTopic(there.source, there.topic, PARTITIONS)
-    await createTopics(cluster, [back.topic], PARTITIONS)
-    const file = join(folder, 'mm2.properties')
-    writeFileSync(file, await propertiesOf(kafka.bootstrap, context.bootstrap))
-    const classpath = await kafkaClasspath()
-    const start = () => startJava('mirror-maker', classpath, ['org.apache.kafka.connect.mirror.MirrorMaker', file])
-    await check(context, 'MirrorMaker 2 copies topics in both directions', async () => {
-      for (const { source, topic } of flows) loads.push(kcatLoad(source, topic))
-      maker = start()
-      await goOn(flows)
+  await createTopic(there.source, there.topic, PARTITIONS)
+  await createTopics(cluster, [back.topic], PARTITIONS)
+  const file = join(folder, 'mm2.properties')
+  writeFileSync(file, await propertiesOf(kafka.bootstrap, context.bootstrap))
+  const classpath = await kafkaClasspath()
+  const start = () => startJava('mirror-maker', classpath, ['org.apache.kafka.connect.mirror.MirrorMaker', file])
+  await check(context, 'MirrorMaker 2 copies topics in both directions', async () => {
+    for (const { source, topic } of flows) loads.push(kcatLoad(source, topic))
+    maker = start()
+    await goOn(flows)
+  })
+  await check(context, 'MirrorMaker 2 is killed, and a new one continues', async () => {
+    await maker!.stop('SIGKILL')
+    maker = start()
+    await goOn(flows)
+  })
+  await check(context, 'a node is killed, and MirrorMaker 2 continues', () =>
+    withoutNode(cluster, 2, () => goOn(flows)),
+  )
+  const written = loads.map(load => load.written)
+  for (const [index, flow] of flows.entries()) {
+    await check(context, `${flow.name}: each record is copied exactly once and in order`, async () => {
+      const remark = await loads[index]!.stop()
+      await eventually(async () => checkSequences(await sequenceOf(flow), written[index]!()), GO_ON_MS)
+      return remark
     })
-    await check(context, 'MirrorMaker 2 is killed, and a new one continues', async () => {
-      maker!.kill()
-      await maker!.ended(10_000)
-      maker = start()
-      await goOn(flows)
-    })
-    await check(context, 'a node is killed, and MirrorMaker 2 continues', () =>
-      withoutNode(cluster, 2, () => goOn(flows)),
-    )
-    const written = loads.map(load => load.written)
-    for (const [index, flow] of flows.entries()) {
-      await check(context, `${flow.name}: each record is copied exactly once and in order`, async () => {
-        process.stdout.write(`     ${await loads[index]!.stop()}\n`)
-        await eventually(async () => checkSequences(await sequenceOf(flow), written[index]!()), GO_ON_MS)
-      })
-      await groupChecks(context, flow)
-    }
-  } finally {
-    await maker?.ended(0)
-    await kafka.remove()
-    rmSync(folder, { recursive: true, force: true })
+    await groupChecks(context, flow)
   }
-}
-
-/** Starts a single broker of Apache Kafka. */
-async function startKafka(): Promise<MixedCluster> {
-  const options = {
-    'default.replication.factor': '1',
-    'min.insync.replicas': '1',
-    'offsets.topic.replication.factor': '1',
-    'transaction.state.log.replication.factor': '1',
-    'transaction.state.log.min.isr': '1',
-  }
-  const nodes = [{ kind: 'kafka', id: 1, roles: 'broker,controller' }] as const
-  const plan = { nodes, quorum: { kind: 'static', voters: [1] }, options } as const
-  const cluster = await MixedCluster.make(plan, await installPrograms(), {})
-  process.once('exit', () => cluster.node(1).kill())
-  await cluster.startAll()
-  return cluster
 }
 
 async function propertiesOf(kafka: string, ottla: string): Promise<string> {

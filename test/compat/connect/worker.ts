@@ -68,8 +68,7 @@ export class ConnectWorker {
   }
 
   async kill(): Promise<void> {
-    this.#program.kill()
-    await this.#program.ended(10_000)
+    await this.#program.stop('SIGKILL')
   }
 
   async #request(method: string, path: string, body?: object): Promise<unknown> {

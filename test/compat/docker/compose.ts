@@ -1,8 +1,11 @@
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { logDirectory } from '../../harness/folders.js'
-import { runOrThrow } from '../../harness/process.js'
-import { projectDirectory } from '../broker.js'
-import { pause, type StartedCluster, untilNodeResponds } from '../cluster/started.js'
+import type { SuiteContext } from '../../harness/checks.js'
+import { logPath } from '../../harness/folders.js'
+import { eventually } from '../../support/wait.js'
+import { attachToBroker, projectDirectory } from '../broker.js'
+import type { StartedCluster } from '../cluster/started.js'
 import type { Docker } from './daemon.js'
 
 const SERVICES = ['node-1', 'node-2', 'node-3']
@@ -14,51 +17,48 @@ export interface ComposedCluster extends StartedCluster {
   readonly network: string
 }
 
-/** Starts the nodes of docker-compose.yml. */
-export async function startComposed(docker: Docker, image: string): Promise<ComposedCluster> {
+/** Starts the nodes of docker-compose.yml. With a `base` image, Compose builds the image first. */
+export async function startComposed(context: SuiteContext, docker: Docker, base?: string): Promise<ComposedCluster> {
   const project = `ottla-compat-${process.pid}`
   const file = join(projectDirectory, 'docker-compose.yml')
-  const env = { NODE_IMAGE: image, DOCKER_BUILDKIT: '0', COMPOSE_DOCKER_CLI_BUILD: '0' }
+  const env = { NODE_IMAGE: base, DOCKER_BUILDKIT: '0', COMPOSE_DOCKER_CLI_BUILD: '0' }
   const compose = (...args: string[]) => docker.compose(['-p', project, '-f', file, ...args], { env })
-  const logFile = join(logDirectory, 'compose.log')
-  const keepLog = async () => {
-    const text = await compose('logs', '--no-color')
-    await runOrThrow('tee', [logFile], { input: text })
-  }
+  // Finding a container by its labels is much cheaper than starting the Compose that is written in Python.
   const inspect = async (service: string, format: string) => {
-    const id = (await compose('ps', '-q', service)).trim()
+    const labels = [`project=${project}`, `service=${service}`].map(
+      label => `--filter=label=com.docker.compose.${label}`,
+    )
+    const id = (await docker.docker(['ps', '--all', '--quiet', ...labels])).trim()
     return (await docker.docker(['inspect', '-f', format, id])).trim()
   }
-  const untilHealthy = async (service: string) => {
-    const deadline = Date.now() + HEALTHY_TIMEOUT_MS
-    while ((await inspect(service, '{{.State.Health.Status}}')) !== 'healthy') {
-      if (Date.now() > deadline) throw new Error(`${service} did not become healthy`)
-      await pause(500)
-    }
-  }
+  const untilHealthy = (service: string) =>
+    eventually(
+      async () =>
+        assert.equal(
+          await inspect(service, '{{.State.Health.Status}}'),
+          'healthy',
+          `${service} did not become healthy`,
+        ),
+      HEALTHY_TIMEOUT_MS,
+      1000,
+    )
   // The addresses in docker-compose.yml.
   const addresses = ['localhost:9192', 'localhost:9292', 'localhost:9392']
   const startAll = async () => {
-    await compose('up', '-d')
+    await compose('up', '-d', '--no-build')
     await Promise.all(SERVICES.map(untilHealthy))
   }
-  const remove = async () => {
-    await keepLog().catch(() => {})
+  context.defer(async () => {
+    writeFileSync(logPath('compose'), await compose('logs', '--no-color').catch(String))
     await compose('down', '-v', '--remove-orphans')
-  }
-  try {
-    await compose('build')
-    await startAll()
-  } catch (error) {
-    await remove()
-    throw error
-  }
-  const idOfFirst = (await compose('ps', '-q', SERVICES[0]!)).trim()
-  const networks = await docker.docker(['inspect', '-f', '{{json .NetworkSettings.Networks}}', idOfFirst])
+  })
+  if (base !== undefined) await compose('build')
+  await startAll()
+
+  const networks = await inspect(SERVICES[0]!, '{{json .NetworkSettings.Networks}}')
   return {
     name: 'Ottla (docker compose up)',
     addresses,
-    logFile,
     network: Object.keys(JSON.parse(networks) as object)[0]!,
     kill: async node => {
       await compose('kill', '-s', 'SIGKILL', SERVICES[node]!)
@@ -69,8 +69,8 @@ export async function startComposed(docker: Docker, image: string): Promise<Comp
     },
     start: async node => {
       await compose('up', '-d', '--no-build', SERVICES[node]!)
-      await untilNodeResponds(addresses[node]!)
       await untilHealthy(SERVICES[node]!)
+      await attachToBroker(addresses[node]!)
     },
     stop: async () => {
       await compose('stop')
@@ -80,6 +80,5 @@ export async function startComposed(docker: Docker, image: string): Promise<Comp
       }
     },
     startAll,
-    remove,
   }
 }

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { describeEnd, type Finished } from '../../harness/process.js'
 import { composeCommands, UNUSUAL_VARIABLES } from '../../support/compose-commands.js'
 import { eventually } from '../../support/wait.js'
@@ -17,7 +16,6 @@ const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 export async function containerChecks(context: SuiteContext, docker: Docker): Promise<void> {
   await check(context, `the image is smaller than ${IMAGE_MB_MAX} MB and does not run as root`, async () => {
     const size = Number(await docker.docker(['image', 'inspect', '-f', '{{.Size}}', IMAGE])) / 1e6
-    process.stdout.write(`     ${size.toFixed(0)} MB\n`)
     assert.ok(size < IMAGE_MB_MAX, `${size} MB`)
     const ids = await docker.docker([
       'run',
@@ -29,6 +27,7 @@ export async function containerChecks(context: SuiteContext, docker: Docker): Pr
       'process.getuid() + ":" + process.getgid()',
     ])
     assert.equal(ids.trim(), '1000:1000')
+    return `${size.toFixed(0)} MB`
   })
   await check(context, 'without variables, one node starts, and docker stop shuts it down in a controlled way', () =>
     withContainer(docker, [], [], async name => {
@@ -40,7 +39,7 @@ export async function containerChecks(context: SuiteContext, docker: Docker): Pr
     }),
   )
   await check(context, 'variables override a mounted server.properties, and the data survives in a volume', () =>
-    mounted(docker),
+    mounted(docker, temporaryFolder(context, 'mounted')),
   )
   await check(context, 'docker run starts programs of the image and commands of ottla', async () => {
     const outputOf = async (...args: string[]) => (await docker.docker(['run', '--rm', IMAGE, ...args])).trim()
@@ -106,8 +105,7 @@ function composeChecks(docker: Docker): Promise<void> {
   })
 }
 
-async function mounted(docker: Docker): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-mounted-'))
+async function mounted(docker: Docker, folder: string): Promise<void> {
   const volume = `ottla-compat-${process.pid}-data`
   const lines = [
     'process.roles=broker,controller',
@@ -148,6 +146,5 @@ async function mounted(docker: Docker): Promise<void> {
     }
   } finally {
     await docker.tryDocker(['volume', 'rm', volume])
-    rmSync(folder, { recursive: true, force: true })
   }
 }

@@ -1,9 +1,9 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { cacheDirectory, logDirectory } from '../../harness/folders.js'
+import { cacheDirectory, logPath } from '../../harness/folders.js'
 import { type Finished, type RunOptions, run, runOrThrow } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import { succeeds, systemPackages } from '../cache.js'
 
 /** A running Docker daemon. */
@@ -20,7 +20,10 @@ export interface Docker {
   stop(): Promise<void>
 }
 
-const START_TIMEOUT_MS = 30_000
+/** This machine has no Docker daemon and cannot start one. */
+export class NoDaemonError extends Error {}
+
+const START_TIMEOUT_MS = 120_000
 const COMMAND_TIMEOUT_MS = 900_000
 /** Options for kernels that lack features which Docker uses by default. */
 const ATTEMPTS: readonly (readonly string[])[] = [
@@ -32,18 +35,20 @@ const ATTEMPTS: readonly (readonly string[])[] = [
 /** Returns the Docker daemon of this machine, or installs and starts one. */
 export async function startDocker(): Promise<Docker> {
   if (await succeeds('docker', ['version'])) return commands({}, async () => {})
+  if (process.getuid?.() !== 0) throw new NoDaemonError('no Docker daemon is running, and only root can start one')
   await systemPackages([
     { packages: ['docker.io', 'iptables'], present: () => succeeds('dockerd', ['--version']) },
     { packages: ['docker-compose'], present: composeIsThere },
-  ])
-  if (process.getuid?.() !== 0) throw new Error('no Docker daemon is running, and only root can start one')
+  ]).catch(error => {
+    throw new NoDaemonError(`cannot install Docker: ${error.message}`)
+  })
   const folder = mkdtempSync(join(tmpdir(), 'ottla-docker-'))
   for (const extra of ATTEMPTS) {
     const daemon = await startDaemon(folder, extra)
     if (daemon !== null) return daemon
   }
   rmSync(folder, { recursive: true, force: true })
-  throw new Error(`cannot start dockerd: see ${join(logDirectory, 'dockerd.log')}`)
+  throw new NoDaemonError(`cannot start dockerd: see ${logPath('dockerd')}`)
 }
 
 async function composeIsThere(): Promise<boolean> {
@@ -52,38 +57,21 @@ async function composeIsThere(): Promise<boolean> {
 
 /** Starts a daemon; returns null if that fails. Tagged images stay in the cache for the next run. */
 async function startDaemon(folder: string, extra: readonly string[]): Promise<Docker | null> {
-  mkdirSync(logDirectory, { recursive: true })
-  const log = openSync(join(logDirectory, 'dockerd.log'), 'w')
   const socket = `unix://${folder}/docker.sock`
   const places = ['--data-root', join(cacheDirectory, 'docker'), '--exec-root', join(folder, 'exec')]
   const args = ['--host', socket, '--pidfile', join(folder, 'pid'), ...places, ...extra]
-  // Use a new process group, so that Ctrl-C does not stop the daemon before its containers.
-  const child = spawn('dockerd', args, { stdio: ['ignore', log, log], detached: true })
-  closeSync(log)
-  const ended = new Promise<void>(resolve => child.once('exit', () => resolve()))
-  const stop = async () => {
-    child.kill('SIGTERM')
-    const timer = setTimeout(() => child.kill('SIGKILL'), START_TIMEOUT_MS)
-    await ended
-    clearTimeout(timer)
-    rmSync(folder, { recursive: true, force: true })
-  }
+  const daemon = new Program('dockerd', ['dockerd', ...args], { niceness: 0 })
   const docker = commands({ DOCKER_HOST: socket }, async () => {
     await docker.tryDocker(['image', 'prune', '--force'])
-    await stop()
+    await daemon.stop()
+    rmSync(folder, { recursive: true, force: true })
   })
-  const deadline = Date.now() + START_TIMEOUT_MS
-  while (isRunning(child) && Date.now() < deadline) {
-    if ((await docker.tryDocker(['version'])).code === 0) return docker
-    await new Promise(resolve => setTimeout(resolve, 200))
-  }
-  child.kill('SIGKILL')
-  await ended
-  return null
-}
-
-function isRunning(child: ChildProcess): boolean {
-  return child.exitCode === null && child.signalCode === null
+  const isReady = async () =>
+    existsSync(join(folder, 'docker.sock')) && (await docker.tryDocker(['version'])).code === 0
+  return daemon.until(isReady, START_TIMEOUT_MS).then(
+    () => docker,
+    () => null,
+  )
 }
 
 function commands(env: Readonly<Record<string, string>>, stop: () => Promise<void>): Docker {

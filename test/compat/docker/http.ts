@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { eventually } from '../../support/wait.js'
 import { withContainer } from './containers.js'
@@ -58,7 +57,7 @@ export async function httpChecks(context: SuiteContext, docker: Docker): Promise
     withContainer(docker, nodeOn(9404), [], async name => assert.equal(await healthy(name), '')),
   )
   await check(context, 'a healthy container has applied its seed and serves the controls', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'ottla-seed-'))
+    const folder = temporaryFolder(context, 'seed')
     const seed = { topics: { orders: 1 }, records: { orders: ['first'] } }
     writeFileSync(join(folder, 'seed.json'), JSON.stringify(seed), { mode: 0o644 })
     const variables = flagsOf('OTTLA_SEED=/seed.json', 'OTTLA_DEV=true', 'OTTLA_CONTROLS=true', 'OTTLA_CLOCK=virtual')
@@ -70,6 +69,6 @@ export async function httpChecks(context: SuiteContext, docker: Docker): Promise
         await healthy(name)
         assert.match(await (await readOrders()).text(), /"value":"first"/)
       },
-    ).finally(() => rmSync(folder, { recursive: true }))
+    )
   })
 }

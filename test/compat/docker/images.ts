@@ -72,6 +72,11 @@ async function makeImage(docker: Docker, name: string): Promise<void> {
 
 /** Builds the image of the Dockerfile. */
 export async function buildImage(docker: Docker, base: string): Promise<void> {
-  const args = ['build', '--tag', IMAGE, '--build-arg', `NODE_IMAGE=${base}`, projectDirectory]
-  await docker.docker(args, { env: { DOCKER_BUILDKIT: '0' } })
+  const build = (...flags: string[]) =>
+    docker.docker(['build', ...flags, '--build-arg', `NODE_IMAGE=${base}`, projectDirectory], {
+      env: { DOCKER_BUILDKIT: '0' },
+    })
+  // Layers without a tag are pruned after each run. This tag keeps those of the first stage, such as that of npm ci.
+  await build('--target', 'build', '--tag', `${IMAGE}-build-stage`)
+  await build('--tag', IMAGE)
 }

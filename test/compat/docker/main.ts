@@ -1,75 +1,72 @@
 import assert from 'node:assert/strict'
-import { parseArgs } from 'node:util'
-import { check, type SuiteContext } from '../../harness/checks.js'
-import { cacheDirectory } from '../../harness/folders.js'
-import { installClients } from '../cluster/checks.js'
-import { checkCluster } from '../cluster/main.js'
+import { check, part, type SuiteContext, step } from '../../harness/checks.js'
+import { toggle } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
+import { clusterChecks, contextOf, installClients, shortClusterChecks } from '../cluster/checks.js'
 import { imageChecks } from '../image/checks.js'
-import { PrintedResults } from '../printed-results.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
+import { kcatSuite } from '../suites/kcat.js'
 import { startComposed } from './compose.js'
 import { containerChecks } from './containers.js'
-import { type Docker, startDocker } from './daemon.js'
+import { type Docker, NoDaemonError, startDocker } from './daemon.js'
 import { httpChecks } from './http.js'
 import { baseImage, buildImage, IMAGE } from './images.js'
 import { secureChecks } from './secure.js'
 import { installTestcontainers, testcontainersChecks } from './testcontainers.js'
 
-const usage = `npm run compat -- docker [options]
-
-Builds the image of the Dockerfile and tests three nodes started with docker-compose.yml, with the clients of
+export const suite = defineSuite({
+  about: `Builds the image of the Dockerfile and tests three nodes started with docker-compose.yml, with the clients of
 npm run compat -- cluster, from outside and inside their network. Then tests single containers, also as started by the
 Kafka modules of Testcontainers for Java and Node.js, and docker-compose.secure.yml. Uses the Docker daemon of this
-machine. If none runs, it installs and starts one, which needs root.
-
-  --containers only test single containers
-  --secure     only test containers with TLS and SASL
-  --install    only install what is needed
-  --no-pull    do not pull a base image: use a local one, or make one with debootstrap
-
-Everything is installed into ${cacheDirectory}. Set OTTLA_COMPAT to use another folder.
-`
-
-/** `npm run compat -- docker`. Returns the exit status. */
-export async function dockerMain(args: readonly string[]): Promise<number> {
-  const options = {
-    install: { type: 'boolean', default: false },
-    containers: { type: 'boolean', default: false },
-    secure: { type: 'boolean', default: false },
-    'no-pull': { type: 'boolean', default: false },
-    help: { type: 'boolean', default: false },
-  } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  if (!values.containers) await installClients()
-  await installTestcontainers()
-  const docker = await startDocker()
-  try {
-    const base = await baseImage(docker, !values['no-pull'])
-    if (values.install) return 0
-    const runPart = async (checks: typeof secureChecks) => {
-      const results = new PrintedResults()
-      await checks({ bootstrap: '', prefix: '', match: '', report: results.report }, docker)
-      return results.end()
+machine. If none runs, it installs and starts one, which needs root.`,
+  flags: {
+    short: toggle(
+      'only test the three nodes, without Java, and kill one; succeed without checks if no daemon can start',
+    ),
+    containers: toggle('only test single containers'),
+    secure: toggle('only test containers with TLS and SASL'),
+    'no-pull': toggle('do not pull a base image: use a local one, or make one with debootstrap'),
+  },
+  async install({ flags }) {
+    if (flags.short) {
+      await kcatSuite.install()
+      await kafkajsPackages()
+    } else {
+      if (!flags.containers) await installClients()
+      await installTestcontainers()
     }
-    if (values.containers || values.secure) {
-      await buildImage(docker, base)
-      return await runPart(values.secure ? secureChecks : singleContainers)
-    }
-    const cluster = await startComposed(docker, base)
-    const status = await checkCluster(
-      cluster,
-      context => inside(context, docker, cluster.network),
-      context => singleContainers(context, docker),
-    )
-    // Both compose files publish the same ports, so the first cluster must be gone.
-    return Math.max(status, await runPart(secureChecks))
-  } finally {
-    await docker.stop()
-  }
+    if (!('install' in flags && flags.install)) return
+    const docker = await daemonFor(flags.short)
+    await baseImage(docker, !flags['no-pull']).finally(docker.stop)
+  },
+  async run(parent, { flags }) {
+    const docker = await daemonFor(flags.short)
+    parent.defer(docker.stop)
+    const base = await baseImage(docker, !flags['no-pull'])
+    await step(parent, 'the Dockerfile builds', () => buildImage(docker, base))
+    if (flags.secure) return secureChecks(parent, docker)
+    if (flags.containers) return singleContainers(parent, docker)
+
+    // Both compose files publish the same ports, so this cluster is removed before the other one starts.
+    await part(parent, '', async own => {
+      const cluster = await startComposed(own, docker, flags.short ? undefined : base)
+      const context = contextOf(own, cluster)
+      await inside(context, docker, cluster.network)
+      await (flags.short ? shortClusterChecks : clusterChecks)(context, cluster)
+    })
+    if (flags.short) return
+    await part(parent, '', context => singleContainers(context, docker))
+    await secureChecks(parent, docker)
+  },
+})
+
+/** The short form is part of every CI run, also on machines that cannot run containers. */
+function daemonFor(isShort: boolean): Promise<Docker> {
+  return startDocker().catch(error => {
+    if (!isShort || !(error instanceof NoDaemonError)) throw error
+    console.log(`SKIPPED: no check has run, because this machine has no Docker.\n${error.message}`)
+    return process.exit(0)
+  })
 }
 
 async function singleContainers(context: SuiteContext, docker: Docker): Promise<void> {

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { check, type SuiteContext } from '../../harness/checks.js'
-import { logDirectory } from '../../harness/folders.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
+import { logPath } from '../../harness/folders.js'
 import { runOrThrow } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
@@ -20,10 +19,8 @@ const HEALTHY_MS_MAX = 120_000
 
 /** Tests docker-compose.secure.yml, and the security variables of the apache/kafka image. The image must exist. */
 export async function secureChecks(context: SuiteContext, docker: Docker): Promise<void> {
-  const inFolder = (body: (docker: Docker, folder: string) => Promise<void>) => async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'ottla-secrets-'))
-    await body(docker, folder).finally(() => rmSync(folder, { recursive: true, force: true }))
-  }
+  const inFolder = (body: (docker: Docker, folder: string) => Promise<void>) => () =>
+    body(docker, temporaryFolder(context, 'secrets'))
   await check(context, 'docker-compose.secure.yml: healthy nodes that enforce logins and ACLs', inFolder(composed))
   await check(context, 'a container takes a key store, password files and a JAAS file', inFolder(imageVariables))
 }
@@ -41,7 +38,7 @@ async function composed(docker: Docker, folder: string): Promise<void> {
     await useCluster(folder, 'localhost:9192', 'localhost:9294')
     assert.doesNotMatch(await compose('logs'), /secret-of-/)
   } finally {
-    writeFileSync(join(logDirectory, 'compose-secure.log'), await compose('logs', '--no-color').catch(String))
+    writeFileSync(logPath('compose-secure'), await compose('logs', '--no-color').catch(String))
     await compose('down', '-v', '--remove-orphans')
   }
 }

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
 import type { DoctorReport } from '#src/tools/doctor/finding.js'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { diagnose, expectFindings, type Properties } from '../../src/cli/doctor/setups.js'
@@ -26,28 +24,18 @@ const PROGRAM = [
 
 export async function containerChecks(context: SuiteContext): Promise<void> {
   const docker = await startDocker()
-  try {
-    await makeImage(docker)
-    await docker.docker(['network', 'create', NAME])
-    await fromOutside(context, docker)
-    await withBroker(docker, await freePort(), {}, () => fromInside(context, docker))
-  } finally {
-    await docker.tryDocker(['network', 'rm', NAME])
-    await docker.tryDocker(['image', 'rm', NAME])
-    await docker.stop()
-  }
-}
+  context.defer(docker.stop)
+  // The image has only the libraries of this Node.js, so it is made in a second.
+  const archive = join(temporaryFolder(context, 'doctor'), 'root.tar')
+  const libraries = (await runOrThrow('ldd', [process.execPath])).stdout.match(/\/\S+/g)!
+  await runOrThrow('tar', ['-chf', archive, ...libraries])
+  await docker.docker(['import', archive, NAME])
+  context.defer(() => docker.tryDocker(['image', 'rm', NAME]))
+  await docker.docker(['network', 'create', NAME])
+  context.defer(() => docker.tryDocker(['network', 'rm', NAME]))
 
-/** The image has only the libraries of this Node.js, so it is made in a second. */
-async function makeImage(docker: Docker): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-doctor-'))
-  try {
-    const libraries = (await runOrThrow('ldd', [process.execPath])).stdout.match(/\/\S+/g)!
-    await runOrThrow('tar', ['-chf', join(folder, 'root.tar'), ...libraries])
-    await docker.docker(['import', join(folder, 'root.tar'), NAME])
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
+  await fromOutside(context, docker)
+  await withBroker(docker, await freePort(), {}, () => fromInside(context, docker))
 }
 
 /** Runs a broker with the name kafka.invalid, whose port 9092 is published as `port`. */

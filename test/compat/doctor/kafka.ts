@@ -1,16 +1,13 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
-import { runOrThrow } from '../../harness/process.js'
 import { createTopic, diagnose, expectFindings, login, type Properties, trusting } from '../../src/cli/doctor/setups.js'
 import { eventually } from '../../support/wait.js'
-import { oracleScript, stopKafka } from '../broker.js'
-import { javaPackages } from '../cache.js'
+import { startKafka } from '../broker.js'
 
 const PROTOCOLS = {
   PLAINTEXT: 'PLAINTEXT',
@@ -24,46 +21,37 @@ type Listeners = Record<keyof typeof PROTOCOLS, string>
 
 /** One node has a listener for each setup, because Kafka starts slowly. */
 export async function kafkaChecks(context: SuiteContext): Promise<void> {
-  await javaPackages()
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-doctor-'))
-  const data = join(folder, 'data')
+  const folder = temporaryFolder(context, 'doctor')
   const other = await startBroker()
-  try {
-    const lifetime = { now: Date.now(), days: 9 }
-    const authority = CertificateAuthority.create(lifetime)
-    const { key, chain } = authority.issue({ name: 'node', hosts: ['localhost'], ...lifetime })
-    writeFileSync(join(folder, 'node.pem'), key + chain)
-    writeFileSync(join(folder, 'ca.pem'), authority.certificate)
-    const port = await freePort(2)
-    const at = { PLAINTEXT: `localhost:${port}`, CONTROLLER: `localhost:${port + 1}` } as Listeners
-    for (const name of ['LOGIN', 'MUTUAL', 'NAMED', 'ELSEWHERE'] as const) at[name] = `localhost:${await freePort()}`
-    const list = (values: Listeners, between: string) =>
-      Object.entries(values)
-        .map(pair => pair.join(between))
-        .join()
-    const identity = { 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': join(folder, 'node.pem') }
-    const options = {
-      ...identity,
-      listeners: list(at, '://'),
-      'advertised.listeners': list({ ...at, NAMED: 'kafka.invalid:9092', ELSEWHERE: other.bootstrapServers }, '://'),
-      'listener.security.protocol.map': list(PROTOCOLS, ':'),
-      'ssl.truststore.type': 'PEM',
-      'ssl.truststore.location': join(folder, 'ca.pem'),
-      'listener.name.mutual.ssl.client.auth': 'required',
-      'sasl.enabled.mechanisms': 'PLAIN',
-      'listener.name.login.plain.sasl.jaas.config':
-        'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="one";',
-    }
-    const sets = Object.entries(options).flatMap(pair => ['--set', pair.join('=')])
-    await runOrThrow('bash', [oracleScript, 'start', '--port', String(port), '--dir', data, ...sets], {
-      timeoutMs: 900_000,
-    })
-    await checkListeners(context, at, trusting(authority.certificate), identity)
-  } finally {
-    await other.close()
-    await stopKafka(data, 'SIGKILL')
-    rmSync(folder, { recursive: true, force: true })
+  context.defer(() => other.close())
+  const lifetime = { now: Date.now(), days: 9 }
+  const authority = CertificateAuthority.create(lifetime)
+  const { key, chain } = authority.issue({ name: 'node', hosts: ['localhost'], ...lifetime })
+  writeFileSync(join(folder, 'node.pem'), key + chain)
+  writeFileSync(join(folder, 'ca.pem'), authority.certificate)
+  const port = await freePort(2)
+  const at = { PLAINTEXT: `localhost:${port}`, CONTROLLER: `localhost:${port + 1}` } as Listeners
+  for (const name of ['LOGIN', 'MUTUAL', 'NAMED', 'ELSEWHERE'] as const) at[name] = `localhost:${await freePort()}`
+  const list = (values: Listeners, between: string) =>
+    Object.entries(values)
+      .map(pair => pair.join(between))
+      .join()
+  const identity = { 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': join(folder, 'node.pem') }
+  const options = {
+    ...identity,
+    listeners: list(at, '://'),
+    'advertised.listeners': list({ ...at, NAMED: 'kafka.invalid:9092', ELSEWHERE: other.bootstrapServers }, '://'),
+    'listener.security.protocol.map': list(PROTOCOLS, ':'),
+    'ssl.truststore.type': 'PEM',
+    'ssl.truststore.location': join(folder, 'ca.pem'),
+    'listener.name.mutual.ssl.client.auth': 'required',
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'listener.name.login.plain.sasl.jaas.config':
+      'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="one";',
   }
+  const kafka = await startKafka({ port, overrides: Object.entries(options).map(pair => pair.join('=')) })
+  context.defer(kafka.stop)
+  await checkListeners(context, at, trusting(authority.certificate), identity)
 }
 
 async function checkListeners(context: SuiteContext, at: Listeners, tls: Properties, identity: Properties) {

@@ -1,25 +1,11 @@
-import { parseArgs } from 'node:util'
-import { PrintedResults } from '../printed-results.js'
+import { toggle } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import { containerChecks } from './containers.js'
 import { kafkaChecks } from './kafka.js'
 
-const usage = `npm run compat -- doctor [--containers]
-
-Tests ottla doctor with the working and broken listeners of an Apache Kafka.
-
-  --containers   test it with broken setups in containers instead. Uses the Docker daemon of this Linux machine. If
-                 none runs, it installs and starts one, which needs root. Pulls no image.
-`
-
-export async function doctorMain(args: readonly string[]): Promise<number> {
-  const options = { containers: { type: 'boolean' }, help: { type: 'boolean' } } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  const results = new PrintedResults()
-  const checks = values.containers ? containerChecks : kafkaChecks
-  await checks({ bootstrap: '', prefix: '', match: '', report: results.report })
-  return results.end()
-}
+export const suite = defineSuite({
+  about: `Tests ottla doctor with the working and broken listeners of an Apache Kafka. With --containers, it uses the Docker
+daemon of this Linux machine. If none runs, it installs and starts one, which needs root. It pulls no image.`,
+  flags: { containers: toggle('test broken setups in containers instead') },
+  run: (context, { flags }) => (flags.containers ? containerChecks : kafkaChecks)(context),
+})

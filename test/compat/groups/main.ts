@@ -1,63 +1,39 @@
 import assert from 'node:assert/strict'
-import { parseArgs } from 'node:util'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, step } from '../../harness/checks.js'
+import { defineSuite } from '../../harness/suite.js'
 import { installClients } from '../cluster/checks.js'
+import { clusterPart } from '../mixed/cluster-part.js'
 import { complaintsOf } from '../mixed/complaints.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
 import type { Kind, MixedPlan } from '../mixed/node.js'
-import { clusterOptions, clusterUsage, placeOf } from '../mixed/options.js'
+import { CLUSTER_FLAGS, KAFKA, placeOf } from '../mixed/options.js'
 import { installPrograms } from '../mixed/programs.js'
-import { Results, runChecks } from '../mixed/results.js'
-import { ToolServer } from '../tool-server.js'
+import { withToolServer } from '../tool-server.js'
 import { Clients } from './clients.js'
 import { directoriesPart } from './directories.js'
 import { failuresPart } from './failures.js'
 import { migrationPart } from './migration.js'
 import { mixedPart } from './mixed.js'
-import type { Part, PartContext } from './part.js'
+import type { Part } from './part.js'
 import { toolsPart } from './tools.js'
 
-const parts: readonly Part[] = [toolsPart, migrationPart, directoriesPart, mixedPart, failuresPart]
+const ALL = [toolsPart, migrationPart, directoriesPart, mixedPart, failuresPart]
+const PARTS: Readonly<Record<string, Part>> = Object.fromEntries(ALL.map(part => [part.name, part]))
 
-const usage = `npm run compat -- groups [options]
-
-Tests classic, consumer, share and streams groups with Kafka's Java clients and tools.
-
-${parts.map(({ name, about }) => `  ${name.padEnd(15)}${about}`).join('\n')}
-
-  --only A,B     only run these parts
-  --kafka        use Apache Kafka for all nodes, to validate the checks themselves
-${clusterUsage}`
-
-/** `npm run compat -- groups`. Returns the exit status. */
-export async function groupsMain(args: readonly string[]): Promise<number> {
-  const { port, keep, help } = clusterOptions
-  const { values } = parseArgs({
-    args: [...args],
-    options: { port, keep, help, only: { type: 'string' }, kafka: { type: 'boolean' } },
-  })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  const chosen = values.only?.split(',').map(partNamed) ?? parts
-  const tested = values.kafka ? 'kafka' : 'ottla'
-  await installClients()
-  const programs = await installPrograms()
-  const results = new Results()
-  for (const part of chosen) {
-    const { name } = part
-    const cluster = await MixedCluster.make(planOf(part, tested), programs, placeOf(values, name))
-    await runChecks(cluster, context => runPart(part, context, cluster, tested), { name, match: '', results })
-  }
-  return results.summary()
-}
-
-function partNamed(name: string): Part {
-  const part = parts.find(one => one.name === name)
-  if (part === undefined) throw new Error(`unknown part ${name}; there are ${parts.map(one => one.name).join(', ')}`)
-  return part
-}
+export const suite = defineSuite({
+  about: "Tests classic, consumer, share and streams groups with Kafka's Java clients and tools.",
+  parts: PARTS,
+  flags: { kafka: KAFKA, ...CLUSTER_FLAGS },
+  install: installClients,
+  async run(parent, { flags, parts }) {
+    const tested = flags.kafka ? 'kafka' : 'ottla'
+    const programs = await installPrograms()
+    for (const name of parts) {
+      const cluster = await MixedCluster.make(planOf(PARTS[name]!, tested), programs, placeOf(flags, name))
+      await clusterPart(parent, name, cluster, context => runPart(PARTS[name]!, context, cluster, tested))
+    }
+  },
+})
 
 function planOf(part: Part, tested: Kind): MixedPlan {
   const nodes = part.nodes.map(
@@ -84,24 +60,11 @@ function planOf(part: Part, tested: Kind): MixedPlan {
 }
 
 async function runPart(part: Part, context: SuiteContext, cluster: MixedCluster, tested: Kind): Promise<void> {
-  const step: PartContext['step'] = async (name, body) => {
-    let hasPassed = false
-    await check(context, name, async () => {
-      await body()
-      hasPassed = true
-    })
-    assert.ok(hasPassed, `the next checks depend on: ${name}`)
-  }
   await cluster.startAll()
   const clients = await Clients.start(cluster, part.name, part.partitions)
-  const server = new ToolServer()
-  try {
-    await part.run({ ...context, cluster, clients, tested, step, runTool: (...call) => server.run(...call) })
-    await clients.stopMembers()
-  } finally {
-    clients.kill()
-    server.end()
-  }
+  context.defer(() => clients.kill())
+  await part.run({ ...withToolServer(context), cluster, clients, tested, step: (...call) => step(context, ...call) })
+  await clients.stopMembers()
   if (tested === 'kafka') return
   await check(context, 'Ottla has logged no errors', async () => {
     assert.deepEqual(cluster.nodes.filter(({ kind }) => kind === 'ottla').flatMap(complaintsOf), [])

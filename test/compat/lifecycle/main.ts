@@ -1,13 +1,14 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
-import { check, type SuiteContext } from '../../harness/checks.js'
-import { logDirectory } from '../../harness/folders.js'
+import { check, type SuiteContext, step } from '../../harness/checks.js'
+import { number, text, texts, toggle, UsageError } from '../../harness/flags.js'
+import { logPath } from '../../harness/folders.js'
+import { defineSuite } from '../../harness/suite.js'
+import { clusterPart } from '../mixed/cluster-part.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
 import type { Kind, MixedPlan } from '../mixed/node.js'
-import { clusterOptions, clusterUsage, placeOf } from '../mixed/options.js'
-import { builtOttla, installPrograms, type Programs } from '../mixed/programs.js'
-import { Results, runChecks } from '../mixed/results.js'
+import { CLUSTER_FLAGS, placeOf } from '../mixed/options.js'
+import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
 import { installCommit } from './earlier-version.js'
 import { expectForgeriesFound, expectNoErrorsLogged, restartAll, verifyRecords } from './ending.js'
 import { verifyWithTools } from './kafka-tools.js'
@@ -18,69 +19,42 @@ import { STEPS_FOR_KAFKA, type Step, stepsForOttla } from './steps.js'
 /** The release from which the suite upgrades. */
 const EARLIER = '0.3.0'
 /** Five nodes share the cores with the clients, so these write less often than in the chaos suite. */
-const INTERVAL_MS = '50'
+const INTERVAL_MS = 50
 
-const usage = `npm run compat -- lifecycle [options]
+export const suite = defineSuite({
+  about: `Upgrades, grows, balances, repairs and shrinks a cluster with the ottla command, while clients write with acks=all and in
+transactions. Prints the longest pause of a writer for each step.`,
+  flags: {
+    kafka: toggle('operate a cluster of Apache Kafka, with racks'),
+    from: text('NAME', 'the release or commit with which the nodes start', EARLIER),
+    'no-upgrade': toggle('start with this version, which needs no Git history'),
+    interval: number('the milliseconds between the batches of each writer', INTERVAL_MS),
+    override: texts('NAME=VALUE', 'set an option of all nodes'),
+    only: text('A,B', 'run only the steps with these names'),
+    skip: text('A,B', 'leave out the steps with these names, which the output shows; later steps may need them', ''),
+    ...CLUSTER_FLAGS,
+  },
+  async run(parent, { flags }) {
+    const kind = flags.kafka ? 'kafka' : 'ottla'
+    const earlier = flags.kafka || flags['no-upgrade'] ? null : await installCommit(flags.from)
+    const all = flags.kafka ? STEPS_FOR_KAFKA : stepsForOttla(earlier)
+    const only = flags.only?.split(',') ?? all.map(({ key }) => key)
+    const unknown = only.find(name => !all.some(({ key }) => key === name))
+    if (unknown !== undefined) throw new UsageError(`there is no step ${unknown}`)
+    const steps = all.filter(({ key }) => only.includes(key) && !flags.skip.split(',').includes(key))
 
-Upgrades, grows, balances, repairs and shrinks a cluster with the ottla command, while clients write with acks=all and in
-transactions. Prints the longest pause of a writer for each step.
-
-  --kafka        operate a cluster of Apache Kafka, with racks
-  --from NAME    the release or commit with which the nodes start (default ${EARLIER})
-  --no-upgrade   start with this version, which needs no Git history
-  --interval MS  the time between the batches of each writer (default ${INTERVAL_MS})
-  --override NAME=VALUE  set an option of all nodes (repeatable)
-  --only A,B     run only the steps with these names
-  --skip A,B     leave out the steps with these names, which the output shows; later steps may need them
-${clusterUsage}`
-
-/** `npm run compat -- lifecycle`. Returns the exit status. */
-export async function lifecycleMain(args: readonly string[]): Promise<number> {
-  const { port, keep, help } = clusterOptions
-  const flags = {
-    kafka: { type: 'boolean', default: false },
-    from: { type: 'string', default: EARLIER },
-    'no-upgrade': { type: 'boolean', default: false },
-    interval: { type: 'string', default: INTERVAL_MS },
-    override: { type: 'string', multiple: true, default: [] as string[] },
-    only: { type: 'string' },
-    skip: { type: 'string', default: '' },
-  } as const
-  const { values } = parseArgs({ args: [...args], options: { port, keep, help, ...flags } })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  const kind = values.kafka ? 'kafka' : 'ottla'
-  const earlier = values.kafka || values['no-upgrade'] ? null : await installCommit(values.from)
-  const all = values.kafka ? STEPS_FOR_KAFKA : stepsForOttla(earlier)
-  const only = values.only?.split(',') ?? all.map(({ key }) => key)
-  const unknown = only.find(name => !all.some(({ key }) => key === name))
-  if (unknown !== undefined) throw new Error(`there is no step ${unknown}`)
-  const steps = all.filter(({ key }) => only.includes(key) && !values.skip.split(',').includes(key))
-  const programs = values.kafka ? await installPrograms() : withoutJava(earlier ?? builtOttla())
-  const cluster = await MixedCluster.make(planOf(kind, values.override), programs, placeOf(values))
-  mkdirSync(logDirectory, { recursive: true })
-  const transcript = join(values.keep ?? logDirectory, `lifecycle-${kind}.log`)
-  writeFileSync(transcript, '')
-  process.stdout.write(`commands and their output: ${transcript}\n`)
-  const load = new Load(cluster.allAddresses.split(','), Number(values.interval), values.kafka)
-  const site = new Site(cluster, load, builtOttla(), transcript)
-  for (const node of cluster.nodes) if (node.joins) node.install(site.program)
-  const results = new Results()
-  await runChecks(cluster, context => live(site, steps, context), { name: 'lifecycle', match: '', results })
-  load.kill()
-  // The clients of a failed run would go on trying to reach the nodes.
-  process.stdout.write('', () => setImmediate(() => process.exit()))
-  return results.summary()
-}
-
-function withoutJava(ottla: string): Programs {
-  const refuse = (): never => {
-    throw new Error('this suite uses no Java')
-  }
-  return { ottla, kafkaServer: refuse, kafkaTool: refuse }
-}
+    const programs = flags.kafka ? await installPrograms() : withoutJava(earlier ?? builtOttla())
+    const cluster = await MixedCluster.make(planOf(kind, flags.override), programs, placeOf(flags))
+    const transcript = flags.keep ? join(flags.keep, `lifecycle-${kind}.log`) : logPath(`lifecycle-${kind}`)
+    writeFileSync(transcript, '')
+    console.log(`commands and their output: ${transcript}`)
+    const load = new Load(cluster.allAddresses.split(','), flags.interval, flags.kafka)
+    parent.defer(() => load.kill())
+    const site = new Site(cluster, load, builtOttla(), transcript)
+    for (const node of cluster.nodes) if (node.joins) node.install(site.program)
+    await clusterPart(parent, 'lifecycle', cluster, context => live(site, steps, context))
+  },
+})
 
 function planOf(kind: Kind, overrides: readonly string[]): MixedPlan {
   const nodes = [1, 2, 3, 4, 5].map(id => {
@@ -111,28 +85,20 @@ function planOf(kind: Kind, overrides: readonly string[]): MixedPlan {
 
 async function live(site: Site, steps: readonly Step[], context: SuiteContext): Promise<void> {
   const isKafka = site.cluster.kindOf(1) === 'kafka'
-  /** Reports a check with the remark that it returns. Resolves with whether it passed. */
-  const passes = async (name: string, body: () => Promise<unknown>): Promise<boolean> => {
-    let remark: unknown = null
-    await check(context, name, async () => {
-      remark = await body()
-    })
-    if (typeof remark === 'string') process.stdout.write(`       ${remark}\n`)
-    return remark !== null
-  }
   await site.cluster.startAll()
   await site.load.start(site.cluster.folder)
   await site.load.untilProgress()
   await site.untilInSync()
-  for (const { key, name, run } of steps) {
-    if (!(await passes(`${key}: ${name}`, () => site.operate(() => run(site))))) return
-  }
+  for (const { key, name, run } of steps) await step(context, `${key}: ${name}`, () => site.operate(() => run(site)))
   await site.load.stop()
-  if (!isKafka) await passes('the cluster restarts without the removed nodes', () => restartAll(site))
-  await passes('all replicas have each record once and in order, and transactions are whole', () => verifyRecords(site))
-  await passes('the checker finds a loss, a duplicate and a partial transaction', async () =>
+  if (!isKafka) await check(context, 'the cluster restarts without the removed nodes', () => restartAll(site))
+  await check(context, 'all replicas have each record once and in order, and transactions are whole', () =>
+    verifyRecords(site),
+  )
+  await check(context, 'the checker finds a loss, a duplicate and a partial transaction', async () =>
     expectForgeriesFound(site),
   )
-  if (isKafka) await passes("Kafka's tools find all records and no throttle", () => verifyWithTools(site, context))
-  else await passes('no node has logged an error', async () => expectNoErrorsLogged(site))
+  if (isKafka)
+    await check(context, "Kafka's tools find all records and no throttle", () => verifyWithTools(site, context))
+  else await check(context, 'no node has logged an error', async () => expectNoErrorsLogged(site))
 }

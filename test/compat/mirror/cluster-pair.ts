@@ -35,13 +35,9 @@ export class ClusterPair {
     this.source = source
     this.target = target
     this.#context = context
-    process.once('exit', () => this.killSource())
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.tools.end()
-    await this.#mirror?.ended(0)
-    await this.source.remove()
+    context.defer(() => source.remove())
+    context.defer(() => this.#mirror?.stop('SIGKILL'))
+    context.defer(() => this.tools.end())
   }
 
   get mirror(): Program {

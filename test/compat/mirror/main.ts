@@ -47,7 +47,7 @@ export const suite = defineSuite({
         MixedCluster.make(planNodes('ottla', 3), programs, placeOf(flags, name)),
       ])
       await clusterPart(parent, name, target, async context => {
-        await using pair = new ClusterPair(source, target, context)
+        const pair = new ClusterPair(source, target, context)
         await Promise.all([source.startAll(), target.startAll()])
         await PARTS[name]!.run(pair)
       })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
-import { kafkajsLoad, kcatLoad, type Load } from '../cluster/load.js'
+import { goOn, kafkajsLoad, kcatLoad, type Load } from '../cluster/load.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
 import { makeTools, rows, type Tools } from '../suites/tools/tools.js'
 import { adminChecks } from './admin-checks.js'
@@ -15,8 +15,6 @@ import { changeMetadata, moveQuorumLeader, replaceVoter } from './quorum.js'
 import type { Scenario } from './scenarios.js'
 import { STATE, TRANSACTIONS, Transactions } from './transactions.js'
 
-/** A client works again when it has written this many records. */
-const GOES_ON_RECORDS = 50
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
 /** The topic of all checks of leadership. It has one partition for each order of the three brokers. */
@@ -64,7 +62,7 @@ export async function mixedChecks(context: SuiteContext, cluster: MixedCluster, 
     assert.deepEqual(cluster.nodes.flatMap(complaintsOf), [])
   })
   await check(context, 'snapshots of the same offset have the same records', async () => {
-    process.stdout.write(`     ${await compareSnapshots(cluster, tools())} snapshots\n`)
+    return `${await compareSnapshots(cluster, tools())} snapshots`
   })
 }
 
@@ -210,21 +208,8 @@ async function losses(checks: Checks, scenario: Scenario, transactions: Transact
   })
   for (const { id, leader } of scenario.wiped) await wipe(checks, cluster.node(id), leader, loads, watched)
   for (const load of loads) {
-    await check(checks, `${load.name}: no record lost, duplicated or out of order`, async () => {
-      process.stdout.write(`     ${load.name}: ${await load.stop()}\n`)
-    })
+    await check(checks, `${load.name}: no record lost, duplicated or out of order`, () => load.stop())
   }
-}
-
-/** Waits until every client has written more records. */
-async function goOn(loads: readonly Load[]): Promise<void> {
-  const before = loads.map(load => load.written())
-  await eventually(async () => {
-    for (const [index, load] of loads.entries()) {
-      const more = load.written() - before[index]!
-      assert.ok(more >= GOES_ON_RECORDS, `${load.name} has written ${more} records since`)
-    }
-  }, SETTLE_MS)
 }
 
 const KIND_NAMES: Readonly<Record<Kind, string>> = { kafka: 'Kafka', ottla: 'Ottla' }
@@ -343,7 +328,7 @@ async function restart(cluster: MixedCluster, transactions: Transactions): Promi
   await transactions.verify()
 }
 
-async function sameFiles({ cluster, tools }: Checks): Promise<void> {
+async function sameFiles({ cluster, tools }: Checks): Promise<string> {
   // Killed clients leave their groups after the session timeout, which writes another record.
   await eventually(async () => {
     const states = await tools().succeed('consumer-groups', ['--describe', '--all-groups', '--state'])
@@ -360,5 +345,5 @@ async function sameFiles({ cluster, tools }: Checks): Promise<void> {
   await cluster.stopAll()
   const compared = compare()
   const batches = compared.reduce((sum, one) => sum + one.batches, 0)
-  process.stdout.write(`     ${batches} batches of ${compared.length} partitions\n`)
+  return `${batches} batches of ${compared.length} partitions`
 }

@@ -110,8 +110,8 @@ export class MixedCluster {
   }
 
   /** Returns the partitions of a topic from the metadata of one broker. */
-  async partitions(topic: string, through = this.bootstrap): Promise<ListedPartition[]> {
-    return partitionsIn(JSON.parse(await kcat(['-b', through, '-L', '-J', '-t', topic])) as Listing, topic)
+  partitions(topic: string, through = this.bootstrap): Promise<ListedPartition[]> {
+    return partitionsKnownTo(through, topic)
   }
 
   /** Waits until every running broker reports this many in-sync replicas and a leader for each partition. */
@@ -175,6 +175,10 @@ function partitionsIn({ topics }: Listing, name: string): ListedPartition[] {
       isr: ids(isrs).sort(),
     }))
     .sort((a, b) => a.partition - b.partition)
+}
+
+export async function partitionsKnownTo(bootstrap: string, topic: string): Promise<ListedPartition[]> {
+  return partitionsIn(JSON.parse(await kcat(['-b', bootstrap, '-L', '-J', '-t', topic])) as Listing, topic)
 }
 
 /** Returns the addresses of the brokers in the metadata of one broker. */

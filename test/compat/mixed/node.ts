@@ -41,6 +41,12 @@ export interface MixedPlan {
   readonly options: Readonly<Record<string, string>>
 }
 
+/** Returns a static quorum of nodes with the ids 1 to `count`, each of them broker and controller. */
+export function combinedNodes(kind: Kind, count: number): Pick<MixedPlan, 'nodes' | 'quorum'> {
+  const voters = Array.from({ length: count }, (_, at) => at + 1)
+  return { nodes: voters.map(id => ({ kind, id, roles: 'broker,controller' })), quorum: { kind: 'static', voters } }
+}
+
 /** The folder and the ports of a cluster. */
 export interface Place {
   readonly folder: string

@@ -1,6 +1,8 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { type FlagValues, number, text } from '../../harness/flags.js'
+import { type FlagValues, number, text, toggle } from '../../harness/flags.js'
+
+export const KAFKA = toggle('test Apache Kafka, to validate the checks themselves')
 
 /** The flags of all programs that start such a cluster. */
 export const CLUSTER_FLAGS = {

@@ -1,8 +1,7 @@
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import assert from 'node:assert/strict'
 import { runOrThrow } from '../../harness/process.js'
-import { oracleScript, projectDirectory } from '../broker.js'
-import { installed, javaPackages } from '../cache.js'
+import { builtOttla, kafkaJars } from '../broker.js'
+import { installed } from '../cache.js'
 
 /** The commands that start Ottla and Apache Kafka. */
 export interface Programs {
@@ -31,24 +30,20 @@ export function loggerJar(): Promise<string> {
   })
 }
 
-/** The command of the Ottla in this working directory. */
-export function builtOttla(): string {
-  const ottla = join(projectDirectory, 'dist', 'bundle', 'main.js')
-  if (!existsSync(ottla)) throw new Error(`${ottla} is not there: run npm run build`)
-  return ottla
+export { builtOttla }
+
+/** For suites that start no node of Kafka. */
+export function withoutJava(ottla = builtOttla()): Programs {
+  const refuse = (): never => assert.fail('this suite starts no Apache Kafka')
+  return { ottla, kafkaServer: refuse, kafkaTool: refuse }
 }
 
 /** Installs Apache Kafka. */
 export async function installPrograms(): Promise<Programs> {
   const ottla = builtOttla()
-  await javaPackages()
-  await runOrThrow('bash', [oracleScript, 'classpath'], { timeoutMs: 900_000 })
-  const core = await runOrThrow('bash', [oracleScript, 'classpath'], {
-    timeoutMs: 900_000,
-    env: { KAFKA: 'core' },
-  })
+  await kafkaJars('all')
+  const jars = await kafkaJars('core')
   const logger = await loggerJar()
-  const jars = core.stdout.trim()
   const withLogger = `${logger}/*:${jars}`
   return {
     ottla,

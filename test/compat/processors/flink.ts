@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { SuiteContext } from '../../harness/checks.js'
+import { temporaryFolder } from '../../harness/checks.js'
 import { compileJava, mavenPackages, startJava } from '../java.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
 import { loggerJar } from '../mixed/programs.js'
@@ -25,12 +24,8 @@ export async function installFlink(): Promise<string> {
 /** Copies a topic with Flink's exactly-once sink. */
 export async function flinkChecks(context: SuiteContext, cluster: MixedCluster): Promise<void> {
   const classpath = await installFlink()
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-flink-'))
+  const folder = temporaryFolder(context, 'flink')
   const start = (input: string, output: string) =>
     startJava('flink', classpath, [...OPEN_PACKAGES, 'FlinkCopy', context.bootstrap, input, output, folder])
-  try {
-    await copyLetters(context, cluster, { name: 'Flink', delivery: 'exactly once', start })
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+  await copyLetters(context, cluster, { name: 'Flink', delivery: 'exactly once', start })
 }

@@ -49,6 +49,8 @@ export async function copyLetters(
   })
   const reader = new CommittedReader(context.bootstrap, output)
   let system = copier.start(input, output)
+  context.defer(() => reader.stop())
+  context.defer(() => Promise.all([system, writer].map(program => program.stop('SIGKILL'))))
   const goOn = async () => {
     const before = reader.lines.length
     await eventually(async () => {
@@ -57,27 +59,21 @@ export async function copyLetters(
     }, GO_ON_MS)
   }
   const expected = () => Array.from({ length: committed }, (_, number) => `key-${number % 10} letter ${number}`).sort()
-  try {
-    await check(context, `${name} reads a topic and writes another one`, goOn)
-    await check(context, `a node is killed, and ${name} continues`, () => withoutNode(cluster, 1, goOn))
-    await check(context, `${name} is killed, and continues from its checkpoints`, async () => {
-      system.kill()
-      await system.ended(10_000)
-      system = copier.start(input, output)
-      await goOn()
-    })
-    await check(context, `${name} has written each committed record ${delivery}, and no aborted one`, async () => {
-      writer.endInput()
-      assert.equal(await writer.ended(GO_ON_MS), 0, `see ${writer.logFile}`)
-      const found = () => (delivery === 'exactly once' ? reader.lines.toSorted() : [...new Set(reader.lines)].sort())
-      await eventually(async () => assert.deepEqual(found(), expected().map(inUpperCase)), GO_ON_MS)
-      process.stdout.write(`     ${committed} records, ${reader.lines.length - committed} of them twice\n`)
-    })
-    await checkMore(expected())
-  } finally {
-    for (const program of [system, writer]) await program.ended(0)
-    reader.stop()
-  }
+  await check(context, `${name} reads a topic and writes another one`, goOn)
+  await check(context, `a node is killed, and ${name} continues`, () => withoutNode(cluster, 1, goOn))
+  await check(context, `${name} is killed, and continues from its checkpoints`, async () => {
+    await system.stop('SIGKILL')
+    system = copier.start(input, output)
+    await goOn()
+  })
+  await check(context, `${name} has written each committed record ${delivery}, and no aborted one`, async () => {
+    writer.endInput()
+    assert.equal(await writer.ended(GO_ON_MS), 0, `see ${writer.logFile}`)
+    const found = () => (delivery === 'exactly once' ? reader.lines.toSorted() : [...new Set(reader.lines)].sort())
+    await eventually(async () => assert.deepEqual(found(), expected().map(inUpperCase)), GO_ON_MS)
+    return `${committed} records, ${reader.lines.length - committed} of them twice`
+  })
+  await checkMore(expected())
 }
 
 /** Changes only the value. */

@@ -1,20 +1,18 @@
-import { javaPackages } from '../cache.js'
-import { runWithThreeNodes } from '../three-nodes.js'
+import { defineThreeNodeSuite } from '../three-nodes.js'
 import { flinkChecks, installFlink } from './flink.js'
 import { installLetters } from './letters.js'
 import { installSpark, sparkChecks } from './spark.js'
 
-/** `npm run compat -- processors`. Returns the exit status. */
-export function processorsMain(args: readonly string[]): Promise<number> {
-  const about = `Copies a topic with transactions by means of Spark and Flink, while they and a node are killed.`
-  const install = async () => {
-    await javaPackages()
+export const suite = defineThreeNodeSuite({
+  name: 'processors',
+  about: 'Copies a topic with transactions by means of Spark and Flink, while they and a node are killed.',
+  async install() {
     await installLetters()
     await installSpark()
     await installFlink()
-  }
-  return runWithThreeNodes(
-    { name: 'processors', about, install, parts: { spark: sparkChecks, flink: flinkChecks } },
-    args,
-  )
-}
+  },
+  parts: {
+    spark: { about: 'at least once into a topic, and exactly once into files', run: sparkChecks },
+    flink: { about: 'exactly once into a topic', run: flinkChecks },
+  },
+})

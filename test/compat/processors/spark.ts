@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { runOrThrow } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
@@ -22,22 +20,18 @@ export async function installSpark(): Promise<string[]> {
 /** Copies a topic into another one and, as Spark promises for files, exactly once into files. */
 export async function sparkChecks(context: SuiteContext, cluster: MixedCluster): Promise<void> {
   const command = await installSpark()
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-spark-'))
+  const folder = temporaryFolder(context, 'spark')
   const start = (input: string, output: string) =>
     new Program('spark', [...command, 'copy', context.bootstrap, input, output, folder])
-  try {
-    const copier = { name: 'Spark', delivery: 'at least once', start } as const
-    await copyLetters(context, cluster, copier, committed =>
-      check(context, 'Spark has written each committed record exactly once into files', () =>
-        eventually(async () => {
-          const { stdout } = await runOrThrow(command[0]!, [...command.slice(1), 'read', folder], {
-            timeoutMs: GO_ON_MS,
-          })
-          assert.deepEqual(stdout.trimEnd().split('\n').sort(), committed)
-        }, GO_ON_MS),
-      ),
-    )
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+  const copier = { name: 'Spark', delivery: 'at least once', start } as const
+  await copyLetters(context, cluster, copier, committed =>
+    check(context, 'Spark has written each committed record exactly once into files', () =>
+      eventually(async () => {
+        const { stdout } = await runOrThrow(command[0]!, [...command.slice(1), 'read', folder], {
+          timeoutMs: GO_ON_MS,
+        })
+        assert.deepEqual(stdout.trimEnd().split('\n').sort(), committed)
+      }, GO_ON_MS),
+    ),
+  )
 }

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { check } from '../../harness/checks.js'
+import { check, temporaryFolder } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
@@ -22,7 +21,7 @@ export function guideChecks(context: SecurityContext): Promise<void> {
         .split(`\`\`\`${language}\n`)
         .slice(1)
         .map(rest => rest.split('```')[0]!)
-    const folder = mkdtempSync(join(tmpdir(), 'ottla-guide-'))
+    const folder = temporaryFolder(context, 'guide')
     for (const [index, name] of ['server', 'kcat', 'admin'].entries())
       writeFileSync(join(folder, `${name}.properties`), blocks('properties')[index]!)
     const prelude = [
@@ -32,19 +31,15 @@ export function guideChecks(context: SecurityContext): Promise<void> {
     const script = (commands: string) => ['-ec', [...prelude, commands].join('\n')]
     const [start = '', administration = ''] = blocks('sh')
     const node = new Program('security-guide', ['bash', ...script(start)])
-    try {
-      await eventually(() => runOrThrow('bash', script(administration)), 90_000, 1000)
-      const kcat = `kcat -F kcat.properties -b localhost:${port} -t shop-orders`
-      assert.equal((await runOrThrow('bash', script(`echo hello | ${kcat} -P\n${kcat} -C -e`))).stdout, 'hello\n')
-      // The commands of acls.md set the address and the login for those of quotas.md.
-      const further = ['acls.md', 'quotas.md'].flatMap(page => blocks('sh', page)).join('')
-      assert.match(
-        (await runOrThrow('bash', script(further))).stdout,
-        /Created 3 ACLs.*producer_byte_rate +\S+ +52428800/s,
-      )
-    } finally {
-      await node.ended(0)
-      rmSync(folder, { recursive: true, force: true })
-    }
+    context.defer(() => node.stop('SIGKILL'))
+    await eventually(() => runOrThrow('bash', script(administration)), 90_000, 1000)
+    const kcat = `kcat -F kcat.properties -b localhost:${port} -t shop-orders`
+    assert.equal((await runOrThrow('bash', script(`echo hello | ${kcat} -P\n${kcat} -C -e`))).stdout, 'hello\n')
+    // The commands of acls.md set the address and the login for those of quotas.md.
+    const further = ['acls.md', 'quotas.md'].flatMap(page => blocks('sh', page)).join('')
+    assert.match(
+      (await runOrThrow('bash', script(further))).stdout,
+      /Created 3 ACLs.*producer_byte_rate +\S+ +52428800/s,
+    )
   })
 }

@@ -25,16 +25,14 @@ export async function underLoad(
   const read: number[][] = [[], [], []]
   const errors: string[] = []
   const script = join(compatDirectory, 'clients', 'confluent', 'transaction_load.py')
-  const program = new Program(
-    'security-load',
-    [await confluentPython(), '-B', script, JSON.stringify(login), topic],
-    line => {
+  const program = new Program('security-load', [await confluentPython(), '-B', script, JSON.stringify(login), topic], {
+    onLine: line => {
       const event = JSON.parse(line) as Event
       if ('error' in event) errors.push(event.error)
       else if ('committed' in event) committed.push(event.committed)
       else read[event.partition]!.push(event.read)
     },
-  )
+  })
   const progress = async () => {
     const wanted = committed.length + 10
     await eventually(

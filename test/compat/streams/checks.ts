@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import type { Program } from '../../harness/program.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
@@ -48,22 +47,19 @@ export async function streamsChecks(
   process.stdout.write(`     group.protocol=${protocol}\n`)
   const context = { ...suite, prefix: `${suite.prefix}${protocol}-` }
   const run = await Run.start(context, cluster, protocol)
-  try {
-    await check(context, 'the application starts and writes results', () => run.startApplication())
-    for (const node of [1, 2]) await run.lose(node)
-    await check(context, 'the application is killed, and a new one restores all stores from the changelogs', () =>
-      run.replaceApplication(),
-    )
-    await run.lose(3)
-    await check(context, `the group is a stable ${protocol} group`, () => run.isStable())
-    await check(context, 'processed records are deleted from the repartition topics', () => run.purgesRepartitions())
-    await check(context, 'all orders are processed', () => run.finish())
-    await check(context, 'each paid order has exactly one number of its customer', async () => run.numbersAreExact())
-    await check(context, 'the counts of each region and window are exact', async () => run.countsAreExact())
-    await check(context, 'a new consumer reads the same results', () => run.isRepeatable())
-  } finally {
-    await run.end()
-  }
+  context.defer(() => run.end())
+  await check(context, 'the application starts and writes results', () => run.startApplication())
+  for (const node of [1, 2]) await run.lose(node)
+  await check(context, 'the application is killed, and a new one restores all stores from the changelogs', () =>
+    run.replaceApplication(),
+  )
+  await run.lose(3)
+  await check(context, `the group is a stable ${protocol} group`, () => run.isStable())
+  await check(context, 'processed records are deleted from the repartition topics', () => run.purgesRepartitions())
+  await check(context, 'all orders are processed', () => run.finish())
+  await check(context, 'each paid order has exactly one number of its customer', async () => run.numbersAreExact())
+  await check(context, 'the counts of each region and window are exact', async () => run.countsAreExact())
+  await check(context, 'a new consumer reads the same results', () => run.isRepeatable())
 }
 
 /** The application with its input and output. */
@@ -72,7 +68,7 @@ class Run {
   readonly #cluster: MixedCluster
   readonly #classpath: string
   readonly #protocol: GroupProtocol
-  readonly #stateFolder = mkdtempSync(join(tmpdir(), 'ottla-streams-'))
+  readonly #stateFolder: string
   readonly #firstTimestamp = Math.ceil(Date.now() / WINDOW_MS) * WINDOW_MS
   readonly #shop: Program
   readonly #numbered: CommittedReader
@@ -103,6 +99,7 @@ class Run {
     this.#cluster = cluster
     this.#classpath = classpath
     this.#protocol = protocol
+    this.#stateFolder = temporaryFolder(context, 'streams')
     const { bootstrap, prefix } = context
     const numbers = [ORDERS_PER_SECOND, CUSTOMERS, REGIONS, this.#firstTimestamp, STEP_MS].map(String)
     this.#shop = startJava('streams-shop', classpath, ['Shop', bootstrap, prefix, ...numbers], line => {
@@ -190,7 +187,7 @@ class Run {
   }
 
   /** Ends the input and waits until all of it is processed. */
-  async finish(): Promise<void> {
+  async finish(): Promise<string> {
     this.#shop.endInput()
     assert.equal(await this.#shop.ended(GO_ON_MS), 0, `see ${this.#shop.logFile}`)
     assert.ok(this.#orders > 0, 'the shop did not print the number of orders')
@@ -202,7 +199,7 @@ class Run {
         assert.ok(results() > before, `${results()} results of ${this.#orders} orders, which should have two each`)
       }, GO_ON_MS)
     }
-    process.stdout.write(`     ${this.#orders} orders\n`)
+    return `${this.#orders} orders`
   }
 
   numbersAreExact(): void {
@@ -248,7 +245,6 @@ class Run {
   async end(): Promise<void> {
     for (const program of [this.#application, this.#shop]) await program?.ended(0)
     for (const reader of [this.#numbered, this.#perWindow]) reader.stop()
-    rmSync(this.#stateFolder, { recursive: true, force: true })
   }
 
   #assertRunning(): void {

@@ -1,6 +1,4 @@
-import { runOrThrow } from '../../harness/process.js'
-import { oracleScript } from '../broker.js'
-import { javaPackages } from '../cache.js'
+import { kafkaJars } from '../broker.js'
 import type { Suite } from '../suite.js'
 import { clusterChecks } from './tools/cluster.js'
 import { groupChecks } from './tools/groups.js'
@@ -14,8 +12,7 @@ export const kafkaToolsSuite: Suite = {
   name: 'kafka-tools',
   about: "Apache Kafka's command line tools, and with them the Java producer, consumer and admin client",
   install: async () => {
-    await javaPackages()
-    await runOrThrow('bash', [oracleScript, 'classpath'], { timeoutMs: 900_000 })
+    await kafkaJars('all')
   },
   run: async context => {
     const tools = makeTools(context)

@@ -1,4 +1,4 @@
-import { copyFileSync, readdirSync } from 'node:fs'
+import { copyFileSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { compatDirectory } from '../broker.js'
 import { npmPackages } from '../cache.js'
@@ -41,6 +41,11 @@ export const kafkajsSuite: Suite = {
 export function copyClient(name: string, directory: string): void {
   const clients = join(compatDirectory, 'clients')
   for (const from of [join(clients, 'javascript'), join(clients, name)]) {
-    for (const file of readdirSync(from)) copyFileSync(join(from, file), join(directory, file))
+    for (const file of readdirSync(from)) {
+      // Another suite may be loading the same file, so it is replaced atomically.
+      const partial = join(directory, `${file}.${process.pid}.partial`)
+      copyFileSync(join(from, file), partial)
+      renameSync(partial, join(directory, file))
+    }
   }
 }

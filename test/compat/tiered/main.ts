@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
-import { parseArgs } from 'node:util'
 import { check, type SuiteContext } from '../../harness/checks.js'
+import { text } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import type { AllowedDifference } from '../ask/allowed.js'
 import { compare, report } from '../ask/compare.js'
 import type { Step } from '../ask/step.js'
+import { clusterPart } from '../mixed/cluster-part.js'
 import { complaintsOf } from '../mixed/complaints.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
 import { placeOf } from '../mixed/options.js'
 import { installPrograms } from '../mixed/programs.js'
-import { Results, runChecks } from '../mixed/results.js'
 import { ToolServer } from '../tool-server.js'
 import { allowedDifferences } from './allowed.js'
 import { dumpedRecords, formattedRecords, historiesOf } from './metadata-records.js'
@@ -20,32 +21,22 @@ import { comparable, filesOfKafka, filesOfOttla, writeForKafka } from './stored-
 /** The script copies more segments than this, so a comparison of fewer has missed some. */
 const SEGMENTS_MIN = 50
 
-const usage = `npm run compat -- tiered [options]
-
-Sends the same requests to Ottla and to Apache Kafka with LocalTieredStorage, and compares the responses, the metadata
-records and the uploaded files. Then Kafka takes over Ottla's directory and remote segments.
-
-  --install      only install what is needed
-  --keep FOLDER  keep data directories, stores and logs in FOLDER
-`
-
-/** `npm run compat -- tiered`. Returns the exit status. */
-export async function tieredMain(args: readonly string[]): Promise<number> {
-  const flag = { type: 'boolean', default: false } as const
-  const { values } = parseArgs({ args: [...args], options: { install: flag, help: flag, keep: { type: 'string' } } })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  const programs = await installPrograms()
-  await localTieredStorage()
-  if (values.install) return 0
-  const run = { name: 'tiered', match: '', results: new Results() }
-  const ottla = await tieredNode('ottla', programs, placeOf(values, 'ottla'))
-  const kafka = await tieredNode('kafka', programs, placeOf(values, 'kafka'))
-  await runChecks(kafka, () => runChecks(ottla, context => checks(context, ottla, kafka), run), run)
-  return run.results.summary()
-}
+export const suite = defineSuite({
+  about: `Sends the same requests to Ottla and to Apache Kafka with LocalTieredStorage, and compares the responses, the metadata
+records and the uploaded files. Then Kafka takes over Ottla's directory and remote segments.`,
+  flags: { keep: text('FOLDER', 'keep data directories, stores and logs in FOLDER') },
+  async install() {
+    await installPrograms()
+    await localTieredStorage()
+  },
+  async run(parent, { flags }) {
+    const programs = await installPrograms()
+    const kafka = await tieredNode('kafka', programs, placeOf(flags, 'kafka'))
+    parent.defer(() => kafka.remove())
+    const ottla = await tieredNode('ottla', programs, placeOf(flags, 'ottla'))
+    await clusterPart(parent, 'tiered', ottla, context => checks(context, ottla, kafka))
+  },
+})
 
 async function checks(context: SuiteContext, ottla: MixedCluster, kafka: MixedCluster): Promise<void> {
   const steps = script()

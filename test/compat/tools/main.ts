@@ -1,43 +1,30 @@
-import { parseArgs } from 'node:util'
+import { MATCH } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import { installClients } from '../cluster/checks.js'
+import { clusterPart } from '../mixed/cluster-part.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { MixedPlan, NodePlan } from '../mixed/node.js'
-import { clusterOptions, clusterUsage, placeOf } from '../mixed/options.js'
+import { combinedNodes, type Kind, type MixedPlan } from '../mixed/node.js'
+import { CLUSTER_FLAGS, KAFKA, placeOf } from '../mixed/options.js'
 import { installPrograms } from '../mixed/programs.js'
-import { Results, runChecks } from '../mixed/results.js'
 import { toolChecks } from './checks.js'
 
-const usage = `npm run compat -- tools [options]
-
-Tests Apache Kafka's command line tools with three nodes of Ottla, each of them broker and controller.
-
-  --kafka        test three nodes of Apache Kafka, to validate the checks themselves
-  --match TEXT   only run checks whose name contains TEXT (some need earlier ones)
-${clusterUsage}`
-
-/** `npm run compat -- tools`. Returns the exit status. */
-export async function toolsMain(args: readonly string[]): Promise<number> {
-  const options = { ...clusterOptions, kafka: { type: 'boolean', default: false } } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  await installClients()
-  const programs = await installPrograms()
-  const plan = planOf(values.kafka ? 'kafka' : 'ottla')
-  const cluster = await MixedCluster.make(plan, programs, placeOf(values))
-  const results = new Results()
-  await runChecks(cluster, context => toolChecks(context, cluster), { name: 'tools', match: values.match, results })
-  return results.summary()
-}
+export const suite = defineSuite({
+  about: "Tests Apache Kafka's command line tools with three nodes of Ottla, each of them broker and controller.",
+  flags: { kafka: KAFKA, match: MATCH, ...CLUSTER_FLAGS },
+  install: installClients,
+  async run(parent, { flags }) {
+    const plan = planOf(flags.kafka ? 'kafka' : 'ottla')
+    const cluster = await MixedCluster.make(plan, await installPrograms(), placeOf(flags))
+    await clusterPart(parent, 'tools', cluster, context => toolChecks(context, cluster))
+  },
+})
 
 /** Three static voters, so that kraft.version can be upgraded. Node 4 is a controller that joins later. */
-function planOf(kind: 'kafka' | 'ottla'): MixedPlan {
-  const first = [1, 2, 3].map((id): NodePlan => ({ kind, id, roles: 'broker,controller' }))
+function planOf(kind: Kind): MixedPlan {
+  const { nodes, quorum } = combinedNodes(kind, 3)
   return {
-    nodes: [...first, { kind, id: 4, roles: 'controller', joins: true }],
-    quorum: { kind: 'static', voters: [1, 2, 3] },
+    nodes: [...nodes, { kind, id: 4, roles: 'controller', joins: true }],
+    quorum,
     releaseVersion: '4.2',
     options: {
       'metadata.log.max.record.bytes.between.snapshots': '6000',

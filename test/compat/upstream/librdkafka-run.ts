@@ -159,7 +159,7 @@ async function runBatch(source: string, scratch: string, batch: Batch, context: 
       TEST_REPORT: report,
       RDKAFKA_TEST_CONF: config,
       KAFKA_PATH: scratch,
-      KAFKA_HEAP: '-Xmx256M -XX:+UseSerialGC -XX:TieredStopAtLevel=1',
+      KAFKA_HEAP: '-Xmx256M',
       BROKERS: context.bootstrap,
       LD_LIBRARY_PATH: `${join(source, 'src')}:${join(source, 'src-cpp')}`,
       // Tests do not measure latencies if CI is set.

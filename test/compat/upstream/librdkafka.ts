@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { run, runOrThrow } from '../../harness/process.js'
-import { oracleScript } from '../broker.js'
+import { kafkaJars } from '../broker.js'
 import { installed, javaPackages, succeeds, systemPackages } from '../cache.js'
 import { readTable, runUnits, type TestTable } from './librdkafka-run.js'
 import { clientSetups, extendedUnits, securedBrokers, securedUnits } from './librdkafka-security.js'
@@ -178,7 +178,7 @@ export const librdkafkaSecurityTests: UpstreamSuite = {
 export async function installBuildTools(): Promise<void> {
   await javaPackages()
   // Install Kafka's jars now, before a test has to wait for them.
-  await runOrThrow('bash', [oracleScript, 'classpath'], { timeoutMs: 900_000 })
+  await kafkaJars('all')
   const has = (file: string) => () => succeeds('test', ['-e', file])
   await systemPackages([
     {
@@ -270,10 +270,13 @@ export async function build(source: string, flags: readonly string[] = []): Prom
  * does not compile with Kafka 4. No test here needs it, and `make` skips classes that exist.
  */
 async function compileProducer(directory: string): Promise<void> {
-  const { stdout } = await runOrThrow('bash', [oracleScript, 'classpath'])
-  await runOrThrow('javac', ['-cp', stdout.trim(), 'TransactionProducerCli.java', 'IncrementalRebalanceCli.java'], {
-    cwd: directory,
-    timeoutMs: 300_000,
-  })
+  await runOrThrow(
+    'javac',
+    ['-cp', await kafkaJars('all'), 'TransactionProducerCli.java', 'IncrementalRebalanceCli.java'],
+    {
+      cwd: directory,
+      timeoutMs: 300_000,
+    },
+  )
   writeFileSync(join(directory, 'Murmur2Cli.class'), '')
 }

@@ -1,6 +1,6 @@
-import { parseArgs } from 'node:util'
-import { cacheDirectory } from '../../harness/folders.js'
-import { endAllProcesses } from '../../harness/process.js'
+import { part, type SuiteContext } from '../../harness/checks.js'
+import { number, text, texts, toggle, UsageError } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import { attachToBroker, startKafka, startOttla } from '../broker.js'
 import { franzGoNodesTests, franzGoTests } from './franz-go.js'
 import { kafkajsTests } from './kafkajs/suite.js'
@@ -9,7 +9,7 @@ import { librdkafkaGroupsTests } from './librdkafka-groups.js'
 import { type SuiteBrokers, startNodes } from './nodes.js'
 import { platformaticTests } from './platformatic/suite.js'
 import { type BrokerKind, readRecord, writeScores } from './record.js'
-import { type RunOptions, SuiteRun, type Tally } from './run.js'
+import { type RunOptions, SuiteRun } from './run.js'
 import type { InstalledSuite, UpstreamSuite } from './suite.js'
 
 const suites: readonly UpstreamSuite[] = [
@@ -23,26 +23,9 @@ const suites: readonly UpstreamSuite[] = [
   platformaticTests,
 ]
 
-const usage = `npm run compat -- upstream [options]
-
-Runs the clients' own test suites and compares every case with its recorded outcome on Apache Kafka (SCORES.md). A case
-that passes there must pass here; it has two attempts. By default, each suite runs against a new Ottla.
-
-  --suite-dir NAME=FOLDER   the folder of a suite that no package registry contains (repeatable)
-  --bootstrap HOST:PORT,... test running brokers
-  --kafka                   test Apache Kafka
-  --record                  record the outcomes for the started broker
-  --render                  only write SCORES.md from the records
-  --override NAME=VALUE     set an option of the started broker (repeatable)
-  --only A,B                only run these suites
-  --match TEXT              only run units whose name contains TEXT (repeatable)
-  --long                    also run units that take more than a minute
-  --jobs N                  run N processes of a suite at a time (the default depends on the suite)
-  --install                 only install what the suites need
-  --list                    list the suites
-
-Everything is installed into ${cacheDirectory}. Set OTTLA_COMPAT to use another folder.
-`
+const SUITES = Object.fromEntries(suites.map(one => [one.name, one]))
+/** The chosen suites that can run on this machine. */
+const installed = new Map<string, InstalledSuite>()
 
 interface StartOptions extends RunOptions {
   readonly bootstrap: string | undefined
@@ -50,85 +33,62 @@ interface StartOptions extends RunOptions {
   readonly overrides: readonly string[]
 }
 
-/** `npm run compat -- upstream`. Returns the exit status. */
-export async function upstreamMain(args: readonly string[]): Promise<number> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      'suite-dir': { type: 'string', multiple: true, default: [] },
-      bootstrap: { type: 'string' },
-      kafka: { type: 'boolean', default: false },
-      record: { type: 'boolean', default: false },
-      render: { type: 'boolean', default: false },
-      override: { type: 'string', multiple: true, default: [] },
-      only: { type: 'string' },
-      match: { type: 'string', multiple: true, default: [] },
-      long: { type: 'boolean', default: false },
-      jobs: { type: 'string' },
-      install: { type: 'boolean', default: false },
-      list: { type: 'boolean', default: false },
-      help: { type: 'boolean', default: false },
-    },
-  })
-  const { bootstrap, kafka, override: overrides, match, long } = values
-  if (values.help) process.stdout.write(usage)
-  if (values.list) for (const suite of suites) process.stdout.write(`${suite.name.padEnd(21)}${suite.about}\n`)
-  if (values.render) writeScores(suites.map(suite => suite.name))
-  if (values.help || values.list || values.render) return 0
-  if (values.record && bootstrap !== undefined) throw new Error('--record cannot be combined with --bootstrap')
-  const kind: BrokerKind = kafka ? 'kafka' : 'ottla'
-  const record = values.record ? kind : undefined
-  const directories = readDirectories(values['suite-dir'])
-  const options = { bootstrap, kafka, record, overrides, match, long, jobs: readJobs(values.jobs) }
-  const startedAt = Date.now()
-  const tallies: Tally[] = []
-  for (const suite of choose(values.only)) {
-    const ready = await suite.install(directories.get(suite.name))
-    if (typeof ready === 'string') process.stdout.write(`${suite.name} is skipped: ${ready}\n`)
-    else if (!values.install) tallies.push(await runSuite(suite, ready, options))
-  }
-  if (values.install) return 0
-  if (record !== undefined) writeScores(suites.map(suite => suite.name))
-  return summarize(tallies, Date.now() - startedAt)
-}
-
-function choose(only: string | undefined): readonly UpstreamSuite[] {
-  if (only === undefined) return suites
-  return only.split(',').map(name => {
-    const suite = suites.find(one => one.name === name)
-    if (suite === undefined)
-      throw new Error(`unknown suite ${name}; there are ${suites.map(one => one.name).join(', ')}`)
-    return suite
-  })
-}
+export const suite = defineSuite({
+  about: `Runs the clients' own test suites and compares every case with its recorded outcome on Apache Kafka (SCORES.md). A case
+that passes there must pass here; it has two attempts. By default, each suite runs against a new Ottla.`,
+  parts: SUITES,
+  flags: {
+    'suite-dir': texts('NAME=FOLDER', 'the folder of a suite that no package registry contains'),
+    bootstrap: text('HOST:PORT,...', 'test running brokers'),
+    kafka: toggle('test Apache Kafka'),
+    record: toggle('record the outcomes for the started broker'),
+    render: toggle('only write SCORES.md from the records'),
+    override: texts('NAME=VALUE', 'set an option of the started broker'),
+    match: texts('TEXT', 'only run units whose name contains TEXT'),
+    long: toggle('also run units that take more than a minute'),
+    jobs: number('run N processes of a suite at a time (the default depends on the suite)'),
+    list: toggle('list the suites'),
+  },
+  async install({ flags, parts }) {
+    if (flags.list) for (const { name, about } of suites) console.log(`${name.padEnd(21)}${about}`)
+    if (flags.render) writeScores(Object.keys(SUITES))
+    if (flags.list || flags.render) process.exit(0)
+    if (flags.record && flags.bootstrap !== undefined)
+      throw new UsageError('--record cannot be combined with --bootstrap')
+    const { jobs = 1 } = flags
+    if (!Number.isInteger(jobs) || jobs < 1) throw new UsageError(`--jobs ${jobs}: expected a positive number`)
+    const directories = readDirectories(flags['suite-dir'])
+    for (const name of parts) {
+      const ready = await SUITES[name]!.install(directories.get(name))
+      if (typeof ready === 'string') console.log(`${name} is skipped: ${ready}`)
+      else installed.set(name, ready)
+    }
+  },
+  async run(parent, { flags }) {
+    const kind: BrokerKind = flags.kafka ? 'kafka' : 'ottla'
+    const options = { ...flags, record: flags.record ? kind : undefined, overrides: flags.override }
+    for (const [name, ready] of installed)
+      await part(parent, name, context => runSuite(context, SUITES[name]!, ready, options))
+    if (flags.record) writeScores(Object.keys(SUITES))
+  },
+})
 
 function readDirectories(given: readonly string[]): ReadonlyMap<string, string> {
   return new Map(
-    given.map(text => {
-      const [, name = '', directory = ''] = /^([^=]+)=(.+)$/.exec(text) ?? []
-      if (!suites.some(suite => suite.name === name)) throw new Error(`--suite-dir ${text}: expected NAME=FOLDER`)
+    given.map(pair => {
+      const [, name = '', directory = ''] = /^([^=]+)=(.+)$/.exec(pair) ?? []
+      if (!Object.hasOwn(SUITES, name)) throw new UsageError(`--suite-dir ${pair}: expected NAME=FOLDER`)
       return [name, directory]
     }),
   )
 }
 
-async function runSuite(suite: UpstreamSuite, ready: InstalledSuite, options: StartOptions): Promise<Tally> {
+async function runSuite(context: SuiteContext, suite: UpstreamSuite, ready: InstalledSuite, options: StartOptions) {
   const record = readRecord(suite.name)
   const broker = await start(suite, options)
-  const interrupt = () => {
-    endAllProcesses()
-    void broker.stop().finally(() => process.exit(130))
-  }
-  process.once('SIGINT', interrupt)
-  process.once('SIGTERM', interrupt)
-  try {
-    process.stdout.write(`${suite.name} ${ready.version} against ${broker.name} at ${broker.bootstrap}\n`)
-    return await new SuiteRun(suite, ready, record, broker, options).run()
-  } finally {
-    process.off('SIGINT', interrupt)
-    process.off('SIGTERM', interrupt)
-    await broker.stop()
-  }
+  context.defer(broker.stop)
+  console.log(`${suite.name} ${ready.version} against ${broker.name} at ${broker.bootstrap}`)
+  await new SuiteRun(context, suite, ready, record, broker, options).run()
 }
 
 function start(suite: UpstreamSuite, options: StartOptions): Promise<SuiteBrokers> {
@@ -142,40 +102,4 @@ function start(suite: UpstreamSuite, options: StartOptions): Promise<SuiteBroker
   if (nodeIds !== undefined)
     return startNodes(options.kafka ? 'kafka' : 'ottla', suite.name, { ...suite.broker, overrides })
   return options.kafka ? startKafka({ overrides }) : startOttla({ overrides })
-}
-
-function readJobs(text: string | undefined): number | undefined {
-  if (text === undefined) return undefined
-  const jobs = Number(text)
-  if (!Number.isInteger(jobs) || jobs < 1) throw new Error(`--jobs ${text}: expected a positive number`)
-  return jobs
-}
-
-function summarize(tallies: readonly Tally[], tookMs: number): number {
-  const lines = ['']
-  for (const name of tallies.flatMap(tally => tally.flaky)) lines.push(`flaky   ${name}`)
-  for (const name of tallies.flatMap(tally => tally.failed)) lines.push(`failed  ${name}`)
-  for (const tally of tallies) lines.push(describeTally(tally))
-  const sum = (of: (tally: Tally) => number) => tallies.reduce((total, tally) => total + of(tally), 0)
-  const passed = sum(tally => tally.passed)
-  const failed = sum(tally => tally.failed.length)
-  lines.push(`${passed} passed, ${failed} failed (${seconds(tookMs)})`)
-  process.stdout.write(`${lines.join('\n')}\n`)
-  return failed > 0 || passed === 0 ? 1 : 0
-}
-
-/** Returns a line with the number of passed tests and everything that explains the difference from Apache Kafka. */
-function describeTally(tally: Tally): string {
-  const { suite, version, passed, expected, better, alike, flaky, failed, leftOut, tookMs } = tally
-  const parts = [`${passed - better} of the ${expected} pass that pass on Apache Kafka`]
-  if (failed.length > 0) parts.push(`${failed.length} failed`)
-  if (flaky.length > 0) parts.push(`${flaky.length} only when tried again`)
-  if (better > 0) parts.push(`${better} pass that do not pass there`)
-  if (alike > 0) parts.push(`${alike} pass on neither`)
-  parts.push(`${leftOut} left out`)
-  return `${suite} ${version}: ${parts.join(', ')} (${seconds(tookMs)})`
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(0)} s`
 }

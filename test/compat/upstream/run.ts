@@ -1,6 +1,6 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { logDirectory } from '../../harness/folders.js'
+import { writeFileSync } from 'node:fs'
+import type { SuiteContext } from '../../harness/checks.js'
+import { logPath } from '../../harness/folders.js'
 import type { SuiteBrokers } from './nodes.js'
 import {
   type BrokerKind,
@@ -25,44 +25,30 @@ export interface RunOptions {
   readonly jobs: number | undefined
 }
 
-/** The result of a suite. */
-export interface Tally {
-  readonly suite: string
-  readonly version: string
-  readonly tookMs: number
-  readonly passed: number
-  /** How many of these cases pass with Apache Kafka. */
-  readonly expected: number
-  readonly failed: readonly string[]
-  /** Cases that passed only at the second attempt. */
-  readonly flaky: readonly string[]
-  /** How many cases pass here but not with Apache Kafka. */
-  readonly better: number
-  /** How many cases fail here and with Apache Kafka. */
-  readonly alike: number
-  /** How many entries of the record exclude cases. */
-  readonly leftOut: number
-}
-
 /** If more cases than this fail, it is no accident, and they do not get a second attempt. */
 const triedAgainMax = 40
 
 /** Runs a suite against a broker. */
 export class SuiteRun {
+  readonly #context: SuiteContext
   readonly #suite: UpstreamSuite
   readonly #ready: InstalledSuite
   readonly #record: SuiteRecord
   readonly #brokers: SuiteBrokers
   readonly #options: RunOptions
   readonly #log: string[] = []
+  /** A second attempt repeats whole units, but each case that passes is reported once. */
+  readonly #reported = new Set<string>()
 
   constructor(
+    context: SuiteContext,
     suite: UpstreamSuite,
     ready: InstalledSuite,
     record: SuiteRecord,
     brokers: SuiteBrokers,
     options: RunOptions,
   ) {
+    this.#context = context
     this.#suite = suite
     this.#ready = ready
     this.#record = record
@@ -70,8 +56,7 @@ export class SuiteRun {
     this.#options = options
   }
 
-  async run(): Promise<Tally> {
-    const startedAt = Date.now()
+  async run(): Promise<void> {
     const units = this.#ready.units.filter(unit => this.#isWanted(unit))
     const results = await this.#runUnits(units)
     const bad = this.#worse(units, results)
@@ -84,10 +69,9 @@ export class SuiteRun {
       results.set(name, second.get(name)!)
       process.stdout.write(`flaky ${this.#suite.name}: ${name}: passed at the second attempt\n`)
     }
-    mkdirSync(logDirectory, { recursive: true })
-    writeFileSync(join(logDirectory, `upstream-${this.#suite.name}.log`), this.#log.join('\n'))
+    writeFileSync(logPath(`upstream-${this.#suite.name}`), this.#log.join('\n'))
     if (this.#options.record !== undefined) this.#keep(this.#options.record, units, results)
-    return this.#tally(units, results, flaky, Date.now() - startedAt)
+    this.#judge(units, results, flaky.length)
   }
 
   #tellTrialAgain(count: number, isAccident: boolean): void {
@@ -115,20 +99,23 @@ export class SuiteRun {
       jobs: this.#options.jobs ?? this.#suite.jobs,
       report: result => {
         results.set(result.name, result)
-        this.#print(result)
+        this.#show(result)
       },
     })
     return results
   }
 
-  #print(result: CaseResult): void {
-    const { name, outcome, tookMs, output = '' } = result
-    const verdict = judge(this.#expected[name], outcome)
-    const mark = outcome === 'pass' ? 'ok   ' : verdict === 'same' ? `${outcome}*` : 'FAIL '
-    process.stdout.write(`${mark} ${this.#suite.name}: ${name} (${tookMs} ms)\n`)
-    if (outcome === 'pass') return
+  /** A case that does not pass is only printed here, because it may pass at its second attempt. */
+  #show({ name, outcome, tookMs, output = '' }: CaseResult): void {
+    if (outcome === 'pass') {
+      if (!this.#reported.has(name)) this.#context.report({ check: name, tookMs })
+      this.#reported.add(name)
+      return
+    }
+    const isLikeKafka = judge(this.#expected[name], outcome) === 'same'
+    console.log(`${outcome}${isLikeKafka ? '*' : '?'} ${this.#suite.name}: ${name} (${tookMs} ms)`)
     this.#log.push(`${outcome} ${name}`, output, '')
-    if (verdict !== 'same') process.stdout.write(`${output.trimEnd().replace(/^/gm, '       ')}\n`)
+    if (!isLikeKafka) console.log(output.trimEnd().replace(/^/gm, '       '))
   }
 
   /** Returns cases that should pass but failed or have no outcome. */
@@ -164,12 +151,8 @@ export class SuiteRun {
     return this.#record.on.kafka.cases
   }
 
-  #tally(
-    units: readonly string[],
-    results: ReadonlyMap<string, CaseResult>,
-    flaky: readonly string[],
-    tookMs: number,
-  ): Tally {
+  /** Reports the failures, and prints a line that explains the difference from Apache Kafka. */
+  #judge(units: readonly string[], results: ReadonlyMap<string, CaseResult>, flaky: number): void {
     const expected = this.#options.record === 'kafka' ? readRecord(this.#suite.name).on.kafka.cases : this.#expected
     const among = new Set(units)
     const failed = this.#missing(units, results)
@@ -186,19 +169,15 @@ export class SuiteRun {
       if (verdict === 'unknown') failed.push(`${name}: neither recorded nor left out`)
     }
     if (passed === 0 && this.#options.match.length === 0) failed.push('nothing passed')
-    const named = (name: string) => `${this.#suite.name}: ${name}`
-    return {
-      suite: this.#suite.name,
-      version: this.#ready.version,
-      tookMs,
-      passed,
-      expected: wanted,
-      failed: failed.map(named),
-      flaky: flaky.map(named),
-      better,
-      alike,
-      leftOut: Object.keys(this.#record.leftOut).length,
-    }
+    for (const check of failed) this.#context.report({ check, tookMs: 0, error: '' })
+
+    const parts = [`${passed - better} of the ${wanted} pass that pass on Apache Kafka`]
+    if (failed.length > 0) parts.push(`${failed.length} failed`)
+    if (flaky > 0) parts.push(`${flaky} only when tried again`)
+    if (better > 0) parts.push(`${better} pass that do not pass there`)
+    if (alike > 0) parts.push(`${alike} pass on neither`)
+    parts.push(`${Object.keys(this.#record.leftOut).length} left out`)
+    console.log(`${this.#suite.name} ${this.#ready.version}: ${parts.join(', ')}`)
   }
 
   /** Returns units without results that are not in the record, and recorded cases whose unit no longer exists. */

@@ -24,9 +24,6 @@ export interface Tools {
   readonly createTopic: (name: string, partitions?: number, ...configs: string[]) => Promise<string>
 }
 
-/** Options that make short Java processes start faster. */
-const javaOptions = '-Xmx256M -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto'
-
 function runAlone(tool: string, args: readonly string[], options: RunOptions): Promise<Finished> {
   return run('bash', [oracleScript, 'tool', tool, ...args], options)
 }
@@ -34,8 +31,7 @@ function runAlone(tool: string, args: readonly string[], options: RunOptions): P
 /** `server`: the option that contains the address; `--bootstrap-controller` for a controller listener. */
 export function makeTools(context: SuiteContext, server = '--bootstrap-server'): Tools {
   const { runTool: runAnywhere = runAlone } = context
-  const runAsIs: Tools['run'] = (tool, args, options = {}) =>
-    runAnywhere(tool, args, { timeoutMs: 60_000, ...options, env: { ...options.env, KAFKA_HEAP: javaOptions } })
+  const runAsIs: Tools['run'] = (tool, args, options = {}) => runAnywhere(tool, args, { timeoutMs: 60_000, ...options })
   const runTool: Tools['run'] = (tool, args, options) => {
     const address = [server, context.bootstrap]
     // Tools with subcommands expect this option first. Only `cluster` expects it last.

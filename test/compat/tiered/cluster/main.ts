@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
-import { parseArgs } from 'node:util'
-import { check, type SuiteContext } from '../../../harness/checks.js'
+import { check } from '../../../harness/checks.js'
+import { choice, MATCH, toggle } from '../../../harness/flags.js'
+import { defineSuite } from '../../../harness/suite.js'
+import { clusterPart } from '../../mixed/cluster-part.js'
 import { complaintsOf } from '../../mixed/complaints.js'
 import { MixedCluster } from '../../mixed/mixed-cluster.js'
-import type { MixedPlan } from '../../mixed/node.js'
-import { clusterOptions, clusterUsage, placeOf } from '../../mixed/options.js'
-import { installPrograms } from '../../mixed/programs.js'
-import { Results, runChecks } from '../../mixed/results.js'
+import { combinedNodes, type MixedPlan } from '../../mixed/node.js'
+import { CLUSTER_FLAGS, placeOf } from '../../mixed/options.js'
+import { withoutJava } from '../../mixed/programs.js'
 import { S3_SERVERS, startS3Server } from '../../object-store/servers.js'
 import { startStoreProxy } from '../../object-store/store-proxy.js'
 import { kcatSuite } from '../../suites/kcat.js'
@@ -14,20 +15,12 @@ import { Bucket, PREFIX } from './bucket.js'
 import { deletionChecks } from './deletions.js'
 import { failureChecks } from './failures.js'
 
-const PARTS = { failures: failureChecks, deletions: deletionChecks }
-
-const usage = `npm run compat -- tiered-cluster [options]
-
-Three nodes keep a topic in an S3 server, and real clients write and read it while nodes and the store fail.
-
-  --server NAME  ${S3_SERVERS.join(', ')} (default: the first)
-  --short        leave out the kills of all nodes in turn and the outage of the store, which take two minutes
-  --only A,B     only run these parts: ${Object.keys(PARTS).join(', ')}
-  --match TEXT   only run checks whose name contains TEXT (some need earlier ones)
-${clusterUsage}`
+const PARTS = {
+  failures: { about: 'nodes and the store fail under load', run: failureChecks },
+  deletions: { about: 'what is deleted leaves the store', run: deletionChecks },
+}
 
 function planOf(url: string): MixedPlan {
-  const nodes = [1, 2, 3].map(id => ({ kind: 'ottla', id, roles: 'broker,controller' }) as const)
   const options = {
     'remote.log.storage.system.enable': 'true',
     'remote.log.storage.url': url,
@@ -37,48 +30,38 @@ function planOf(url: string): MixedPlan {
     'log.initial.task.delay.ms': '500',
     'log.retention.check.interval.ms': '500',
   }
-  return { nodes, quorum: { kind: 'static', voters: [1, 2, 3] }, isUnderLoad: true, options }
+  return { ...combinedNodes('ottla', 3), isUnderLoad: true, options }
 }
 
-/** `npm run compat -- tiered-cluster`. Returns the exit status. */
-export async function tieredClusterMain(args: readonly string[]): Promise<number> {
-  const flags = {
-    server: { type: 'string', default: S3_SERVERS[0] },
-    short: { type: 'boolean', default: false },
-    only: { type: 'string', default: Object.keys(PARTS).join() },
-  } as const
-  const { values } = parseArgs({ args: [...args], options: { ...clusterOptions, ...flags } })
-  const name = S3_SERVERS.find(known => known === values.server)
-  const chosen = values.only.split(',')
-  if (values.help || name === undefined || chosen.some(part => !Object.hasOwn(PARTS, part))) {
-    process.stdout.write(usage)
-    return values.help ? 0 : 2
-  }
-  await kcatSuite.install()
-  const programs = await installPrograms()
-  const results = new Results()
-  const server = await startS3Server(name)
-  const proxy = await startStoreProxy(server.port)
-  const bucket = new Bucket(server)
-  try {
+export const suite = defineSuite({
+  about: 'Three nodes keep a topic in an S3 server, and real clients write and read it while nodes and the store fail.',
+  parts: PARTS,
+  flags: {
+    server: choice(S3_SERVERS, 'the S3 server', S3_SERVERS[0]),
+    short: toggle('leave out the kills of all nodes in turn and the outage of the store, which take two minutes'),
+    match: MATCH,
+    ...CLUSTER_FLAGS,
+  },
+  install: kcatSuite.install,
+  async run(parent, { flags, parts }) {
+    const server = await startS3Server(flags.server)
+    parent.defer(() => server.stop())
+    const proxy = await startStoreProxy(server.port)
+    parent.defer(() => proxy.close())
+    const bucket = new Bucket(server)
+    parent.defer(() => bucket.close())
     // The nodes inherit the dummy credentials.
     Object.assign(process.env, server.env)
-    const cluster = await MixedCluster.make(planOf(server.url(PREFIX, proxy.port)), programs, placeOf(values))
-    const checks = async (context: SuiteContext) => {
+    const cluster = await MixedCluster.make(planOf(server.url(PREFIX, proxy.port)), withoutJava(), placeOf(flags))
+    await clusterPart(parent, 'tiered-cluster', cluster, async context => {
       await bucket.addForeign()
       await cluster.startAll()
-      for (const [part, run] of Object.entries(PARTS)) {
-        if (chosen.includes(part)) await run(context, { cluster, bucket, proxy }, values.short)
+      for (const [name, { run }] of Object.entries(PARTS)) {
+        if (parts.includes(name)) await run(context, { cluster, bucket, proxy }, flags.short)
       }
-      await check(context, 'no node has logged an error', async () => {
-        assert.deepEqual(cluster.nodes.flatMap(complaintsOf), [])
-      })
-    }
-    await runChecks(cluster, checks, { name: 'tiered-cluster', match: values.match, results })
-  } finally {
-    bucket.close()
-    proxy.close()
-    await server.stop()
-  }
-  return results.summary()
-}
+      await check(context, 'no node has logged an error', () =>
+        assert.deepEqual(cluster.nodes.flatMap(complaintsOf), []),
+      )
+    })
+  },
+})

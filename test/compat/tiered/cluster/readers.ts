@@ -22,8 +22,8 @@ export async function installReaders(): Promise<Readonly<Record<Client, Start>>>
   const node = [process.execPath, join(folder, 'reader.mjs')]
   return {
     Java: (args, onLine) => startJava('tiered-java', classpath, ['Reader', ...args], onLine),
-    librdkafka: (args, onLine) => new Program('tiered-librdkafka', [...python, ...args], onLine),
-    KafkaJS: (args, onLine) => new Program('tiered-kafkajs', [...node, ...args, packages], onLine),
+    librdkafka: (args, onLine) => new Program('tiered-librdkafka', [...python, ...args], { onLine }),
+    KafkaJS: (args, onLine) => new Program('tiered-kafkajs', [...node, ...args, packages], { onLine }),
   }
 }
 
