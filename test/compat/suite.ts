@@ -1,5 +1,6 @@
+import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
-import type { SuiteContext } from '../harness/checks.js'
+import { check, type SuiteContext } from '../harness/checks.js'
 import { logPath } from '../harness/folders.js'
 import { describeEnd, run } from '../harness/process.js'
 import { type Codec, codecOfFirstBatch } from '../harness/wire.js'
@@ -85,16 +86,10 @@ function parse(line: string): ProgramMessage | undefined {
 }
 
 /** Some clients silently send uncompressed batches if they misunderstand ApiVersions, so check the stored batch. */
-async function lookAtCodec(context: SuiteContext, wanted: ProgramMessage): Promise<void> {
-  const startedAt = Date.now()
-  const name = `the broker holds ${wanted.codec} batches of ${wanted.codec} records`
-  let error: string | undefined
-  try {
-    const found = await codecOfFirstBatch(context.bootstrap, wanted.topic ?? '', wanted.partition ?? 0)
-    if (found !== wanted.codec) error = `the first batch of ${wanted.topic} is ${found}, not ${wanted.codec}`
-  } catch (failure) {
-    error = String(failure)
-  }
-  const result = { check: name, tookMs: Date.now() - startedAt }
-  context.report(error === undefined ? result : { ...result, error })
+function lookAtCodec(context: SuiteContext, { codec, topic = '', partition = 0 }: ProgramMessage): Promise<void> {
+  // The program has applied `match` already.
+  return check({ ...context, match: '' }, `the broker holds ${codec} batches of ${codec} records`, async () => {
+    const found = await codecOfFirstBatch(context.bootstrap, topic, partition)
+    assert.equal(found, codec, `the first batch of ${topic} is ${found}, not ${codec}`)
+  })
 }

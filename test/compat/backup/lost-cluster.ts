@@ -54,6 +54,7 @@ export async function lostCluster(drill: Drill, backups: number, usesFolder: boo
 async function readWithTools(site: Site, context: SuiteContext): Promise<void> {
   const tools = makeTools(withToolServer(context))
   const ledger = new Ledger(site.addresses())
+  context.defer(() => ledger.close())
   const consume = async (topic: string, count: number, ...flags: string[]) => {
     const lines = await tools.succeed('console-consumer', ['--topic', topic, '--max-messages', `${count}`, ...flags])
     return lines.trim().split('\n')

@@ -1,8 +1,8 @@
 /* What the metadata log says about the moves of a command. */
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
+import { setTimeout as pause } from 'node:timers/promises'
 import { describeEnd, type Finished } from '../../harness/process.js'
-import { pause } from '../cluster/started.js'
 import { BULK_TOPIC, bulkBytes } from './load.js'
 import type { MetadataLog } from './metadata-log.js'
 import type { Site } from './site.js'

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
 import { installed } from '../cache.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { Kind } from '../mixed/node.js'
+import { combinedNodes, type Kind } from '../mixed/node.js'
 import type { Programs } from '../mixed/programs.js'
 
 const FIXTURES = 'org.apache.kafka:kafka-storage:4.4.0:jar:test-fixtures'
@@ -53,9 +53,7 @@ export async function useStore(cluster: MixedCluster, kind: Kind): Promise<void>
 
 /** Formats a cluster of one node with tiered storage in a folder. */
 export async function tieredNode(kind: Kind, programs: Programs, place: { folder?: string }): Promise<MixedCluster> {
-  const nodes = [{ kind, id: 1, roles: 'broker,controller' }] as const
-  const plan = { nodes, quorum: { kind: 'static', voters: [1] }, options: OPTIONS } as const
-  const cluster = await MixedCluster.make(plan, programs, place)
+  const cluster = await MixedCluster.make({ ...combinedNodes(kind, 1), options: OPTIONS }, programs, place)
   await useStore(cluster, kind)
   return cluster
 }
