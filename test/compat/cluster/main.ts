@@ -6,8 +6,8 @@ import { startKafkaCluster } from './kafka.js'
 import { startOttlaCluster } from './ottla.js'
 
 export const suite = defineSuite({
-  about: `Starts three nodes with npm run cluster and the files in config/, and tests them with kafkajs, librdkafka and Apache
-Kafka's tools. Then kills and restarts each node while clients write, and checks that no record was lost.`,
+  about: `Starts three nodes with npm run cluster and the files in config/, and tests them with kafkajs, librdkafka
+and Apache Kafka's tools. Then kills and restarts each node while clients write, and checks that no record was lost.`,
   flags: { kafka: KAFKA, override: texts('NAME=VALUE', 'set an option of all nodes of Ottla') },
   install: installClients,
   async run(parent, { flags }) {

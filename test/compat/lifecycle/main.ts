@@ -22,8 +22,8 @@ const EARLIER = '0.3.0'
 const INTERVAL_MS = 50
 
 export const suite = defineSuite({
-  about: `Upgrades, grows, balances, repairs and shrinks a cluster with the ottla command, while clients write with acks=all and in
-transactions. Prints the longest pause of a writer for each step.`,
+  about: `Upgrades, grows, balances, repairs and shrinks a cluster with the ottla command, while clients write with
+acks=all and in transactions. Prints the longest pause of a writer for each step.`,
   flags: {
     kafka: toggle('operate a cluster of Apache Kafka, with racks'),
     from: text('NAME', 'the release or commit with which the nodes start', EARLIER),

@@ -10,8 +10,8 @@ import { installPrograms } from './programs.js'
 import { type Scenario, scenarios } from './scenarios.js'
 
 export const suite = defineSuite({
-  about: `Tests clusters with nodes of Ottla and Apache Kafka: records, groups, leadership, and failures of both kinds of nodes. At
-the end, the files of all replicas must be equal.
+  about: `Tests clusters with nodes of Ottla and Apache Kafka: records, groups, leadership, and failures of both
+kinds of nodes. At the end, the files of all replicas must be equal.
 
 ${describeList(scenarios.map(({ name, about }) => [name, about]))}`,
   flags: {

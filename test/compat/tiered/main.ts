@@ -22,8 +22,8 @@ import { comparable, filesOfKafka, filesOfOttla, writeForKafka } from './stored-
 const SEGMENTS_MIN = 50
 
 export const suite = defineSuite({
-  about: `Sends the same requests to Ottla and to Apache Kafka with LocalTieredStorage, and compares the responses, the metadata
-records and the uploaded files. Then Kafka takes over Ottla's directory and remote segments.`,
+  about: `Sends the same requests to Ottla and to Apache Kafka with LocalTieredStorage, and compares the responses,
+the metadata records and the uploaded files. Then Kafka takes over Ottla's directory and remote segments.`,
   flags: { keep: text('FOLDER', 'keep data directories, stores and logs in FOLDER') },
   async install() {
     await installPrograms()

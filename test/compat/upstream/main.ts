@@ -34,8 +34,9 @@ interface StartOptions extends RunOptions {
 }
 
 export const suite = defineSuite({
-  about: `Runs the clients' own test suites and compares every case with its recorded outcome on Apache Kafka (SCORES.md). A case
-that passes there must pass here; it has two attempts. By default, each suite runs against a new Ottla.`,
+  about: `Runs the clients' own test suites and compares every case with its recorded outcome on Apache Kafka
+(SCORES.md). A case that passes there must pass here; it has two attempts. By default, each suite runs against a new
+Ottla.`,
   parts: SUITES,
   flags: {
     'suite-dir': texts('NAME=FOLDER', 'the folder of a suite that no package registry contains'),
