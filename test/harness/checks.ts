@@ -33,8 +33,8 @@ export interface SuiteContext {
 /** Ends a part after a failed step, which has been reported already. */
 class StepFailed extends Error {}
 
-/** The clean-ups of all scopes that are open, oldest scope first. */
-const openScopes = new Set<CleanUp[]>()
+/** The functions that run the clean-ups of all open scopes, oldest scope first. */
+const openScopes = new Set<() => Promise<void>>()
 
 /** Runs a check and reports the result. If `body` resolves with a text, that is the remark. */
 export async function check(context: SuiteContext, name: string, body: () => unknown): Promise<void> {
@@ -71,19 +71,22 @@ export async function part<Context extends SuiteContext>(
   const report = (result: CheckResult) =>
     parent.report(name === '' ? result : { ...result, check: `${name}: ${result.check}` })
   const fail = (check: string, error: unknown) => report({ check, tookMs: 0, error: describeError(error) })
-  openScopes.add(cleanUps)
+  // An interrupt also ends the body. Both wait for the same clean-ups, or the process would exit in the middle of one.
+  let closing: Promise<void> | undefined
+  const close = () => (closing ??= runCleanUps(cleanUps, error => fail('the checks clean up', error)))
+  openScopes.add(close)
   try {
     await body({ ...parent, report, defer: cleanUp => cleanUps.push(cleanUp) })
   } catch (error) {
     if (!(error instanceof StepFailed)) fail('the checks run to the end', error)
   }
-  await runCleanUps(cleanUps, error => fail('the checks clean up', error))
-  openScopes.delete(cleanUps)
+  await close()
+  openScopes.delete(close)
 }
 
 /** Runs the clean-ups of all open parts. Called when this process is interrupted. */
 export async function cleanUpAllParts(): Promise<void> {
-  for (const cleanUps of [...openScopes].reverse()) await runCleanUps(cleanUps, console.error)
+  for (const close of [...openScopes].reverse()) await close()
 }
 
 async function runCleanUps(cleanUps: CleanUp[], onError: (error: unknown) => void): Promise<void> {

@@ -78,7 +78,7 @@ async function runSuite<Declared extends Flags>(
   const only = partNames.length > 0 ? (flags.only as string[] | undefined) : undefined
   const selection = { flags: flags as FlagValues<Declared>, operands, parts: only ?? partNames, isNarrowed: !!only }
   const report = new Report()
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt(report))
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interrupt(report))
   await definition.install?.(selection)
   if (definition.install !== undefined && flags.install) return 0
 
