@@ -29,7 +29,7 @@ export const tools = {
 } as const
 
 /** Commands that run in a folder with the files of projects/, where the package, kafkajs and the tools are installed. */
-export interface Project {
+interface Project {
   readonly name: string
   readonly node: NodeName
   readonly commands: readonly (readonly string[])[]

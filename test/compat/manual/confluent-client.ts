@@ -2,9 +2,9 @@ import { symlinkSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
+import type { Project } from '../../install/package.js'
 import { installed, succeeds, systemPackages } from '../cache.js'
 import { versions } from '../versions.js'
-import type { Project } from './project.js'
 
 export const CONFLUENT_CLIENT = '@confluentinc/kafka-javascript'
 const BUILD_MS_MAX = 1_800_000

@@ -1,6 +1,6 @@
-import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { runOrThrow } from '../../harness/process.js'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { installInto, type Project, packedPackage, projectIn } from '../../install/package.js'
 import { tools } from '../../install/projects.js'
 import { npmPackages } from '../cache.js'
 import { versions } from '../versions.js'
@@ -23,7 +23,6 @@ export const PACKAGES: Readonly<Record<string, string>> = {
 
 /** Machines of CI may be slow. */
 const TEST_MS_MAX = 60_000
-const COMMAND_MS_MAX = 600_000
 
 /** What a project has before it copies an example. */
 const CONFIGS = {
@@ -42,37 +41,6 @@ const CONFIGS = {
   }),
 }
 
-/** The folder of a user's project. */
-export interface Project {
-  readonly folder: string
-  /** The path of its Node.js. */
-  readonly node: string
-  /** The variables that its commands get in addition to those of this process. Undefined removes a variable. */
-  readonly env: Readonly<Record<string, string | undefined>>
-  /** Runs a command in the folder. Rejects with its output if it fails. */
-  run(command: readonly string[], env?: Readonly<Record<string, string>>): Promise<void>
-}
-
-export function projectIn(folder: string, node: string): Project {
-  // What npm tells this process must not reach the npm of the project.
-  const npm = Object.keys(process.env).filter(name => /^npm_/i.test(name))
-  const common = {
-    ...Object.fromEntries(npm.map(name => [name, undefined])),
-    // npx must not install what is missing.
-    npm_config_yes: 'false',
-    PATH: `${dirname(node)}:${process.env.PATH}`,
-    KAFKAJS_NO_PARTITIONER_WARNING: '1',
-  }
-  return {
-    folder,
-    node,
-    env: common,
-    run: async ([program, ...args], env = {}) => {
-      await runOrThrow(program!, args, { cwd: folder, env: { ...common, ...env }, timeoutMs: COMMAND_MS_MAX })
-    },
-  }
-}
-
 /**
  * Packs and installs the package. Returns a function that creates projects, which find their packages further up:
  *
@@ -84,16 +52,14 @@ export async function installPackage(root: string): Promise<(name: string) => Pr
   const modules = join(await npmPackages('manual', PACKAGES), 'node_modules')
   const node = join(modules, `node-${process.platform}-${process.arch}`, 'bin', 'node')
   symlinkSync(modules, join(root, 'node_modules'))
-  await projectIn('.', node).run(['npm', 'pack', '--ignore-scripts', '--pack-destination', root])
-  const tarball = join(root, readdirSync(root).find(name => name.endsWith('.tgz'))!)
-  const create = (folder: string): Project => {
-    mkdirSync(folder)
+  const configure = (folder: string): Project => {
+    mkdirSync(folder, { recursive: true })
     for (const [name, text] of Object.entries(CONFIGS)) writeFileSync(join(folder, name), text)
     return projectIn(folder, node)
   }
-  await create(join(root, 'projects')).run(['npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', tarball])
+  await installInto(configure(join(root, 'projects')), [await packedPackage()], JSON.parse(CONFIGS['package.json']))
   // The bytecode must be that of this Node.js, as after an installation from the git URL.
   const bundle = join(root, 'projects/node_modules/ottla/dist/bundle')
   await projectIn('.', node).run(['node', 'dist/src/cli/make-code-cache.js', bundle])
-  return name => create(join(root, 'projects', name))
+  return name => configure(join(root, 'projects', name))
 }

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { projectIn } from '../../install/package.js'
 import { examplesOf } from './examples.js'
-import { projectIn } from './project.js'
 import { exampleSteps } from './run-examples.js'
 
 test('examples fail if they throw, end early, are not loaded or have an unknown language', async t => {

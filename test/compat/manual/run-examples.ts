@@ -1,8 +1,8 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Project } from '../../install/package.js'
 import type { Step } from '../../install/steps.js'
 import type { Example } from './examples.js'
-import type { Project } from './project.js'
 
 /**
  * Writes the examples of a page into a project. Returns a step for each, to be run one after the other.

@@ -3,9 +3,9 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { publish } from '../../bench/page.js'
 import { median } from '../../bench/works.js'
+import type { Project } from '../../install/package.js'
 import type { Step } from '../../install/steps.js'
 import { versions } from '../versions.js'
-import type { Project } from './project.js'
 
 const TEMPLATES = 'test/compat/manual/files'
 const WORKERS = 8
@@ -40,12 +40,7 @@ const RUNS: readonly Run[] = [
     files: 200,
     flags: REUSED,
   },
-  {
-    name: 'the same without a broker',
-    hasBroker: false,
-    files: 200,
-    flags: REUSED,
-  },
+  { name: 'the same without a broker', hasBroker: false, files: 200, flags: REUSED },
 ]
 
 /** Runs many test files in parallel, with a broker each. For the table of the page, also without. */
@@ -79,11 +74,7 @@ async function runFiles({ folder, run }: Project, { hasBroker, files, flags }: R
   copyFileSync(join(TEMPLATES, 'report.mjs'), join(folder, 'report.mjs'))
   const template = join(TEMPLATES, hasBroker ? 'with-broker.mjs' : 'without-broker.mjs')
   for (let file = 0; file < files; file++) copyFileSync(template, join(folder, `${file}.test.mjs`))
-  // Extra certificates cost each process time and memory.
-  await run(['npx', 'vitest', 'run', '--pool=forks', `--maxWorkers=${WORKERS}`, ...flags], {
-    TMPDIR: temporary,
-    NODE_EXTRA_CA_CERTS: '',
-  })
+  await run(['npx', 'vitest', 'run', '--pool=forks', `--maxWorkers=${WORKERS}`, ...flags], { TMPDIR: temporary })
   assert.deepEqual(
     readdirSync(temporary).filter(name => name.startsWith('ottla-')),
     [],

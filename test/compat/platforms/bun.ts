@@ -5,7 +5,7 @@ import { versions } from '../versions.js'
 import type { Runtime } from './runtime.js'
 
 export const bun: Runtime = {
-  name: 'bun',
+  about: 'Bun',
   install: async () => {
     const program = await bunProgram()
     return {

@@ -26,7 +26,7 @@ const BUNDLES = [
 
 /** Bundled programs on Node.js. A bundler is no runtime, so it has checks but does not run the scenarios. */
 export const bundlers: Runtime = {
-  name: 'bundlers',
+  about: 'programs that esbuild, webpack, Vite and Bun have bundled',
   install: async () => {
     const tools = {
       BUNDLERS: await npmPackages('bundlers', PACKAGES),

@@ -20,6 +20,6 @@ function checkOf(version: string): ProjectCheck {
 
 /** The tests of decompression on the later versions of Node.js whose native decoders Ottla keeps (kept-decoders.ts). */
 export const decoders: Runtime = {
-  name: 'decoders',
+  about: 'decompression on later versions of Node.js',
   install: async () => ({ checks: versions.nodesWithZstd.map(checkOf) }),
 }

@@ -9,7 +9,7 @@ import type { ProjectCheck, Runtime } from './runtime.js'
 const PERMISSIONS = ['--allow-net', '--allow-read', '--allow-write', '--allow-env', '--allow-sys']
 
 export const deno: Runtime = {
-  name: 'deno',
+  about: 'Deno',
   install: async () => {
     const program = await denoProgram()
     return {

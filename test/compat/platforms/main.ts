@@ -1,94 +1,79 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { parseArgs } from 'node:util'
+import { part, temporaryFolder } from '../../harness/checks.js'
+import { number, texts, toggle } from '../../harness/flags.js'
 import { describeEnd } from '../../harness/process.js'
 import { matchesAny, requireMatches } from '../../harness/selection.js'
+import { defineSuite } from '../../harness/suite.js'
+import { installInto, OFFLINE, packedPackage, projectIn } from '../../install/package.js'
 import { runSteps, type Step } from '../../install/steps.js'
+import { compatDirectory } from '../broker.js'
+import { versions } from '../versions.js'
 import { bun } from './bun.js'
 import { bundlers } from './bundlers.js'
 import { decoders } from './decoders.js'
 import { deno } from './deno.js'
 import { node } from './node.js'
-import { Projects, templateDirectory } from './projects.js'
 import type { InstalledRuntime, ProjectCheck, Runtime } from './runtime.js'
 import { windows } from './windows.js'
 
-const runtimes: readonly Runtime[] = [node, bun, deno, windows, bundlers, decoders]
+const RUNTIMES: Readonly<Record<string, Runtime>> = { node, bun, deno, windows, bundlers, decoders }
 
-const usage = `npm run compat -- platforms [options]
-
-Installs the packed tarball into a project, and runs the same scenarios on each runtime. Build first.
-
-  --only A,B     only these runtimes: ${runtimes.map(({ name }) => name).join(', ')}
-  --match TEXT   only checks whose name contains TEXT (repeatable)
-  --jobs N       run N checks at a time (default 2)
-  --keep         keep the project, to run a scenario by hand
-`
-
+/** The files that are copied into each project. */
+const TEMPLATES = join(compatDirectory, 'platforms', 'project')
+/** The client and its codecs. None has native code, so they run on every platform. */
+const CLIENT_PACKAGES = [
+  `kafkajs@${versions.kafkajs}`,
+  `kafkajs-snappy@${versions.kafkajsSnappy}`,
+  `lz4js@${versions.lz4js}`,
+  `@bokuweb/zstd-wasm@${versions.zstdWasm}`,
+]
 const SCRIPT_MS_MAX = 180_000
 /** The last line of a scenario. A runtime that has nothing left to wait for may exit with status 0 before that. */
 const LAST_LINE = 'the scenario is complete'
 
-/** Returns the exit status. */
-export async function platformsMain(args: readonly string[]): Promise<number> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      only: { type: 'string' },
-      match: { type: 'string', multiple: true, default: [] },
-      jobs: { type: 'string', default: '2' },
-      keep: { type: 'boolean', default: false },
-      help: { type: 'boolean', default: false },
-    },
-  })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  const chosen = values.only?.split(',').map(runtimeNamed) ?? runtimes
-  const startedAt = Date.now()
-  const root = mkdtempSync(join(tmpdir(), 'ottla-platforms-'))
-  const projects = new Projects(root)
-  const ran: Step[] = []
-  let failed = 0
-  try {
-    for (const runtime of chosen) {
-      const installed = await runtime.install()
-      try {
-        const folder = await projects.folderFor(runtime.npmOptions)
-        const steps = stepsOf(runtime.name, installed, folder).filter(({ name }) => matchesAny(name, values.match))
-        ran.push(...steps)
-        failed += await runSteps(steps, Math.max(1, Number(values.jobs)))
-      } finally {
-        await installed.stop?.()
-      }
+export const suite = defineSuite({
+  about: 'Installs the packed tarball into a project, and runs the same scenarios on each runtime.',
+  parts: RUNTIMES,
+  flags: {
+    match: texts('TEXT', 'only run checks whose name contains TEXT'),
+    jobs: number('run this many checks at a time', 2),
+    keep: toggle('keep the project, to run a scenario by hand'),
+  },
+  async run(parent, { flags, parts }) {
+    const root = flags.keep ? mkdtempSync(join(tmpdir(), 'ottla-platforms-')) : temporaryFolder(parent, 'platforms')
+    if (flags.keep) console.log(`projects: ${root}`)
+    const tarball = await packedPackage()
+    const all: Step[] = []
+    for (const name of parts) {
+      await part(parent, '', async context => {
+        const { install, npmOptions = [] } = RUNTIMES[name]!
+        // Runtimes with the same options of npm share a project. Its name has a space, like many folders of users.
+        const folder = join(root, npmOptions.length === 0 ? 'a project' : `project for ${name}`)
+        const steps = stepsOf(name, await install(context), folder)
+        all.push(...steps)
+        if (!existsSync(folder)) {
+          await installInto(projectIn(folder), [...npmOptions, tarball, ...CLIENT_PACKAGES])
+          cpSync(TEMPLATES, folder, { recursive: true })
+        }
+        const chosen = steps.filter(step => matchesAny(step.name, flags.match))
+        await runSteps(context, chosen, flags.jobs)
+      })
     }
-  } finally {
-    if (values.keep) process.stdout.write(`projects: ${root}\n`)
-    else rmSync(root, { recursive: true, force: true })
-  }
-  requireMatches(ran, values.match)
-  process.stdout.write(
-    `\n${ran.length - failed} passed, ${failed} failed (${Math.round((Date.now() - startedAt) / 1000)} s)\n`,
-  )
-  return failed === 0 && ran.length > 0 ? 0 : 1
-}
-
-function runtimeNamed(name: string): Runtime {
-  const runtime = runtimes.find(one => one.name === name)
-  if (runtime === undefined) throw new Error(`unknown runtime ${name}\n\n${usage}`)
-  return runtime
-}
+    requireMatches(all, flags.match)
+  },
+})
 
 function stepsOf(runtimeName: string, runtime: InstalledRuntime, cwd: string): Step[] {
   const env = {
+    ...OFFLINE,
     KAFKAJS_NO_PARTITIONER_WARNING: '1',
     NO_COLOR: '1',
     SCENARIO_CHILD_ARGUMENTS: JSON.stringify(runtime.childArguments ?? []),
   }
   const { run } = runtime
-  const files = readdirSync(join(templateDirectory, 'scenarios'))
+  const files = readdirSync(join(TEMPLATES, 'scenarios'))
   const scenarios = run === undefined ? [] : files.map(file => scenario(run, file))
   return [...scenarios, ...(runtime.checks ?? [])].map(check => ({
     name: `${runtimeName}: ${check.name}`,

@@ -1,13 +1,14 @@
+import type { SuiteContext } from '../../harness/checks.js'
 import type { Finished } from '../../harness/process.js'
 
 /** A JavaScript runtime on which the scenarios run. */
 export interface Runtime {
-  /** The name for `--only`. */
-  readonly name: string
+  /** A line for the help text. */
+  readonly about: string
   /** Options of `npm install` for a runtime of another system, such as `--os=win32`. */
   readonly npmOptions?: readonly string[]
-  /** Installs the runtime. */
-  install(): Promise<InstalledRuntime>
+  /** Installs the runtime, and defers the end of what it leaves running. */
+  install(context: SuiteContext): Promise<InstalledRuntime>
 }
 
 export interface InstalledRuntime {
@@ -20,8 +21,6 @@ export interface InstalledRuntime {
   readonly childArguments?: readonly string[]
   /** Checks that only this runtime has. They run after the scenarios. */
   readonly checks?: readonly ProjectCheck[]
-  /** Ends what the runtime has left running. */
-  stop?(): Promise<void>
 }
 
 export interface ScriptOptions {

@@ -1,6 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryFolder } from '../../harness/checks.js'
 import { type Finished, run, runOrThrow } from '../../harness/process.js'
 import { installed, succeeds, systemPackages } from '../cache.js'
 import { versions } from '../versions.js'
@@ -22,13 +22,13 @@ const REDIRECTED = 'streams=$1; shift; exec wine "$@" <"$streams/input" >"$strea
  * ignore case. Wine renames folders with open files, which Windows refuses: test/storage/windows.test.ts covers that.
  */
 export const windows: Runtime = {
-  name: 'windows',
+  about: 'the Node.js of Windows, under Wine',
   npmOptions: FOR_WINDOWS,
-  install: async () => {
+  install: async context => {
     await systemPackages([{ packages: ['wine', 'wine64'], present: () => succeeds('wine', ['--version']) }])
     const program = await nodeForWindows()
     // Each run has its own installation of Windows, so that it can end all processes in it.
-    const root = mkdtempSync(join(tmpdir(), 'ottla-wine-'))
+    const root = temporaryFolder(context, 'wine')
     const preload = join(root, 'preload.cjs')
     writeFileSync(preload, PRELOAD)
     const env = {
@@ -47,18 +47,13 @@ export const windows: Runtime = {
       const read = (name: string): string => readFileSync(join(streams, name), 'utf8')
       return { ...finished, stdout: read('output'), stderr: read('errors') }
     }
-    const stop = async (): Promise<void> => {
-      await run('wineserver', ['--kill'], { env })
-      await run('wineserver', ['--wait'], { env })
-      rmSync(root, { recursive: true, force: true })
-    }
+    context.defer(async () => {
+      for (const flag of ['--kill', '--wait']) await run('wineserver', [flag], { env })
+    })
     // Node.js refuses to start on the older Windows that Wine imitates by default.
     const configured = await wine(['winecfg', '-v', 'win10'], { cwd: root, env: {}, timeoutMs: 120_000 })
-    if (configured.code !== 0) {
-      await stop()
-      throw new Error(`winecfg failed:\n${configured.stderr}`)
-    }
-    return { run: (script, options) => wine([program, script], options), stop }
+    if (configured.code !== 0) throw new Error(`winecfg failed:\n${configured.stderr}`)
+    return { run: (script, options) => wine([program, script], options) }
   },
 }
 

@@ -13,8 +13,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Project } from '../../install/package.js'
 import { eventually } from '../../support/wait.js'
-import type { Project } from '../manual/project.js'
 import { assertNoComplaint, matchOutput } from './shown-output.js'
 import { Terminal } from './terminal.js'
 

@@ -1,40 +1,37 @@
-/** npm run compat -- tutorials [TEXT]: follows the README's test and each tutorial in an empty folder. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { runSteps } from '../../install/steps.js'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { check, temporaryFolder } from '../../harness/checks.js'
+import { defineSuite } from '../../harness/suite.js'
+import { projectIn } from '../../install/package.js'
 import { findSection } from '../../support/markdown.js'
 import { newNode } from '../cache.js'
-import { projectIn } from '../manual/project.js'
 import { followPage } from './follow.js'
 import { assertPortsAreFree } from './terminal.js'
 
 /** The ports of the tutorials that start nodes. */
 const PORTS = [8080, 9092, 9093, 9094, 9192, 9193, 9194]
 
-/** Follows the pages whose path contains the text. Returns the exit status. */
-export async function tutorialsMain([text = '']: readonly string[]): Promise<number> {
-  const tutorials = readdirSync('docs/start').filter(name => name.startsWith('first-'))
-  const paths = ['README.md', ...tutorials.map(name => `docs/start/${name}`)].filter(path => path.includes(text))
-  const steps = paths.map(path => ({ name: path, run: () => followInNewFolder(path) }))
-  const failed = await runSteps(steps, 1)
-  process.stdout.write(`\n${steps.length - failed} passed, ${failed} failed\n`)
-  return failed === 0 && steps.length > 0 ? 0 : 1
-}
-
-async function followInNewFolder(path: string): Promise<void> {
-  const page = readFileSync(path, 'utf8')
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-tutorial-'))
-  try {
-    if (path === 'README.md') {
-      // The README's reader has a project. A new Node.js runs the test, because it has more warnings to print.
-      writeFileSync(join(folder, 'package.json'), '{}')
-      await followPage(findSection(page, 'make-kafka-fail-in-a-test'), projectIn(folder, await newNode()))
-    } else {
-      if (page.includes('localhost:9092')) await assertPortsAreFree(PORTS)
-      await followPage(page, projectIn(folder, process.execPath))
+export const suite = defineSuite({
+  about: "Follows the README's test and each tutorial in an empty folder. TEXT chooses pages by their path.",
+  operands: '[TEXT]',
+  async run(context, { operands: [match = ''] }) {
+    const root = temporaryFolder(context, 'tutorials')
+    const tutorials = readdirSync('docs/start').filter(name => name.startsWith('first-'))
+    for (const path of ['README.md', ...tutorials.map(name => `docs/start/${name}`)]) {
+      await check({ ...context, match }, path, () => followInNewFolder(path, join(root, basename(path, '.md'))))
     }
-  } finally {
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+  },
+})
+
+async function followInNewFolder(path: string, folder: string): Promise<void> {
+  const page = readFileSync(path, 'utf8')
+  mkdirSync(folder)
+  if (path === 'README.md') {
+    // The README's reader has a project. A new Node.js runs the test, because it has more warnings to print.
+    writeFileSync(join(folder, 'package.json'), '{}')
+    await followPage(findSection(page, 'make-kafka-fail-in-a-test'), projectIn(folder, await newNode()))
+  } else {
+    if (page.includes('localhost:9092')) await assertPortsAreFree(PORTS)
+    await followPage(page, projectIn(folder))
   }
 }

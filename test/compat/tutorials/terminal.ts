@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { stripVTControlCharacters } from 'node:util'
-import type { Project } from '../manual/project.js'
+import { Program } from '../../harness/program.js'
+import { OFFLINE, type Project } from '../../install/package.js'
 
 const COMMAND_MS_MAX = 300_000
 const ERASE_LINE = '\r\x1b[K'
@@ -14,42 +14,41 @@ export function visibleText(output: string): string {
   return stripVTControlCharacters(lines.join('\n')).replaceAll('\r', '')
 }
 
+let terminals = 0
+
 /** Runs a shell command in a pseudo-terminal, so that it prints what a user sees. Needs `script` of util-linux. */
 export class Terminal {
-  /** Resolves with the exit status. */
-  readonly ended: Promise<number | null>
-  readonly #child: ChildProcessWithoutNullStreams
-  #output = ''
+  /** Resolves with the exit status, or -1 after a signal. */
+  readonly ended: Promise<number>
+  readonly #program: Program
 
+  /** The output is kept in a file beside the project's folder. */
   constructor(command: string, { folder, env }: Pick<Project, 'folder' | 'env'>) {
-    this.#child = spawn('script', ['-qefc', `set -eo pipefail; stty cols 200 rows 50; ${command}`, '/dev/null'], {
+    const script = ['script', '-qefc', `set -eo pipefail; stty cols 200 rows 50; ${command}`, '/dev/null']
+    this.#program = new Program(command, script, {
+      logFile: `${folder}.${++terminals}.log`,
       cwd: folder,
-      env: { ...process.env, ...env, SHELL: '/bin/bash' },
-      timeout: COMMAND_MS_MAX,
-      killSignal: 'SIGKILL',
+      env: { ...env, ...(/\binstall\b/.test(command) ? {} : OFFLINE), SHELL: '/bin/bash' },
+      niceness: 0,
     })
-    for (const stream of [this.#child.stdout, this.#child.stderr]) {
-      stream.setEncoding('utf8').on('data', text => (this.#output += text))
-    }
-    this.ended = new Promise((resolve, reject) => this.#child.once('close', resolve).once('error', reject))
+    this.ended = this.#program.ended(COMMAND_MS_MAX)
   }
 
   /** The visible output so far. */
   get output(): string {
-    return visibleText(this.#output)
+    return visibleText(this.#program.output())
   }
 
   /** Presses Ctrl-C and waits until the command has ended. Fails if the command had ended by itself. */
   async interrupt(): Promise<void> {
-    assert.equal(this.#child.exitCode, null, `the command ended before Ctrl-C:\n${this.output}`)
-    this.#child.stdin.write('\x03')
-    assert.notEqual(await this.ended, null, `the command ignored Ctrl-C:\n${this.output}`)
+    assert.ok(this.#program.isRunning, `the command ended before Ctrl-C:\n${this.output}`)
+    this.#program.child.stdin!.write('\x03')
+    assert.notEqual(await this.ended, -1, `the command ignored Ctrl-C:\n${this.output}`)
   }
 
   /** Closes the terminal, which sends SIGHUP to its processes. */
   async close(): Promise<void> {
-    this.#child.kill('SIGKILL')
-    await this.ended
+    await this.#program.stop('SIGKILL')
   }
 }
 
