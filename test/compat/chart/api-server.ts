@@ -1,22 +1,21 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import assert from 'node:assert/strict'
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { get } from 'node:https'
 import { join } from 'node:path'
-import { logDirectory } from '../../harness/folders.js'
+import type { SuiteContext } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { flags } from '../kubernetes/rig/daemon.js'
-
-export const apiServerLog = join(logDirectory, 'chart-api-server.log')
 
 /** A real API server on loopback, without controllers and kubelets. It validates and stores objects. */
 export class ApiServer {
   readonly kubeconfig: string
   readonly #programs: string
   readonly #folder: string
-  readonly #children: ChildProcess[] = []
 
   constructor(programs: string, folder: string) {
     this.#programs = programs
@@ -24,7 +23,7 @@ export class ApiServer {
     this.kubeconfig = join(folder, 'kubeconfig')
   }
 
-  async start(): Promise<void> {
+  async start({ defer }: SuiteContext): Promise<void> {
     const path = (name: string): string => join(this.#folder, name)
     const port = await freePort(3)
     const [etcd, peers] = [`http://127.0.0.1:${port + 1}`, `http://127.0.0.1:${port + 2}`]
@@ -63,23 +62,20 @@ export class ApiServer {
       'service-account-key-file': path('accounts.key'),
       'service-account-signing-key-file': path('accounts.key'),
     }
-    mkdirSync(logDirectory, { recursive: true })
-    const log = openSync(apiServerLog, 'w')
     for (const [name, given] of Object.entries({ etcd: etcdFlags, 'kube-apiserver': serverFlags })) {
-      this.#children.push(spawn(join(this.#programs, name), flags(given), { stdio: ['ignore', log, log] }))
+      const program = new Program(`chart-${name}`, [join(this.#programs, name), ...flags(given)])
+      defer(() => program.stop('SIGKILL'))
     }
-    closeSync(log)
-    await eventually(() => this.kubectl(['get', '--raw', '/readyz']), 120_000, 500)
+    await eventually(async () => {
+      const options = { ca: readFileSync(path('apiserver.crt')), headers: { authorization: `Bearer ${token}` } }
+      const [response] = await once(get(`${cluster.server}/readyz`, options), 'response')
+      assert.equal(response.resume().statusCode, 200)
+    }, 120_000)
   }
 
   /** Rejects also if the server warns, as it does of pods that break the Pod Security Standard of their namespace. */
   async kubectl(args: readonly string[], input = ''): Promise<string> {
     const own = ['--kubeconfig', this.kubeconfig, '--cache-dir', join(this.#folder, 'cache'), '--warnings-as-errors']
     return (await runOrThrow(join(this.#programs, 'kubectl'), [...own, ...args], { input })).stdout
-  }
-
-  async stop(): Promise<void> {
-    const running = this.#children.filter(child => child.exitCode === null && child.signalCode === null)
-    await Promise.all(running.map(child => child.kill('SIGKILL') && once(child, 'exit')))
   }
 }

@@ -1,14 +1,10 @@
-/** `npm run compat -- chart`: renders the Helm chart with many values, and validates the results. It runs no pod. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { parseArgs } from 'node:util'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
+import { toggle } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import { condaPackages, npmPackages } from '../cache.js'
-import { PrintedResults } from '../printed-results.js'
 import { versions } from '../versions.js'
-import { ApiServer, apiServerLog } from './api-server.js'
+import { ApiServer } from './api-server.js'
 import { CHART, Helm, type Manifest, NAMESPACE, only } from './helm.js'
 import { expectMirrorStarts } from './mirror.js'
 import { HARD_TEXT, REFUSED, RELEASES } from './releases.js'
@@ -26,37 +22,31 @@ import { expectReleasesUpgrade, expectUpgradesKeepSecrets } from './upgrades.js'
 
 type Rendered = Record<keyof typeof RELEASES, Manifest[]>
 
-/** Returns the exit status. */
-export async function chartMain(args: readonly string[]): Promise<number> {
-  const { values } = parseArgs({ args: [...args], options: { long: { type: 'boolean', default: false } } })
-  const [programs, schemas] = await Promise.all([
-    condaPackages('chart', {
-      'kubernetes-server': versions.kubernetes,
-      'kubernetes-client': versions.kubernetes,
-      'kubernetes-helm': versions.helm,
-      etcd: versions.etcd,
-    }),
-    npmPackages('chart', { '@kubernetes-models/prometheus-operator': versions.prometheusOperatorModels }),
-  ])
-  const results = new PrintedResults()
-  const context: SuiteContext = { bootstrap: '', prefix: '', match: '', report: results.report }
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-chart-'))
-  const server = new ApiServer(programs, folder)
-  const helm = new Helm(programs, folder, server.kubeconfig)
-  try {
-    const [rendered] = await Promise.all([checkRendering(context, helm), server.start()])
+export const suite = defineSuite({
+  about: 'Renders the Helm chart with many values, and validates the results. It runs no pod.',
+  flags: { long: toggle('also upgrade each released chart') },
+  async run(context, { flags }) {
+    const [programs, schemas] = await Promise.all([
+      condaPackages('chart', {
+        'kubernetes-server': versions.kubernetes,
+        'kubernetes-client': versions.kubernetes,
+        'kubernetes-helm': versions.helm,
+        etcd: versions.etcd,
+      }),
+      npmPackages('chart', { '@kubernetes-models/prometheus-operator': versions.prometheusOperatorModels }),
+    ])
+    const folder = temporaryFolder(context, 'chart')
+    const server = new ApiServer(programs, folder)
+    const helm = new Helm(programs, folder, server.kubeconfig)
+    const [rendered] = await Promise.all([checkRendering(context, helm), server.start(context)])
     await checkContents(context, helm, rendered, schemas)
     await checkWithServer(context, helm, server, rendered)
-    if (values.long) {
+    if (flags.long) {
       await check(context, 'each released chart upgrades with its values', () => expectReleasesUpgrade(helm, folder))
     }
     await check(context, 'a parent chart can switch it, and use it twice', () => expectWorksAsSubchart(helm, folder))
-  } finally {
-    await server.stop()
-    rmSync(folder, { recursive: true, force: true })
-  }
-  return results.end(apiServerLog)
-}
+  },
+})
 
 async function checkRendering(context: SuiteContext, helm: Helm): Promise<Rendered> {
   await check(context, 'helm lint finds nothing, and the chart has the version of the package', async () => {

@@ -1,12 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { parseArgs } from 'node:util'
-import { check } from '../../harness/checks.js'
-import { logDirectory } from '../../harness/folders.js'
+import { check, inParallel, part } from '../../harness/checks.js'
+import { MATCH } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import { javaPackages } from '../cache.js'
 import { kafkaClasspath } from '../java.js'
-import { PrintedResults } from '../printed-results.js'
 import { confluentPython } from '../suites/confluent.js'
 import { kafkajsPackages } from '../suites/kafkajs.js'
 import { faultChecks } from './faults.js'
@@ -16,36 +12,20 @@ import { pageChecks } from './pages.js'
 import { processChecks } from './processes.js'
 import { StartedNodes } from './started-node.js'
 
-const usage = `npm run compat -- controls [--match TEXT]
+const CHECKS = { ...faultChecks, ...kafkajsChecks, ...pageChecks, ...fixtureChecks, ...processChecks }
+/** Most of the time, clients wait before a retry. */
+const JOBS = 2
 
-Tests seeds and the test controls with real clients: from JavaScript, and over HTTP from Python and Java.
-Runs the fixtures of the manual with pytest and JUnit.
-`
-
-export async function controlsMain(args: readonly string[]): Promise<number> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: { match: { type: 'string', default: '' }, help: { type: 'boolean' } },
-  })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  const installs = [javaPackages, kafkaClasspath, junitJars, confluentPython, pytestPython, kafkajsPackages]
-  for (const install of installs) await install()
-  const results = new PrintedResults()
-  const context = { bootstrap: '', prefix: '', match: values.match, report: results.report }
-  const checks = { ...faultChecks, ...kafkajsChecks, ...pageChecks, ...fixtureChecks, ...processChecks }
-  const waiting = Object.entries(checks).values()
-  const work = async (): Promise<void> => {
-    for (const [name, body] of waiting) {
-      const nodes = new StartedNodes(mkdtempSync(join(tmpdir(), 'ottla-controls-')))
-      await check(context, name, () => body(nodes))
-      await nodes.close()
-      rmSync(nodes.directory, { recursive: true, force: true })
-    }
-  }
-  // Most of the time, clients wait before a retry.
-  await Promise.all([work(), work()])
-  return results.end(logDirectory)
-}
+export const suite = defineSuite({
+  about: `Tests seeds and the test controls with real clients: from JavaScript, and over HTTP from Python and Java.
+Runs the fixtures of the manual with pytest and JUnit.`,
+  flags: { match: MATCH },
+  async install() {
+    const installs = [javaPackages, kafkaClasspath, junitJars, confluentPython, pytestPython, kafkajsPackages]
+    for (const install of installs) await install()
+  },
+  run: parent =>
+    inParallel(Object.entries(CHECKS), JOBS, ([name, body]) =>
+      part(parent, '', context => check(context, name, () => body(new StartedNodes(context)))),
+    ),
+})

@@ -7,7 +7,7 @@ import type { Checks, StartedNode, StartedNodes } from './started-node.js'
 const IDS = [1, 2, 3]
 
 async function startThree(nodes: StartedNodes, seed: string): Promise<StartedNode[]> {
-  const ports = await Promise.all([...IDS, ...IDS].map(freePort))
+  const ports = await Promise.all([...IDS, ...IDS].map(() => freePort()))
   const start = (id: number): Promise<StartedNode> => {
     const options = `process.roles=broker,controller
 node.id=${id}

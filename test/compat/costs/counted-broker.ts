@@ -2,6 +2,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import type { Peer } from '#src/peers/peer.js'
+import type { SuiteContext } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { connectTo } from '../../support/cluster-client.js'
@@ -55,13 +56,13 @@ export async function installCounters(folder: string): Promise<void> {
   await runOrThrow('cc', ['-shared', '-fPIC', '-O1', '-fno-builtin', '-o', join(folder, 'copies.so'), source])
 }
 
-/** Runs a broker under strace until `body` ends. `folder` is that of `installCounters`. */
-export async function withCountedBroker(
+/** Runs a broker under strace until the part ends. `folder` is that of `installCounters`. */
+export async function startCountedBroker(
+  context: SuiteContext,
   folder: string,
   data: string,
   { overrides = {}, missingCall }: Variant,
-  body: (broker: CountedBroker) => Promise<void>,
-): Promise<void> {
+): Promise<CountedBroker> {
   const port = await freePort(2)
   const traceFile = join(folder, `trace-${port}`)
   const copyCountFile = join(folder, `copies-${port}`)
@@ -77,27 +78,24 @@ export async function withCountedBroker(
   ]
   const nodeOptions = ['--require', join(compatDirectory, 'costs', 'hand-overs.cjs')]
   const broker = await spawnBroker({ port, data, overrides, launcher, nodeOptions })
-  try {
-    const producer = await connectTo(`127.0.0.1:${port}`)
-    const consumer = await connectTo(`127.0.0.1:${port}`)
-    await body({
-      data,
-      producer,
-      consumer,
-      async count(requests) {
-        const traceStart = statSync(traceFile).size
-        const memoryStart = readMemoryBytes()
-        await requests()
-        // A response can arrive before strace has logged the call that sent it. One more request waits for that.
-        await producer.send(ApiVersions, 0, {})
-        const memoryBytes = readMemoryBytes() - memoryStart
-        return { ...countCalls(readFileSync(traceFile).toString('latin1', traceStart)), memoryBytes }
-      },
-      readDeviceBytes: () =>
-        Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${broker.process.pid}/io`, 'utf8'))?.[1]),
-    })
-  } finally {
-    await broker.stop()
+  context.defer(() => broker.stop())
+  const producer = await connectTo(`127.0.0.1:${port}`)
+  const consumer = await connectTo(`127.0.0.1:${port}`)
+  return {
+    data,
+    producer,
+    consumer,
+    async count(requests) {
+      const traceStart = statSync(traceFile).size
+      const memoryStart = readMemoryBytes()
+      await requests()
+      // A response can arrive before strace has logged the call that sent it. One more request waits for that.
+      await producer.send(ApiVersions, 0, {})
+      const memoryBytes = readMemoryBytes() - memoryStart
+      return { ...countCalls(readFileSync(traceFile).toString('latin1', traceStart)), memoryBytes }
+    },
+    readDeviceBytes: () =>
+      Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${broker.process.pid}/io`, 'utf8'))?.[1]),
   }
 }
 

@@ -5,21 +5,17 @@
  * passes if its best window of requests meets all budgets, and a work that misses one gets more windows.
  */
 
+import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { parseArgs } from 'node:util'
+import { check, part, type SuiteContext } from '../../harness/checks.js'
+import { toggle } from '../../harness/flags.js'
 import { cacheDirectory } from '../../harness/folders.js'
+import { defineSuite } from '../../harness/suite.js'
 import { type Budget, budgets, costNames } from './budgets.js'
-import { type CountedBroker, installCounters, type Variant, withCountedBroker } from './counted-broker.js'
+import { type CountedBroker, installCounters, startCountedBroker, type Variant } from './counted-broker.js'
 import { fillDirectory, type Window, type Work, waitForLeaders, works } from './works.js'
-
-const usage = `npm run compat -- costs [--calls]
-
-Counts the system calls, hand-overs to threads and copied bytes of a request, and compares them with budgets.
-
-  --calls   list the system calls of each work, not only of those that fail
-`
 
 const WINDOWS_MIN = 3
 const WINDOWS_MAX = 25
@@ -50,59 +46,53 @@ const setups: readonly Setup[] = [
 ]
 
 interface Result {
-  readonly budget: Budget
   readonly best: Window
   readonly passed: boolean
   readonly remark: string
 }
 
-export async function costsMain(args: readonly string[]): Promise<number> {
-  const { values } = parseArgs({ args: [...args], options: { calls: { type: 'boolean' }, help: { type: 'boolean' } } })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  if (process.platform !== 'linux') throw new Error('counting system calls needs Linux')
-  // The system's temporary folder may be in memory, where no file is ever cold.
-  mkdirSync(cacheDirectory, { recursive: true })
-  const folder = mkdtempSync(join(cacheDirectory, 'costs-'))
-  const data = join(folder, 'data')
-  const results: Result[] = []
-  try {
+export const suite = defineSuite({
+  about: `Counts the system calls, hand-overs to threads and copied bytes of a request, and compares them with budgets.
+Each figure is the count per request / its budget. ! marks an exceeded budget.`,
+  flags: { calls: toggle('list the system calls of each work, not only of those that fail') },
+  async run(parent, { flags }) {
+    if (process.platform !== 'linux') throw new Error('counting system calls needs Linux')
+    // The system's temporary folder may be in memory, where no file is ever cold.
+    mkdirSync(cacheDirectory, { recursive: true })
+    const folder = mkdtempSync(join(cacheDirectory, 'costs-'))
+    parent.defer(() => rmSync(folder, { recursive: true, force: true }))
+    const data = join(folder, 'data')
     await installCounters(folder)
     await fillDirectory(data)
-    console.log('Each cell is the count per request / its budget. ! marks an exceeded budget.')
     for (const setup of setups) {
-      console.log(`\n${formatRow(setup.title, costNames)}`)
-      await withCountedBroker(folder, data, setup, async broker => {
-        for await (const result of checkSetup(broker, setup)) {
-          results.push(result)
-          printResult(result)
-          if (values.calls || !result.passed) printCalls(result.best)
-        }
-      })
+      await part(parent, setup.title, async context =>
+        checkSetup(context, await startCountedBroker(context, folder, data, setup), setup, flags.calls),
+      )
     }
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
-  const failed = results.filter(({ passed }) => !passed).length
-  console.log(`\n${results.length - failed} passed, ${failed} failed`)
-  return failed > 0 ? 1 : 0
-}
+  },
+})
 
-async function* checkSetup(broker: CountedBroker, { mode, proof }: Setup): AsyncGenerator<Result> {
+async function checkSetup(context: SuiteContext, broker: CountedBroker, { mode, proof }: Setup, listsCalls: boolean) {
   await waitForLeaders(broker.producer)
   for (const budget of budgets) {
     const [work, budgetMode] = budget
-    if (budgetMode === mode) yield checkMet(broker, budget)
-    else if (budgetMode === 'default' && proof?.works.includes(work)) yield checkExceeded(broker, budget, proof.cost)
+    const isProof = budgetMode === 'default' && proof?.works.includes(work)
+    if (budgetMode !== mode && !isProof) continue
+    await check(context, work, async () => {
+      const judging = budgetMode === mode ? checkMet(broker, budget) : checkExceeded(broker, budget, proof!.cost)
+      const { best, passed, remark } = await judging
+      const costs = `${describeCosts(best, budget)}; ${remark}`
+      const withCalls = `${costs}\n${describeCalls(best)}`
+      assert.ok(passed, withCalls)
+      return listsCalls ? withCalls : costs
+    })
   }
 }
 
 async function checkMet(broker: CountedBroker, budget: Budget): Promise<Result> {
   const usedShare = (window: Window) => Math.max(...compare(window, budget).map(({ cost, limit }) => cost / limit))
   const { best, windows } = await findBest(broker, budget[0], usedShare, WINDOWS_MAX)
-  return { budget, best, passed: usedShare(best) <= 1, remark: `best of ${windows}` }
+  return { best, passed: usedShare(best) <= 1, remark: `best of ${windows}` }
 }
 
 async function checkExceeded(broker: CountedBroker, budget: Budget, costName: string): Promise<Result> {
@@ -111,7 +101,7 @@ async function checkExceeded(broker: CountedBroker, budget: Budget, costName: st
     return cost / limit
   }
   const { best } = await findBest(broker, budget[0], usedShare, WINDOWS_MIN)
-  return { budget, best, passed: usedShare(best) > 1, remark: `must exceed ${costName}` }
+  return { best, passed: usedShare(best) > 1, remark: `must exceed ${costName}` }
 }
 
 /** Repeats a work, and returns the window that used the smallest share of its budget. */
@@ -137,18 +127,13 @@ function compare({ requests, calls, handOvers, kernelBytes, memoryBytes }: Windo
   return costNames.map((name, index) => ({ name, cost: totals[index]! / requests, limit: limits[index]! }))
 }
 
-function printResult({ budget, best, passed, remark }: Result): void {
-  const cells = compare(best, budget).map(({ cost, limit }) => {
-    return `${cost > limit ? '! ' : ''}${cost.toFixed(cost < 10 ? 2 : 0)} / ${String(limit).padStart(4)}`
-  })
-  console.log(`${formatRow(`${passed ? 'ok  ' : 'FAIL'} ${budget[0]}`, cells)}  ${remark}`)
+function describeCosts(window: Window, budget: Budget): string {
+  return compare(window, budget)
+    .map(({ name, cost, limit }) => `${name} ${cost > limit ? '! ' : ''}${cost.toFixed(cost < 10 ? 2 : 0)} / ${limit}`)
+    .join(', ')
 }
 
-function printCalls({ calls, requests }: Window): void {
+function describeCalls({ calls, requests }: Window): string {
   const sorted = [...calls].sort(([, a], [, b]) => b - a)
-  console.log(`       ${sorted.map(([name, count]) => `${name} ${(count / requests).toFixed(2)}`).join(', ')}`)
-}
-
-function formatRow(title: string, cells: readonly string[]): string {
-  return title.padEnd(40) + cells.map(cell => cell.padStart(16)).join('')
+  return sorted.map(([name, count]) => `${name} ${(count / requests).toFixed(2)}`).join(', ')
 }

@@ -1,11 +1,10 @@
-/** npm run compat -- image: assembles the file system of the image and tests it under chroot. It needs root. */
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { part, temporaryFolder } from '../../harness/checks.js'
 import { runOrThrow } from '../../harness/process.js'
+import { defineSuite } from '../../harness/suite.js'
 import { installed, succeeds, systemPackages } from '../cache.js'
-import { PrintedResults } from '../printed-results.js'
 import { assembleImage } from './assemble.js'
 import { imageChecks, type RunInImage } from './checks.js'
 
@@ -27,27 +26,25 @@ const ENTER = `
   echo 127.0.0.1 localhost > etc/hosts
   exec chroot --userspec="$0" --groups= . "$@"`
 
-export async function imageMain(): Promise<number> {
-  await systemPackages([
-    { packages: ['debootstrap'], present: () => succeeds('debootstrap', ['--version']) },
-    { packages: ['iproute2'], present: () => succeeds('ip', ['-V']) },
-  ])
-  const oldBase = await installed('debian', OLD_RELEASE, async path => {
-    const command = ['debootstrap', '--variant=minbase', OLD_RELEASE, path]
-    await runOrThrow('unshare', ['--mount', ...command], { timeoutMs: 900_000 })
-  })
-  const results = new PrintedResults()
-  for (const base of [undefined, oldBase]) {
-    process.stdout.write(`base: ${base === undefined ? 'this machine' : OLD_RELEASE}\n`)
-    const folder = mkdtempSync(join(tmpdir(), 'ottla-image-'))
-    try {
-      await imageChecks({ bootstrap: '', prefix: '', match: '', report: results.report }, await prepare(folder, base))
-    } finally {
-      rmSync(folder, { recursive: true, force: true })
+export const suite = defineSuite({
+  about: 'Assembles the file system of the image and tests it under chroot, also with an old glibc. It needs root.',
+  async run(parent) {
+    await systemPackages([
+      { packages: ['debootstrap'], present: () => succeeds('debootstrap', ['--version']) },
+      { packages: ['iproute2'], present: () => succeeds('ip', ['-V']) },
+    ])
+    const oldBase = await installed('debian', OLD_RELEASE, async path => {
+      const command = ['debootstrap', '--variant=minbase', OLD_RELEASE, path]
+      await runOrThrow('unshare', ['--mount', ...command], { timeoutMs: 900_000 })
+    })
+    for (const base of [undefined, oldBase]) {
+      console.log(`base: ${base === undefined ? 'this machine' : OLD_RELEASE}`)
+      await part(parent, '', async context =>
+        imageChecks(context, await prepare(temporaryFolder(context, 'image'), base)),
+      )
     }
-  }
-  return results.end()
-}
+  },
+})
 
 async function prepare(folder: string, base: string | undefined): Promise<RunInImage> {
   for (const name of ['root', 'layer']) mkdirSync(join(folder, name))

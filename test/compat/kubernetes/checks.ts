@@ -1,20 +1,18 @@
 import assert from 'node:assert/strict'
-import { check } from '../../harness/checks.js'
-import { PrintedResults } from '../printed-results.js'
+import { type SuiteContext, step } from '../../harness/checks.js'
 import * as changes from './changes.js'
 import { adminKcat, startClientPod } from './client-pod.js'
 import { smallestIsrs } from './disruption.js'
 import * as features from './features.js'
 import * as mishaps from './mishaps.js'
 import { describeNamespace, logDirOf, ottla } from './release.js'
-import { daemonLogs } from './rig/daemon.js'
 import { PARTITIONS, TOPIC, Writer } from './writer.js'
 
 /** The default of the chart. */
 const MIN_ISR = 2
 
 /** Takes two installations through their lives. Each step builds on earlier ones, so a failure ends the run. */
-export async function checkChart(folder: string): Promise<number> {
+export async function checkChart(context: SuiteContext, folder: string): Promise<void> {
   await changes.createNamespace()
   let writer: Writer
   const startWriter = async () => {
@@ -57,19 +55,12 @@ export async function checkChart(folder: string): Promise<number> {
     'after an uninstall, a new install has the same records and passwords': () =>
       changes.reinstall().then(() => writer.readBack()),
   }
-  const results = new PrintedResults()
-  let hasFailed = false
-  const report: typeof results.report = result => {
-    hasFailed = result.error !== undefined
-    results.report(result)
+  try {
+    for (const [name, body] of Object.entries(steps)) await step(context, name, body)
+  } catch (error) {
+    console.log(`\n${await describeNamespace()}`)
+    throw error
   }
-  for (const [name, step] of Object.entries(steps)) {
-    await check({ bootstrap: '', prefix: '', match: '', report }, name, step)
-    if (!hasFailed) continue
-    process.stdout.write(`\n${await describeNamespace()}\n`)
-    break
-  }
-  return results.end(daemonLogs)
 }
 
 /** Node 1 keeps its volume throughout, so its metadata log has every change of an ISR. */

@@ -18,12 +18,13 @@ export async function mostPodsDown(change: () => Promise<void>): Promise<string[
   // Without a version, the API server would ask etcd for a report of progress, which this etcd is too old to give.
   const query = new URLSearchParams({ watch: 'true', resourceVersion: '0', labelSelector: NODE_SELECTOR })
   const path = `/api/v1/namespaces/${NAMESPACE}/pods?${query}`
-  const watch = new Program(`kubernetes/pods-${Date.now()}`, ['kubectl', 'get', '--raw', path], line => {
+  const onLine = (line: string) => {
     const { type, object } = JSON.parse(line) as { type: string; object: Pod }
     isUpByName.set(object.metadata.name, type !== 'DELETED' && isUp(object))
     const down = names.filter(name => isUpByName.get(name) === false)
     if (down.length > most.length) most = down
-  })
+  }
+  const watch = new Program(`kubernetes/pods-${Date.now()}`, ['kubectl', 'get', '--raw', path], { onLine })
   try {
     await eventually(async () => assert.equal(isUpByName.size, names.length, `see ${watch.logFile}`), 60_000)
     await change()

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '../../harness/ports.js'
 import { describeEnd, type Finished, type RunOptions, run } from '../../harness/process.js'
-import { responds } from '../../harness/wire.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 
 /** How long a test waits for something that must happen. Only a failing test waits this long. */
@@ -39,15 +38,15 @@ export class SiteNode {
   flags: readonly string[] = []
   /** The port for clients. The next one is that of the controller. */
   port: number
-  /** What all its processes have printed. */
-  output = ''
-  #child: ChildProcess | null = null
-  #closed: Promise<unknown> = Promise.resolve()
+  readonly #folder: string
+  /** Its processes, the newest last. */
+  readonly #programs: Program[] = []
 
   constructor(id: number, folder: string, port: number, script: string) {
     this.id = id
     this.file = join(folder, `node-${id}.properties`)
     this.data = join(folder, `data-${id}`)
+    this.#folder = folder
     this.port = port
     this.script = script
   }
@@ -61,7 +60,12 @@ export class SiteNode {
   }
 
   get isRunning(): boolean {
-    return this.#child?.exitCode === null && this.#child.signalCode === null
+    return this.#programs.at(-1)?.isRunning ?? false
+  }
+
+  /** What all its processes have printed. */
+  get output(): string {
+    return this.#programs.map(program => program.output()).join('')
   }
 
   writeFile(): void {
@@ -73,22 +77,14 @@ export class SiteNode {
   launch(): void {
     assert(!this.isRunning, `node ${this.id} runs already`)
     this.writeFile()
-    const [program, ...args] = this.command ?? [process.execPath, this.script, 'start', this.file]
-    const child = spawn(program!, [...args, ...this.flags], { stdio: 'pipe' })
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.setEncoding('utf8').on('data', text => {
-        this.output += text
-      })
-    }
-    this.#child = child
-    this.#closed = once(child, 'close')
+    const command = [...(this.command ?? [process.execPath, this.script, 'start', this.file]), ...this.flags]
+    const logFile = join(this.#folder, `output-${randomUUID()}`)
+    this.#programs.push(new Program(`node ${this.id}`, command, { logFile, niceness: 0 }))
   }
 
   /** Resolves when the node answers clients. */
   async serving(): Promise<void> {
-    await eventually(async () => {
-      assert(!this.isRunning || (await responds(this.address)), `node ${this.id} does not answer`)
-    }, PATIENCE_MS)
+    await this.#programs.at(-1)!.untilServing(this.address)
     assert(this.isRunning, `node ${this.id} has ended`)
   }
 
@@ -100,12 +96,11 @@ export class SiteNode {
   /** Resolves with the exit status when the process has ended. */
   async exited(): Promise<number | null> {
     await eventually(async () => assert(!this.isRunning, `node ${this.id} still runs`), PATIENCE_MS, 20)
-    await this.#closed
-    return this.#child?.exitCode ?? null
+    return this.#programs.at(-1)?.child.exitCode ?? null
   }
 
   signal(signal: NodeJS.Signals): void {
-    this.#child?.kill(signal)
+    this.#programs.at(-1)?.signal(signal)
   }
 
   emptyDisk(): void {

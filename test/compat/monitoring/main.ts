@@ -1,73 +1,44 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import { SmallDisk } from '../../chaos/small-disk.js'
-import { check, type SuiteContext } from '../../harness/checks.js'
-import { logDirectory } from '../../harness/folders.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
+import { MATCH } from '../../harness/flags.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
+import { defineSuite } from '../../harness/suite.js'
 import { commandsFor } from '../../src/cli/admin/run.js'
 import { batchOf, commit, produce } from '../../src/services/metrics/requests.js'
 import { stageStandby } from '../../support/standby.js'
 import { markAt, TIERED } from '../../support/tiered-topic.js'
 import { succeeds, systemPackages } from '../cache.js'
-import { PrintedResults } from '../printed-results.js'
 import { alertChecks, type Setup } from './alerts.js'
 import { checkDashboard } from './dashboard.js'
 import { manualChecks } from './manual.js'
 import { checkMovingPartitions } from './moving-partitions.js'
-import { LOG, planNodes, startAll } from './nodes.js'
+import { planNodes, startAll } from './nodes.js'
 import { Prometheus, RULES } from './prometheus.js'
 import { replayRules } from './replayed-rules.js'
 
-const usage = `npm run compat -- monitoring [options]
-
-Lets Prometheus scrape three nodes. Runs each query of the dashboard and each example of docs/operate/monitoring.md, and causes
-and repairs the problem of each alert. Needs root, to mount a small file system and to install Debian's prometheus.
-
-  --match TEXT only checks whose name contains the text
-  --install    only install what is needed
-`
-
-/** `npm run compat -- monitoring`. Returns the exit status. */
-export async function monitoringMain(args: readonly string[]): Promise<number> {
-  const options = {
-    match: { type: 'string', default: '' },
-    install: { type: 'boolean' },
-    help: { type: 'boolean' },
-  } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  await systemPackages(
-    ['prometheus', 'curl'].map(name => ({
-      packages: [name],
-      present: () => succeeds(name, ['--version']),
-    })),
-  )
-  if (values.install) return 0
-  mkdirSync(logDirectory, { recursive: true })
-  writeFileSync(LOG, '')
-  const results = new PrintedResults()
-  const context = { bootstrap: '', prefix: '', match: values.match, report: results.report }
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-monitoring-'))
-  const disk = SmallDisk.mount(join(folder, 'disk'))
-  const nodes = await planNodes(join(folder, 'disk'), join(folder, 'store'))
-  const prometheus = new Prometheus(folder, await freePort(), nodes)
-  try {
-    assert.ok(disk !== null, 'cannot mount a tmpfs: this suite needs root')
+export const suite = defineSuite({
+  about: `Lets Prometheus scrape three nodes. Runs each query of the dashboard and each example of
+docs/operate/monitoring.md, and causes and repairs the problem of each alert. Needs root, to mount a small file system
+and to install Debian's prometheus.`,
+  flags: { match: MATCH },
+  install: () =>
+    systemPackages(
+      ['prometheus', 'curl'].map(name => ({ packages: [name], present: () => succeeds(name, ['--version']) })),
+    ),
+  async run(context) {
+    const folder = temporaryFolder(context, 'monitoring')
+    const disk = SmallDisk.mount(join(folder, 'disk')) ?? assert.fail('cannot mount a tmpfs: this suite needs root')
+    context.defer(() => disk.unmount())
+    const nodes = await planNodes(join(folder, 'disk'), join(folder, 'store'))
+    const prometheus = new Prometheus(folder, await freePort(), nodes)
+    context.defer(() => Promise.all([prometheus.program, ...nodes].map(one => one.stop('SIGKILL'))))
     await runChecks(context, { nodes, prometheus, disk: disk.path, store: join(folder, 'store') })
-  } finally {
-    await Promise.all([prometheus.child, ...nodes].map(one => one.stop('SIGKILL')))
-    disk?.unmount()
-    rmSync(folder, { recursive: true, force: true })
-  }
-  return results.end(LOG)
-}
+  },
+})
 
 async function runChecks(context: SuiteContext, setup: Setup): Promise<void> {
   const { nodes, prometheus } = setup
@@ -95,7 +66,7 @@ async function runChecks(context: SuiteContext, setup: Setup): Promise<void> {
   })
   let replayed: readonly string[] = []
   await check(context, 'alerts that take hours fire in time, and only then', async () => {
-    replayed = await replayRules()
+    replayed = await replayRules(temporaryFolder(context, 'rules'))
   })
   await alertChecks(context, setup)
   await check(context, 'the rules are valid, and each has fired and resolved', async () => {
@@ -103,7 +74,7 @@ async function runChecks(context: SuiteContext, setup: Setup): Promise<void> {
     const proven = new Set([...prometheus.proven, ...replayed])
     assert.deepEqual(proven, new Set(readFileSync(RULES, 'utf8').match(/(?<=alert: )\w+/g)))
   })
-  await prometheus.child.stop('SIGKILL')
+  await prometheus.program.stop('SIGKILL')
   await check(context, 'nodes serve metrics and requests while 10,000 partitions move', async () => {
     await Promise.all(nodes.map(node => node.stop()))
     for (const node of nodes) node.start(1024)
@@ -112,8 +83,8 @@ async function runChecks(context: SuiteContext, setup: Setup): Promise<void> {
   })
   await check(context, 'a node that shuts down is alive, and says why it is not ready', async () => {
     // The controlled shutdown waits for the frozen controllers.
-    for (const node of nodes) if (node !== two) process.kill(node.child!.pid, 'SIGSTOP')
-    process.kill(two.child!.pid, 'SIGTERM')
+    for (const node of nodes) if (node !== two) node.program!.signal('SIGSTOP')
+    two.program!.signal('SIGTERM')
     await two.expectReasons('stopping')
     assert.equal((await fetch(`${two.httpUrl}/livez`)).status, 200)
   })

@@ -1,39 +1,14 @@
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, openSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
-import { logDirectory } from '../../harness/folders.js'
 import { freePort } from '../../harness/ports.js'
+import { Program } from '../../harness/program.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { storeOptions } from '../../support/tiered-topic.js'
 import { eventually } from '../../support/wait.js'
 
-export const LOG = join(logDirectory, 'monitoring.log')
 export const WAIT_MS = 60_000
-
-/** A process of this suite. */
-export class Child {
-  readonly #process: ChildProcess
-  readonly #ended: Promise<unknown>
-
-  constructor(command: string, args: readonly string[]) {
-    const log = openSync(LOG, 'a')
-    this.#process = spawn(command, args, { stdio: ['ignore', log, log] })
-    this.#ended = once(this.#process, 'exit')
-    closeSync(log)
-  }
-
-  get pid(): number {
-    return this.#process.pid!
-  }
-
-  async stop(signal: NodeJS.Signals): Promise<void> {
-    this.#process.kill(signal)
-    await this.#ended
-  }
-}
 
 /** A broker and controller with two log directories. */
 export class MonitoredNode {
@@ -44,7 +19,7 @@ export class MonitoredNode {
   /** The log directory without the metadata. */
   readonly secondDirectory: string
   readonly #file: string
-  child: Child | null = null
+  program: Program | null = null
 
   constructor(folder: string, store: string, id: number, ports: readonly number[]) {
     const [address, controller, http] = ports.slice(3 * id - 3).map(port => `127.0.0.1:${port}`)
@@ -71,12 +46,13 @@ export class MonitoredNode {
   /** The heap is small, so that groups can fill their share. */
   start(heapMib = 128): void {
     const heap = [`--max-old-space-size=${heapMib}`, '--max-semi-space-size=4']
-    this.child ??= new Child(process.execPath, [...heap, 'dist/bundle/main.js', 'start', this.#file])
+    const command = [process.execPath, ...heap, 'dist/bundle/main.js', 'start', this.#file]
+    this.program ??= new Program('monitoring', command, { niceness: 0 })
   }
 
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
-    await this.child?.stop(signal)
-    this.child = null
+    await this.program?.stop(signal)
+    this.program = null
   }
 
   /** Waits until /readyz has exactly these reasons. */
@@ -102,9 +78,8 @@ export class MonitoredNode {
 export type Nodes = readonly [MonitoredNode, MonitoredNode, MonitoredNode]
 
 export async function planNodes(folder: string, store: string): Promise<Nodes> {
-  const ports = new Set<number>()
-  while (ports.size < 9) ports.add(await freePort())
-  const nodeOf = (id: number) => new MonitoredNode(folder, store, id, [...ports])
+  const ports = await Promise.all(Array.from({ length: 9 }, () => freePort()))
+  const nodeOf = (id: number) => new MonitoredNode(folder, store, id, ports)
   return [nodeOf(1), nodeOf(2), nodeOf(3)]
 }
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { examples } from './manual.js'
-import { Child, type Nodes, WAIT_MS } from './nodes.js'
+import { type Nodes, WAIT_MS } from './nodes.js'
 
 export const RULES = 'config/prometheus-alerts.yml'
 /** A minute of the rules takes this long here. Expressions and thresholds stay as they are. */
@@ -22,7 +23,7 @@ export interface Sample {
 
 /** A Prometheus with the configuration of the manual. */
 export class Prometheus {
-  readonly child: Child
+  readonly program: Program
   /** The alerts that have fired and resolved. */
   readonly proven = new Set<string>()
   readonly #address: string
@@ -38,7 +39,8 @@ export class Prometheus {
     writeFileSync(join(folder, 'prometheus-alerts.yml'), rules)
     writeFileSync(join(folder, 'prometheus.yml'), config)
     this.#address = `127.0.0.1:${port}`
-    this.child = new Child('prometheus', [
+    this.program = new Program('prometheus', [
+      'prometheus',
       `--config.file=${folder}/prometheus.yml`,
       `--storage.tsdb.path=${folder}/series`,
       `--web.listen-address=${this.#address}`,

@@ -1,6 +1,5 @@
 /** Gives promtool the series of problems that take hours or days, and checks when their alerts fire. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
 import { RULES } from './prometheus.js'
@@ -168,29 +167,21 @@ const STORIES: readonly Story[] = [
 ]
 
 /** Resolves with the names of the alerts that have fired. */
-export async function replayRules(): Promise<string[]> {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-rules-'))
-  try {
-    for (const { name, alert, interval, series, fires } of STORIES) {
-      const test = {
-        name,
-        interval,
-        input_series: Object.entries(series).map(([series, values]) => ({ series, values })),
-        promql_expr_test: Object.entries(fires).map(([time, isFiring]) => ({
-          expr: `count(ALERTS{alertname="${alert}",alertstate="firing"}) or vector(0)`,
-          eval_time: time,
-          exp_samples: [{ labels: '{}', value: Number(isFiring) }],
-        })),
-      }
-      const file = join(folder, 'test.yml')
-      writeFileSync(
-        file,
-        JSON.stringify({ rule_files: [resolve(RULES)], evaluation_interval: interval, tests: [test] }),
-      )
-      await runOrThrow('promtool', ['test', 'rules', file])
+export async function replayRules(folder: string): Promise<string[]> {
+  for (const { name, alert, interval, series, fires } of STORIES) {
+    const test = {
+      name,
+      interval,
+      input_series: Object.entries(series).map(([series, values]) => ({ series, values })),
+      promql_expr_test: Object.entries(fires).map(([time, isFiring]) => ({
+        expr: `count(ALERTS{alertname="${alert}",alertstate="firing"}) or vector(0)`,
+        eval_time: time,
+        exp_samples: [{ labels: '{}', value: Number(isFiring) }],
+      })),
     }
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
+    const file = join(folder, 'test.yml')
+    writeFileSync(file, JSON.stringify({ rule_files: [resolve(RULES)], evaluation_interval: interval, tests: [test] }))
+    await runOrThrow('promtool', ['test', 'rules', file])
   }
   return STORIES.filter(({ fires }) => Object.values(fires).includes(true)).map(({ alert }) => alert)
 }

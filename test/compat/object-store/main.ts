@@ -1,8 +1,3 @@
-/**
- * `npm run compat -- object-store [SERVER...] [sdks [--write]]`: runs the contract of object stores on real S3 servers.
- * The part `sdks` checks the recorded endpoints of AWS's SDKs, and --write records them again.
- */
-
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
@@ -11,14 +6,15 @@ import { mapConcurrently } from '#src/base/concurrency.js'
 import { type BucketLocation, parseStoreUrl } from '#src/config/tiering/store-url.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, part, type SuiteContext } from '../../harness/checks.js'
+import { toggle, UsageError } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import { startForwardProxy } from '../../support/network/forward-proxy.js'
 import { allOf, failsAs, keysIn, STORE_CONTRACT } from '../../support/stores/store-contract.js'
 import { eventually } from '../../support/wait.js'
-import { PrintedResults } from '../printed-results.js'
 import { checkSdkAnswers } from './aws-sdks.js'
 import { PROTECTED_BUCKETS } from './protected-buckets.js'
-import { S3_SERVERS, type S3Server, startS3Server } from './servers.js'
+import { S3_SERVERS, type S3Server, type S3ServerName, startS3Server } from './servers.js'
 import { startStoreProxy } from './store-proxy.js'
 
 const ONE = Buffer.from('1')
@@ -112,41 +108,43 @@ const CHECKS: Readonly<Record<string, (server: S3Server, store: ObjectStore) => 
   },
 }
 
-/** Returns the exit status. */
-export async function objectStoreMain(args: readonly string[]): Promise<number> {
-  const allowed = [...S3_SERVERS, 'sdks', '--write']
-  const unknown = args.find(name => !allowed.includes(name))
-  if (unknown !== undefined) throw new Error(`${unknown} is not one of ${allowed.join(', ')}`)
-  const isChosen = (name: string): boolean => args.length === 0 || args.includes(name)
-  const results = new PrintedResults()
-  const context: SuiteContext = { bootstrap: '', prefix: '', match: '', report: results.report }
-  if (isChosen('sdks')) {
-    await check(context, "AWS's SDKs choose the recorded endpoints", () => checkSdkAnswers(args.includes('--write')))
-  }
-  for (const name of S3_SERVERS.filter(isChosen)) {
-    const server = await startS3Server(name)
-    const run = (behaviour: string, body: (store: ObjectStore) => Promise<void>): Promise<void> =>
-      check(context, `${name} ${behaviour}`, async () => {
-        const store = server.open(`${server.url('own')}&part-size=${5 * 2 ** 20}`)
-        try {
-          await body(store)
-        } finally {
-          store.close()
-          await emptyBucket(server)
-        }
-      })
-    try {
-      const interruptUpload = (key: string): Promise<void> => beginUpload(server, `own/${key}`)
-      for (const [behaviour, body] of Object.entries(STORE_CONTRACT)) {
-        await run(behaviour, store => body({ store, interruptUpload }))
-      }
-      const checks: typeof CHECKS = { ...CHECKS, ...(name === 'minio' ? PROTECTED_BUCKETS : {}) }
-      for (const [behaviour, body] of Object.entries(checks)) await run(behaviour, store => body(server, store))
-    } finally {
-      await server.stop()
+const PARTS = [...S3_SERVERS, 'sdks']
+
+export const suite = defineSuite({
+  about: `Runs the contract of object stores on real S3 servers: ${S3_SERVERS.join(', ')}.
+The part \`sdks\` checks the recorded endpoints of AWS's SDKs.`,
+  operands: '[SERVER]... [sdks]',
+  flags: { write: toggle('record the endpoints again') },
+  async run(context, { flags, operands }) {
+    const unknown = operands.find(name => !PARTS.includes(name))
+    if (unknown !== undefined) throw new UsageError(`${unknown} is not one of ${PARTS.join(', ')}`)
+    const isChosen = (name: string): boolean => operands.length === 0 || operands.includes(name)
+    if (isChosen('sdks')) {
+      await check(context, "AWS's SDKs choose the recorded endpoints", () => checkSdkAnswers(flags.write))
     }
+    for (const name of S3_SERVERS.filter(isChosen)) await part(context, '', own => checkServer(own, name))
+  },
+})
+
+async function checkServer(context: SuiteContext, name: S3ServerName): Promise<void> {
+  const server = await startS3Server(name)
+  context.defer(server.stop)
+  const run = (behaviour: string, body: (store: ObjectStore) => Promise<void>): Promise<void> =>
+    check(context, `${name} ${behaviour}`, async () => {
+      const store = server.open(`${server.url('own')}&part-size=${5 * 2 ** 20}`)
+      try {
+        await body(store)
+      } finally {
+        store.close()
+        await emptyBucket(server)
+      }
+    })
+  const interruptUpload = (key: string): Promise<void> => beginUpload(server, `own/${key}`)
+  for (const [behaviour, body] of Object.entries(STORE_CONTRACT)) {
+    await run(behaviour, store => body({ store, interruptUpload }))
   }
-  return results.end()
+  const checks: typeof CHECKS = { ...CHECKS, ...(name === 'minio' ? PROTECTED_BUCKETS : {}) }
+  for (const [behaviour, body] of Object.entries(checks)) await run(behaviour, store => body(server, store))
 }
 
 async function beginUpload(server: S3Server, key: string): Promise<void> {

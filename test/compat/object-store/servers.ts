@@ -138,8 +138,7 @@ export async function startS3Server(name: S3ServerName): Promise<S3Server> {
       return text
     },
     async stop() {
-      program.kill()
-      await program.ended(10_000)
+      await program.stop('SIGKILL')
       await folder.remove()
       for (const path of RECIPES[name].leftovers?.(port) ?? []) rmSync(path, { force: true })
     },

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { runOrThrow } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { bootMachine, type Machine, type Place } from './machine.js'
 import { Runbook } from './runbook.js'
@@ -18,28 +17,24 @@ export class Site {
   readonly runbook = new Runbook()
   readonly #machines = new Map<number, Machine>()
   readonly #place: Place
-  readonly #close: () => void
   #written = 0
 
-  private constructor(place: Place, close: () => void) {
+  private constructor(place: Place) {
     this.#place = place
-    this.#close = close
   }
 
-  static async open(shared: Place['shared']): Promise<Site> {
-    const packages = mkdtempSync(join(tmpdir(), 'ottla-packages-'))
+  /** The site is removed with the part. */
+  static async open(context: SuiteContext, shared: Place['shared']): Promise<Site> {
+    const packages = temporaryFolder(context, 'packages')
     chmodSync(packages, 0o755)
     await pack(packages)
-    const holder = spawn('unshare', ['--net', 'sh', '-c', 'ip link set lo up && echo up && exec cat'])
-    await Promise.race([
-      once(holder.stdout, 'data'),
-      once(holder, 'exit').then(() => assert.fail('no network namespace')),
-    ])
+    const holder = new Program('network', ['unshare', '--net', 'sh', '-c', 'ip link set lo up && echo up && exec cat'])
+    context.defer(() => holder.stop('SIGKILL'))
+    await holder.until(() => holder.output() === 'up\n')
     const all = { ...shared, '/opt/packages': packages, '/node_modules': resolve('node_modules') }
-    return new Site({ network: `/proc/${holder.pid}/ns/net`, shared: all }, () => {
-      holder.stdin.end()
-      rmSync(packages, { recursive: true })
-    })
+    const site = new Site({ network: `/proc/${holder.pid}/ns/net`, shared: all })
+    context.defer(() => site.destroy(...site.#machines.keys()))
+    return site
   }
 
   machine(id: number): Machine {
@@ -100,11 +95,6 @@ export class Site {
       shell('echo "machine $NODE"; tail -n 10 /var/log/*.log || true'),
     )
     return (await Promise.all(tails)).join('')
-  }
-
-  async close(): Promise<void> {
-    await this.destroy(...this.#machines.keys())
-    this.#close()
   }
 }
 

@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict'
 import { appendFileSync } from 'node:fs'
-import { parseArgs } from 'node:util'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { check, type SuiteContext } from '../../harness/checks.js'
+import { MATCH, number, toggle } from '../../harness/flags.js'
 import { runOrThrow } from '../../harness/process.js'
+import { defineSuite } from '../../harness/suite.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { askRegistry, registryJson } from '../../support/registry/registry-request.js'
+import { clusterPart } from '../mixed/cluster-part.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
 import type { NodePlan } from '../mixed/node.js'
-import { clusterOptions, clusterUsage, placeOf } from '../mixed/options.js'
+import { CLUSTER_FLAGS, placeOf } from '../mixed/options.js'
 import { installPrograms } from '../mixed/programs.js'
-import { Results, runChecks } from '../mixed/results.js'
 import { kcatSuite } from '../suites/kcat.js'
 import { withoutNode } from '../three-nodes.js'
 import { Writers } from './writers.js'
@@ -19,57 +20,42 @@ const TOPIC = '_schemas'
 const IDS = [1, 2, 3]
 const KAFKA: NodePlan = { kind: 'kafka', id: 4, roles: 'broker' }
 
-const usage = `npm run compat -- registry-nodes [options]
-
-Registers schemas on three nodes while the leader of ${TOPIC} is killed and frozen.
-
-  --rounds N       repeat the failures
-  --kafka-leader   add a broker of Apache Kafka as the first leader
-  --install        only install what is needed
-${clusterUsage}`
-
-export async function registryNodesMain(args: readonly string[]): Promise<number> {
-  const flags = {
-    rounds: { type: 'string', default: '1' },
-    'kafka-leader': { type: 'boolean', default: false },
-    install: { type: 'boolean', default: false },
-  } as const
-  const { values } = parseArgs({ args: [...args], options: { ...clusterOptions, ...flags } })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  await kcatSuite.install()
-  const programs = await installPrograms()
-  if (values.install) return 0
-  const nodes = IDS.map((id): NodePlan => ({ kind: 'ottla', id, roles: 'broker,controller' }))
-  if (values['kafka-leader']) nodes.push(KAFKA)
-  // With an impossible replication factor, the registries leave the creation of the topic to this suite.
-  const options = {
-    'broker.session.timeout.ms': '4000',
-    ...(values['kafka-leader'] && { 'registry.topic.replication.factor': '5' }),
-  }
-  const cluster = await MixedCluster.make(
-    { nodes, quorum: { kind: 'static', voters: IDS }, options },
-    programs,
-    placeOf(values),
-  )
-  const urls: string[] = []
-  for (const id of IDS) {
-    // The second half of the cluster's twenty ports is not in use.
-    const port = Number(cluster.node(id).address.split(':')[1]) + 10
-    appendFileSync(cluster.node(id).properties, `registry.listener=127.0.0.1:${port}\n`)
-    urls.push(`http://127.0.0.1:${port}`)
-  }
-  const results = new Results()
-  const checks = async (context: SuiteContext) => {
-    await cluster.startAll()
-    if (values['kafka-leader']) await createOnKafka(cluster)
-    await runFailures(context, cluster, urls, Number(values.rounds))
-  }
-  await runChecks(cluster, checks, { name: 'registry-nodes', match: values.match, results })
-  return results.summary()
-}
+export const suite = defineSuite({
+  about: `Registers schemas on three nodes while the leader of ${TOPIC} is killed and frozen.`,
+  flags: {
+    rounds: number('repeat the failures', 1),
+    'kafka-leader': toggle('add a broker of Apache Kafka as the first leader'),
+    match: MATCH,
+    ...CLUSTER_FLAGS,
+  },
+  install: () => kcatSuite.install().then(installPrograms),
+  async run(parent, { flags }) {
+    const nodes = IDS.map((id): NodePlan => ({ kind: 'ottla', id, roles: 'broker,controller' }))
+    if (flags['kafka-leader']) nodes.push(KAFKA)
+    // With an impossible replication factor, the registries leave the creation of the topic to this suite.
+    const options = {
+      'broker.session.timeout.ms': '4000',
+      ...(flags['kafka-leader'] && { 'registry.topic.replication.factor': '5' }),
+    }
+    const cluster = await MixedCluster.make(
+      { nodes, quorum: { kind: 'static', voters: IDS }, options },
+      await installPrograms(),
+      placeOf(flags),
+    )
+    const urls: string[] = []
+    for (const id of IDS) {
+      // The second half of the cluster's twenty ports is not in use.
+      const port = Number(cluster.node(id).address.split(':')[1]) + 10
+      appendFileSync(cluster.node(id).properties, `registry.listener=127.0.0.1:${port}\n`)
+      urls.push(`http://127.0.0.1:${port}`)
+    }
+    await clusterPart(parent, 'registry-nodes', cluster, async context => {
+      await cluster.startAll()
+      if (flags['kafka-leader']) await createOnKafka(cluster)
+      await runFailures(context, cluster, urls, flags.rounds)
+    })
+  },
+})
 
 async function createOnKafka(cluster: MixedCluster): Promise<void> {
   const assignments = [{ partitionIndex: 0, brokerIds: [KAFKA.id, 1, 2] }]

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
 import { ConnectWorker } from '../connect/worker.js'
 import { kafkaClasspath } from '../java.js'
@@ -27,10 +26,11 @@ const sortFields = (line: string) => line.slice('Struct{'.length, -1).split(',')
 
 /** In a worker of Kafka Connect, a sink reads what a source and the Python client wrote. Runs after checkSerializers. */
 export async function checkConverters(context: SuiteContext, url: string, classpath: string): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-converters-'))
+  const folder = temporaryFolder(context, 'converters')
   writeFileSync(join(folder, 'input'), 'hello\n')
   const settings = { ...context, folder, classpath: `${await kafkaClasspath()}:${classpath}` }
   const worker = await ConnectWorker.start('converters', settings)
+  context.defer(() => worker.kill())
   for (const format of SCHEMA_TYPES) {
     await check(context, `Kafka Connect, ${format}: the converter writes and reads`, async () => {
       const [topic, file] = [`lines-${format}`, join(folder, format)]
@@ -57,6 +57,4 @@ export async function checkConverters(context: SuiteContext, url: string, classp
       }, 60_000)
     })
   }
-  await worker.kill()
-  rmSync(folder, { recursive: true, force: true })
 }

@@ -7,14 +7,13 @@
  * through which the payloads pass in hexadecimal. Its `action` is `write` or `read`.
  */
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { protobufFormat } from '#src/serde/formats/protobuf/format.js'
 import { RecordCodec, toInput } from '#src/serde/record-codec.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { compatDirectory } from '../broker.js'
 import { type ClientProgram, runClientProgram } from '../suite.js'
 
@@ -81,23 +80,19 @@ export async function checkProtobufValues(
     confluentinc: { ...confluentinc!, args: ['protobuf-values.mjs'] },
   }
   const descriptors = { 'customer.proto': descriptorOf(CUSTOMER), 'events.proto': descriptorOf(EVENTS) }
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-values-'))
-  try {
-    for (const [topic, program] of Object.entries(clients)) {
-      const file = join(folder, `${topic}.json`)
-      const run = (action: string) => {
-        const plan = { url, topic, descriptors, jsonSchemas: JSON_SCHEMAS, file, action }
-        const env = { COMPAT_PLAN: JSON.stringify(plan) }
-        return runClientProgram(`protobuf-values-${topic}-${action}`, context, { ...program, env })
-      }
-      await run('write')
-      await check(context, `Ottla prints what ${topic} wrote, and encodes it to the same bytes`, () =>
-        editPayloads(url, topic, file),
-      )
-      await run('read')
+  const folder = temporaryFolder(context, 'values')
+  for (const [topic, program] of Object.entries(clients)) {
+    const file = join(folder, `${topic}.json`)
+    const run = (action: string) => {
+      const plan = { url, topic, descriptors, jsonSchemas: JSON_SCHEMAS, file, action }
+      const env = { COMPAT_PLAN: JSON.stringify(plan) }
+      return runClientProgram(`protobuf-values-${topic}-${action}`, context, { ...program, env })
     }
-  } finally {
-    rmSync(folder, { recursive: true })
+    await run('write')
+    await check(context, `Ottla prints what ${topic} wrote, and encodes it to the same bytes`, () =>
+      editPayloads(url, topic, file),
+    )
+    await run('read')
   }
 }
 

@@ -1,10 +1,7 @@
 /** Ottla and other registries take over each other's `_schemas` topic. */
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { type EmbeddedBroker, type RecordToProduce, type StartBrokerOptions, startBroker } from '#src/index.js'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
@@ -31,23 +28,12 @@ export async function withBroker<T>(
   }
 }
 
-async function withDirectory(body: (dataDirectory: string) => Promise<void>): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), 'ottla-registry-'))
-  await body(directory).finally(() => rmSync(directory, { recursive: true, force: true }))
-}
-
 /** Runs a shell command that starts another registry on the broker. */
 async function withOther<T>(command: string, broker: EmbeddedBroker, body: (url: string) => Promise<T>): Promise<T> {
   const port = await freePort()
   const url = `http://127.0.0.1:${port}`
-  const program = new Program('other-registry', [
-    'env',
-    `PORT=${port}`,
-    `BOOTSTRAP=${broker.bootstrapServers}`,
-    'sh',
-    '-c',
-    command,
-  ])
+  const env = { PORT: String(port), BOOTSTRAP: broker.bootstrapServers }
+  const program = new Program('other-registry', ['sh', '-c', command], { env })
   try {
     // It accepts writes only after it has read the topic and won its election.
     await eventually(async () => {
@@ -88,33 +74,31 @@ export async function checkRecordedTopics(context: SuiteContext): Promise<void> 
   for (const kind of Object.keys(KINDS)) {
     const whole = readRecorded<RecordToProduce>(`${kind}-topic`)
     for (const [name, records] of Object.entries({ whole, compacted: compacted(whole) })) {
-      await check(context, `topic: Ottla serves and continues the ${name} topic of ${kind}`, () =>
-        withDirectory(async dataDirectory => {
-          const topics = { [TOPIC]: { partitions: 1, config: { 'cleanup.policy': 'compact' } } }
-          await withBroker({ dataDirectory, topics }, broker => broker.produce(TOPIC, records))
-          await withBroker({ dataDirectory, registry: true }, broker =>
-            assertTakesOver(broker.registryUrl!, expectedOf(kind)),
-          )
-        }),
-      )
+      await check(context, `topic: Ottla serves and continues the ${name} topic of ${kind}`, async () => {
+        const dataDirectory = temporaryFolder(context, 'registry')
+        const topics = { [TOPIC]: { partitions: 1, config: { 'cleanup.policy': 'compact' } } }
+        await withBroker({ dataDirectory, topics }, broker => broker.produce(TOPIC, records))
+        await withBroker({ dataDirectory, registry: true }, broker =>
+          assertTakesOver(broker.registryUrl!, expectedOf(kind)),
+        )
+      })
     }
   }
 }
 
 export async function checkHandover(context: SuiteContext, kind: string, command: string): Promise<void> {
-  await check(context, `topic: ${kind} serves and continues the topic of Ottla, and hands it back`, () =>
-    withDirectory(async dataDirectory => {
-      const written = await withBroker({ dataDirectory, registry: true }, async ({ registryUrl }) => {
-        await runScript(registryUrl!, KINDS[kind]!)
-        return survey(registryUrl!)
-      })
-      const continued = await withBroker({ dataDirectory }, broker =>
-        withOther(command, broker, async url => {
-          await assertTakesOver(url, written)
-          return survey(url)
-        }),
-      )
-      await withBroker({ dataDirectory, registry: true }, broker => assertTakesOver(broker.registryUrl!, continued))
-    }),
-  )
+  await check(context, `topic: ${kind} serves and continues the topic of Ottla, and hands it back`, async () => {
+    const dataDirectory = temporaryFolder(context, 'registry')
+    const written = await withBroker({ dataDirectory, registry: true }, async ({ registryUrl }) => {
+      await runScript(registryUrl!, KINDS[kind]!)
+      return survey(registryUrl!)
+    })
+    const continued = await withBroker({ dataDirectory }, broker =>
+      withOther(command, broker, async url => {
+        await assertTakesOver(url, written)
+        return survey(url)
+      }),
+    )
+    await withBroker({ dataDirectory, registry: true }, broker => assertTakesOver(broker.registryUrl!, continued))
+  })
 }

@@ -1,6 +1,7 @@
 /** A leader stands still for longer than its session, while clients write to it with acks=1. */
 
 import assert from 'node:assert/strict'
+import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { Produce } from '#protocol/messages/produce.js'
@@ -8,7 +9,6 @@ import { buildBatch } from '#protocol/records/build.js'
 import { ClusterClient } from '../../chaos/cluster-client.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
-import { pause } from '../cluster/started.js'
 import { type ClusterPlan, SETTLE_MS, SlowCluster } from './cluster.js'
 import type { SlowNode } from './node.js'
 import type { Case, Run } from './report.js'

@@ -1,15 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { logDirectory } from '../../harness/folders.js'
 import { runOrThrow } from '../../harness/process.js'
-import { responds } from '../../harness/wire.js'
+import { Program } from '../../harness/program.js'
 import type { SlowDisk } from '../../support/slow/disk.js'
-import { pause } from '../cluster/started.js'
 
 const CLUSTER_ID = 'b3R0bGEtc2xvdy1kaXNrcw'
-const START_MS_MAX = 180_000
-const STOP_MS_MAX = 60_000
 
 export interface NodeSetup {
   readonly id: number
@@ -33,19 +28,15 @@ export class SlowNode {
   readonly address: string
   readonly directories: readonly string[]
   readonly properties: string
-  readonly logFile: string
   readonly #setup: NodeSetup
-  #child: ChildProcess | null = null
+  #program: Program | null = null
 
   constructor(setup: NodeSetup) {
     this.id = setup.id
     this.address = setup.address
     this.directories = setup.directories
     this.properties = join(setup.folder, `node-${setup.id}.properties`)
-    this.logFile = join(logDirectory, `${setup.name}.log`)
     this.#setup = setup
-    mkdirSync(logDirectory, { recursive: true })
-    rmSync(this.logFile, { force: true })
     writeFileSync(this.properties, `${setup.options.join('\n')}\n`)
   }
 
@@ -55,8 +46,7 @@ export class SlowNode {
   }
 
   get pid(): number {
-    if (this.#child?.pid === undefined) throw new Error(`node ${this.id} has ended: see ${this.logFile}`)
-    return this.#child.pid
+    return this.#program!.pid
   }
 
   async format(): Promise<void> {
@@ -65,39 +55,19 @@ export class SlowNode {
 
   /** Resolves when the node responds. `command` replaces Ottla by another program. */
   async start(command?: readonly string[]): Promise<void> {
-    const [program = '', ...args] = command ?? [process.execPath, this.#setup.entry, 'start', this.properties]
-    const log = openSync(this.logFile, 'a')
-    // The IPC channel ends Ottla if this process is killed. With its own session, the node gets its own share of the CPU.
-    const child = spawn(program, args, {
-      stdio: ['ignore', log, log, command === undefined ? 'ipc' : 'ignore'],
-      env: { ...process.env, ...this.#setup.env },
-      detached: true,
-    })
-    closeSync(log)
-    this.#child = child
-    child.once('exit', () => {
-      this.#child = null
-    })
-    const deadline = performance.now() + START_MS_MAX
-    while (!(await responds(this.address))) {
-      if (this.#child === null || performance.now() > deadline) {
-        throw new Error(`node ${this.id} did not start: see ${this.logFile}`)
-      }
-      await pause(50)
-    }
+    const { name, entry, env } = this.#setup
+    const options = { env, niceness: 0, hasChannel: command === undefined }
+    this.#program = new Program(name, command ?? [process.execPath, entry, 'start', this.properties], options)
+    await this.#program.untilServing(this.address)
   }
 
   /** Sends a signal at once, and resolves when the process has ended. */
   async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
-    const child = this.#child
-    if (child === null) return
-    const ended = new Promise(resolve => child.once('exit', resolve))
-    child.kill(signal)
-    const late = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX)
-    await ended
-    clearTimeout(late)
-    if (signal === 'SIGTERM' && child.signalCode === 'SIGKILL') {
-      throw new Error(`node ${this.id} did not end within ${STOP_MS_MAX} ms of SIGTERM: see ${this.logFile}`)
+    const program = this.#program
+    if (!program?.isRunning) return
+    await program.stop(signal)
+    if (signal === 'SIGTERM' && program.child.signalCode === 'SIGKILL') {
+      throw new Error(`node ${this.id} did not end in time after SIGTERM: see ${program.logFile}`)
     }
   }
 }

@@ -1,7 +1,7 @@
 /** The segments of many partitions roll at once, and each of their files is synced in the background. */
 import assert from 'node:assert/strict'
+import { setTimeout as pause } from 'node:timers/promises'
 import { SlowCalls } from '../../support/slow/calls.js'
-import { pause } from '../cluster/started.js'
 import { allowUrls, IdentityProvider } from '../identity-provider.js'
 import { observe, prepareBystanders } from './bystanders.js'
 import { SETTLE_MS, SlowCluster } from './cluster.js'

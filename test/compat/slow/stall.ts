@@ -1,9 +1,9 @@
 /** A disk of one node does nothing for 15 seconds, while real producers write to partitions that it leads and follows. */
 
 import assert from 'node:assert/strict'
+import { setTimeout as pause } from 'node:timers/promises'
 import { CLOUD_VOLUME } from '../../support/slow/disk.js'
 import { eventually } from '../../support/wait.js'
-import { pause } from '../cluster/started.js'
 import { type Observation, observe, prepareBystanders } from './bystanders.js'
 import { type ClusterPlan, SlowCluster } from './cluster.js'
 import type { Case, Report, Run } from './report.js'

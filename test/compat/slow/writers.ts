@@ -45,7 +45,7 @@ export class Writers {
     const script = [python, '-B', join(folder, 'writer.py'), ...args]
     writers.#programs.push(
       startJava('slow-java', classpath, ['Writer', ...args], line => writers.#hear('Java', line)),
-      new Program('slow-librdkafka', script, line => writers.#hear('librdkafka', line)),
+      new Program('slow-librdkafka', script, { onLine: line => writers.#hear('librdkafka', line) }),
     )
     try {
       await writers.untilAcknowledged()

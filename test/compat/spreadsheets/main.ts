@@ -1,16 +1,14 @@
-/** npm run compat -- spreadsheets [--keep FOLDER]: exchanges files with the real pandas, DuckDB and LibreOffice. */
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { parseArgs } from 'node:util'
-import { check } from '../../harness/checks.js'
+import { check, temporaryFolder } from '../../harness/checks.js'
+import { text } from '../../harness/flags.js'
 import { runOrThrow } from '../../harness/process.js'
+import { defineSuite } from '../../harness/suite.js'
 import { exportColumns, importCases, PAYMENT_SCHEMAS } from '../../src/serde/files/spreadsheets.js'
 import { compatDirectory } from '../broker.js'
 import { pythonPackages, succeeds, systemPackages } from '../cache.js'
-import { PrintedResults } from '../printed-results.js'
 import { versions } from '../versions.js'
 
 const NOTES = ["'=1+1", "'-5", 'Grüße']
@@ -50,28 +48,27 @@ const csvFilter = (delimiter: string) => `Text - txt - csv (StarCalc):${delimite
 /** Further options for reading: from line 1, in US English, and with "detect special numbers", which booleans need. */
 const READING = ',1,,1033,false,true'
 
-export async function spreadsheetsMain(args: readonly string[]): Promise<number> {
-  const { keep } = parseArgs({ args: [...args], options: { keep: { type: 'string' } } }).values
-  await systemPackages([{ packages: ['libreoffice-calc'], present: () => succeeds('localc', ['--version']) }])
-  const { pandas, duckdb, openpyxl } = versions
-  const python = await pythonPackages('spreadsheets', { pandas, duckdb, openpyxl })
-  const scratch = mkdtempSync(join(tmpdir(), 'ottla-spreadsheets-'))
-  const cwd = resolve(keep ?? scratch)
-  mkdirSync(cwd, { recursive: true })
-  const options = { cwd, env: { LC_ALL: 'C.UTF-8' }, timeoutMs: 300_000 }
-  const tables = (...words: string[]) =>
-    runOrThrow(python, [join(compatDirectory, 'spreadsheets', 'tables.py'), ...words], options)
-  const profile = `-env:UserInstallation=${pathToFileURL(join(scratch, 'profile'))}`
-  const convert = (...words: string[]) =>
-    runOrThrow('soffice', [profile, '--headless', '--convert-to', ...words], options)
-  const readWith = async (program: string, name: string) => {
-    if (program !== 'libreoffice') return JSON.parse((await tables(program, `${name}.csv`)).stdout)
-    await convert('xlsx', `--infilter=${csvFilter(',')}${READING}`, `${name}.csv`)
-    return JSON.parse((await tables('workbook', `${name}.xlsx`)).stdout)
-  }
-  const results = new PrintedResults()
-  const context = { bootstrap: '', prefix: '', match: '', report: results.report }
-  try {
+export const suite = defineSuite({
+  about: 'Exchanges files with the real pandas, DuckDB and LibreOffice.',
+  flags: { keep: text('FOLDER', 'keep the files in FOLDER') },
+  async run(context, { flags: { keep } }) {
+    await systemPackages([{ packages: ['libreoffice-calc'], present: () => succeeds('localc', ['--version']) }])
+    const { pandas, duckdb, openpyxl } = versions
+    const python = await pythonPackages('spreadsheets', { pandas, duckdb, openpyxl })
+    const scratch = temporaryFolder(context, 'spreadsheets')
+    const cwd = resolve(keep ?? scratch)
+    mkdirSync(cwd, { recursive: true })
+    const options = { cwd, env: { LC_ALL: 'C.UTF-8' }, timeoutMs: 300_000 }
+    const tables = (...words: string[]) =>
+      runOrThrow(python, [join(compatDirectory, 'spreadsheets', 'tables.py'), ...words], options)
+    const profile = `-env:UserInstallation=${pathToFileURL(join(scratch, 'profile'))}`
+    const convert = (...words: string[]) =>
+      runOrThrow('soffice', [profile, '--headless', '--convert-to', ...words], options)
+    const readWith = async (program: string, name: string) => {
+      if (program !== 'libreoffice') return JSON.parse((await tables(program, `${name}.csv`)).stdout)
+      await convert('xlsx', `--infilter=${csvFilter(',')}${READING}`, `${name}.csv`)
+      return JSON.parse((await tables('workbook', `${name}.xlsx`)).stdout)
+    }
     await tables('write')
     await convert(`csv:${csvFilter(',')}`, 'libreoffice.xlsx', 'libreoffice-rounded.xlsx')
     await convert(`tsv:${csvFilter('\t')}`, 'libreoffice.xlsx')
@@ -89,8 +86,5 @@ export async function spreadsheetsMain(args: readonly string[]): Promise<number>
       writeFileSync(join(cwd, 'formula.csv'), 'note\n=1+1\n')
       assert.deepEqual(await readWith('libreoffice', 'formula'), { note: ['f', '=1+1'] })
     })
-  } finally {
-    rmSync(scratch, { recursive: true, force: true })
-  }
-  return results.end()
-}
+  },
+})

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { freePort } from '../../../harness/ports.js'
+import { Program } from '../../../harness/program.js'
 import { eventually } from '../../../support/wait.js'
 import { registryClient } from '../registry-client.js'
 import type { ConsoleSuite } from '../suite.js'
@@ -62,13 +61,10 @@ async function startNodes(defer: Defer) {
   defer(remove)
   const port = await freePort(PORTS)
   const args = `cluster --nodes 3 --host 127.0.0.1 --port ${port} --registry 0 --console 0`.split(' ')
-  const child = spawn(process.execPath, [OTTLA, ...args, '--data', path], { stdio: ['ignore', 'pipe', 'inherit'] })
-  const ended = once(child, 'exit')
-  defer(() => child.kill() && ended)
-  let output = ''
-  child.stdout.on('data', text => (output += text))
-  await eventually(async () => assert.equal(output.match(READY)?.length, 3, output), WAIT_MS)
-  const nodes = [...output.matchAll(READY)].map(([, id, registryUrl = '', consoleUrl = '', pid]) => {
+  const program = new Program(`console-cluster-${port}`, [process.execPath, OTTLA, ...args, '--data', path])
+  defer(() => program.stop())
+  await program.until(() => program.output().match(READY)?.length === 3)
+  const nodes = [...program.output().matchAll(READY)].map(([, id, registryUrl = '', consoleUrl = '', pid]) => {
     return { id: Number(id), registryUrl, consoleUrl, pid: Number(pid) }
   })
   return { port, nodes }

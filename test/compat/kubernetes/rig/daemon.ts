@@ -1,21 +1,12 @@
-import { spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync } from 'node:fs'
-import { join } from 'node:path'
-import { logDirectory } from '../../../harness/folders.js'
-
-/** The folder for the logs of the programs of Kubernetes. */
-export const daemonLogs = join(logDirectory, 'kubernetes')
+import { Program } from '../../../harness/program.js'
 
 /** Starts a program that runs until the PID namespace ends. If it ends earlier, the rig is broken and ends too. */
 export function startDaemon(name: string, command: string, args: readonly string[]): void {
-  mkdirSync(daemonLogs, { recursive: true })
-  const file = join(daemonLogs, `${name}.log`)
-  const log = openSync(file, 'w')
-  spawn(command, args, { stdio: ['ignore', log, log] }).once('exit', (code, signal) => {
-    process.stderr.write(`${name} has ended with ${code ?? signal}: see ${file}\n`)
+  const daemon = new Program(`kubernetes/${name}`, [command, ...args], { niceness: 0 })
+  void daemon.exited.then(status => {
+    console.error(`${name} has ended with ${status}: see ${daemon.logFile}`)
     process.exit(2)
   })
-  closeSync(log)
 }
 
 /** Turns `{ name: value }` into `--name=value`. */

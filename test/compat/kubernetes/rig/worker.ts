@@ -1,9 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { logPath } from '../../../harness/folders.js'
 import { runOrThrow } from '../../../harness/process.js'
 import { eventually } from '../../../support/wait.js'
 import { type Cgroup, enterCommands, mountCommands } from './cgroups.js'
-import { daemonLogs, flags, startDaemon } from './daemon.js'
+import { flags, startDaemon } from './daemon.js'
 import { PAUSE_IMAGE } from './images.js'
 import { DNS_ADDRESS, filesOf, POD_RANGE, type Worker } from './layout.js'
 import { CNI_PLUGINS } from './programs.js'
@@ -38,7 +39,7 @@ export async function startWorker(folder: string, cgroups: readonly Cgroup[], wo
   const proxy = { config: write('kube-proxy.json', JSON.stringify(proxyConfig(kubeconfig))) }
   const start = (program: string, values: Record<string, string>) => {
     const words = [program, ...flags(values)].map(word => `'${word}'`)
-    return `${words.join(' ')} > '${join(daemonLogs, `${worker.name}-${program}.log`)}' 2>&1 &`
+    return `${words.join(' ')} > '${logPath(`kubernetes/${worker.name}-${program}`)}' 2>&1 &`
   }
   const inside = [
     `hostname ${worker.name}`,
