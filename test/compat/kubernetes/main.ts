@@ -7,8 +7,9 @@ import { runIsolated } from './rig/isolation.js'
 import { installPrograms } from './rig/programs.js'
 
 export const suite = defineSuite({
-  about: `Starts Kubernetes with three nodes in private namespaces, and tests the Helm chart there while a client writes.
-Needs root, cgroup v1 and micromamba. The image of this checkout is ${OTTLA_IMAGE.repository}:${OTTLA_IMAGE.tag}.`,
+  about: `Starts Kubernetes with three nodes in private namespaces, and tests the Helm chart there while a client
+writes. Needs root, cgroup v1 and micromamba.
+This checkout's image is ${OTTLA_IMAGE.repository}:${OTTLA_IMAGE.tag}.`,
   flags: {
     up: toggle('only start Kubernetes, and keep it until Ctrl-C'),
     keep: toggle('keep Kubernetes after the checks, until Ctrl-C'),

@@ -24,8 +24,9 @@ const PAGES: Readonly<Record<string, (example: Example) => boolean>> = {
 const PARTS = [...Object.keys(PAGES), 'confluent', 'workers']
 
 export const suite = defineSuite({
-  about: `Tests the packed package as the manual describes it. A PART is a page, whose examples are run; \`confluent\`: the
-recipe for Confluent's client, which is compiled at the first run; or \`workers\`: many test files in parallel.`,
+  about: `Tests the packed package as the manual describes it. A PART is a page, whose examples are run;
+\`confluent\`: the recipe for Confluent's client, which is compiled at the first run; or
+\`workers\`: many test files in parallel.`,
   operands: '[PART]...',
   flags: { write: toggle('put the table of the workers into docs/internals/performance.md') },
   async run(context, { flags, operands }) {

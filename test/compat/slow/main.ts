@@ -30,8 +30,8 @@ const CASES: readonly Case[] = [
 ]
 
 export const suite = defineSuite({
-  about: `Measures what a slow disk, a slow name server or one client does to the other clients of a cluster. Needs an idle
-machine with Linux and a C compiler. The cases with a slow disk also need root, FUSE and loop devices.`,
+  about: `Measures what a slow disk, a slow name server or one client does to the other clients of a cluster.
+Needs an idle machine with Linux and a C compiler. The cases with a slow disk also need root, FUSE and loop devices.`,
   parts: Object.fromEntries(CASES.map(({ name, about, runs }) => [name, `${about} (runs: ${runs})`])),
   flags: {
     mode: choice(IO_MODES, 'log.dir.io.mode, of which inline has no limits of time to meet'),
