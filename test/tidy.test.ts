@@ -249,6 +249,8 @@ const ENTRIES = [
   /^test\/install\/projects\//,
   // test/support/all-messages.ts compares all exports of these files with Kafka's bytes.
   /^protocol\/internal\//,
+  // test/compat/main.ts loads a suite by the name of its folder.
+  /^test\/(compat\/.*|install)\/main\.ts: suite$/,
   // The suite loads these checks by the name of their file.
   /^test\/compat\/console\/[\w/]+\.ts: checks$/,
 ]
@@ -410,7 +412,7 @@ test('no test sleeps', () => {
 test('every test stands where its subject stands', () => {
   const subjects = new Set([...layers, ...page].map(source => source.path.replace(/\.tsx?$/, '')))
   const free =
-    /^test\/(tidy|docs|readme|package|quick-start|crash|chaos|soak|fuzz|mutate|e2e|sim|compat|bench|vectors|releases|support|broker)/
+    /^test\/(tidy|docs|readme|package|quick-start|crash|chaos|soak|fuzz|mutate|harness|e2e|sim|compat|bench|vectors|releases|support|broker)/
   const problems = tests
     .map(source => source.path)
     .filter(path => path.endsWith('.test.ts') && !free.test(path))

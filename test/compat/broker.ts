@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { withInstallLock } from '../harness/install-lock.js'
 import { freePort } from '../harness/ports.js'
 import { runOrThrow } from '../harness/process.js'
 import { Program } from '../harness/program.js'
@@ -58,7 +59,7 @@ export function kafkaJars(set: 'core' | 'all'): Promise<string> {
   const install = async () => {
     await ([...classpaths.values()][0] ?? javaPackages())
     const options = { env: { KAFKA: set }, timeoutMs: 900_000 }
-    return (await runOrThrow('bash', [oracleScript, 'classpath'], options)).stdout.trim()
+    return (await withInstallLock(() => runOrThrow('bash', [oracleScript, 'classpath'], options))).stdout.trim()
   }
   if (!classpaths.has(set)) classpaths.set(set, install())
   return classpaths.get(set)!

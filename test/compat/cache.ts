@@ -134,10 +134,10 @@ export async function succeeds(command: string, args: readonly string[]): Promis
   return finished?.code === 0
 }
 
-/** Installs Java and Maven, which run Apache Kafka. */
+/** Installs Java and Maven, which run Apache Kafka. Starting them to see whether they exist would take a second. */
 export async function javaPackages(): Promise<void> {
   await systemPackages([
-    { packages: ['openjdk-17-jdk-headless'], present: () => succeeds('javac', ['-version']) },
-    { packages: ['maven'], present: () => succeeds('mvn', ['-version']) },
+    { packages: ['openjdk-17-jdk-headless'], present: () => succeeds('sh', ['-c', 'command -v javac']) },
+    { packages: ['maven'], present: () => succeeds('sh', ['-c', 'command -v mvn']) },
   ])
 }

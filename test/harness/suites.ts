@@ -347,7 +347,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     memory: {
       question: 'Do default options fit into 512 MB of memory, also if a parent cgroup has the limit?',
       long: ['', '--parent'],
-      load: 'cpu',
+      load: 'alone',
     },
     image: { question: "Do the image's users and name lookups work, also with an old glibc?", load: 'cpu' },
     operations: { question: 'Do the runbook and the systemd unit work?', load: 'cpu' },
