@@ -2,15 +2,16 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { succeeds, systemPackages } from '../compat/cache.js'
+import { number } from '../harness/flags.js'
 import { freePort } from '../harness/ports.js'
 import { runOrThrow } from '../harness/process.js'
 import { connectTo } from '../support/cluster-client.js'
 import { spawnBroker } from '../support/spawned-broker.js'
 import { eventually } from '../support/wait.js'
+import { readFlags } from './flags.js'
 import { describeRounds, formatCells, publish } from './page.js'
 import { Figures, temporaryFolder } from './table.js'
 import { median } from './works.js'
@@ -25,27 +26,19 @@ const PAIRS = [
   ['restore', 'cp'],
 ] as const
 
-const usage = `npm run bench -- backup [options]
-
-Compares 'ottla backup' into a folder with kcat, which writes the values of the same topic to a file, and 'ottla restore'
+const ABOUT = `Compares 'ottla backup' into a folder with kcat, which writes the values of the same topic to a file, and 'ottla restore'
 with cp of the same backup. All end when their files are synced. A further row has kcat without any output. Figures are
-medians of alternating runs of whole processes.
+medians of alternating runs of whole processes.`
 
-  --mib N        the size of the topic, default 1024
-  --batch-kib N  the size of its batches, default 16
-  --rounds N     default 5
-`
+const FLAGS = {
+  mib: number('the size of the topic', 1024),
+  'batch-kib': number('the size of its batches', 16),
+  rounds: number('the number of rounds', 5),
+}
 
 export async function backupBench(args: readonly string[]): Promise<void> {
-  const options = {
-    mib: { type: 'string', default: '1024' },
-    'batch-kib': { type: 'string', default: '16' },
-    rounds: { type: 'string', default: '5' },
-    help: { type: 'boolean' },
-  } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) return console.log(usage)
-  const [mib = 0, batchKib = 0, rounds = 0] = [values.mib, values['batch-kib'], values.rounds].map(Number)
+  const { values, usage } = readFlags('backup', ABOUT, FLAGS, args)
+  const { mib, 'batch-kib': batchKib, rounds } = values
   assert.ok(mib >= PARTITIONS && rounds >= 1 && Number.isInteger(batchKib) && batchKib >= 1 && batchKib <= 512, usage)
   await systemPackages([
     { packages: ['time'], present: () => succeeds('time', ['true']) },
@@ -54,7 +47,6 @@ export async function backupBench(args: readonly string[]): Promise<void> {
   const folder = temporaryFolder()
   const [backup, target] = [join(folder, 'backup'), join(folder, 'target')]
   const node = await spawnBroker({ port: await freePort(), data: join(folder, 'data') })
-  process.once('exit', () => node.process.kill('SIGKILL'))
   const address = `127.0.0.1:${node.port}`
   await fill(address, mib, batchKib)
   // Without these options, kcat pauses whenever its queue is full, and waits at the end of each partition.

@@ -1,35 +1,28 @@
 import assert from 'node:assert/strict'
-import { parseArgs } from 'node:util'
 import { sum } from '#src/base/lists.js'
 import type { Goal } from '#src/planner/goal.js'
 import { applied, computeLoads } from '#src/planner/outcome.js'
 import { plan } from '#src/planner/plan.js'
+import { number } from '../harness/flags.js'
 import { racksOf, randomCluster, type Shape, spread } from '../src/planner/clusters.js'
 import { SeededRandom } from '../support/random.js'
+import { readFlags } from './flags.js'
 import { describeRounds, formatCells, formatLine, publish } from './page.js'
 import { median } from './works.js'
 
-const usage = `npm run bench -- planner [options]
+const ABOUT = `Measures plans for random clusters whose partitions have from 1 MiB to 1 GiB. Times are medians.`
 
-Measures plans for random clusters whose partitions have from 1 MiB to 1 GiB. Times are medians.
-
-  --nodes N        default 100
-  --partitions N   default 100000
-  --rounds N       default 5
-`
+const FLAGS = {
+  nodes: number('the number of nodes', 100),
+  partitions: number('the number of partitions', 100_000),
+  rounds: number('the number of rounds', 5),
+}
 
 const BALANCE: Goal = { evens: 'all', relieves: true }
 
 export function plannerBench(args: readonly string[]): void {
-  const options = {
-    nodes: { type: 'string', default: '100' },
-    partitions: { type: 'string', default: '100000' },
-    rounds: { type: 'string', default: '5' },
-    help: { type: 'boolean' },
-  } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) return void console.log(usage)
-  const [nodes = 0, partitions = 0, rounds = 0] = [values.nodes, values.partitions, values.rounds].map(Number)
+  const { values, usage } = readFlags('planner', ABOUT, FLAGS, args)
+  const { nodes, partitions, rounds } = values
   assert.ok(nodes >= 6 && partitions > 0 && rounds > 0, usage)
   const rows = casesOf(nodes, partitions).map(({ name, layout, goal }) => {
     let moves: ReturnType<typeof plan>['moves'] = []

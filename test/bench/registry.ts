@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { encodeRecord } from '#src/serde/registry/stored/encode.js'
+import { number, text } from '../harness/flags.js'
 import { freePort } from '../harness/ports.js'
 import { connectTo } from '../support/cluster-client.js'
 import { numberedSchema, registryJson } from '../support/registry/registry-request.js'
 import { schemaRecord } from '../support/registry/schemas-topic.js'
-import { spawnBroker } from '../support/spawned-broker.js'
+import { answers, spawnBroker } from '../support/spawned-broker.js'
 import { eventually } from '../support/wait.js'
+import { readFlags } from './flags.js'
 import { type Cells, formatCells, formatLine, publish } from './page.js'
 import { temporaryFolder } from './table.js'
 
@@ -17,25 +18,18 @@ const VERSIONS = 5
 const REQUESTS = 2000
 const PIPELINED = 500
 
-const usage = `npm run bench -- registry [options]
+const ABOUT = `Measures one node whose registry has many Avro schemas, ${VERSIONS} in each subject. Requests are sent one at a time.`
 
-Measures one node whose registry has many Avro schemas, ${VERSIONS} in each subject. Requests are sent one at a time.
-
-  --schemas N      default 100000
-  --profile DIR    write CPU profiles of the node
-`
+const FLAGS = {
+  schemas: number('the number of schemas', 100_000),
+  profile: text('DIR', 'write CPU profiles of the node'),
+}
 
 const subjectOf = (id: number) => `topic-${Math.ceil(id / VERSIONS)}-value`
 
 export async function registryBench(args: readonly string[]): Promise<void> {
-  const options = {
-    schemas: { type: 'string', default: '100000' },
-    profile: { type: 'string' },
-    help: { type: 'boolean' },
-  } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) return console.log(usage)
-  const count = Number(values.schemas)
+  const { values } = readFlags('registry', ABOUT, FLAGS, args)
+  const count = values.schemas
   assert.ok(Number.isInteger(count) && count > 0, '--schemas must be a positive integer')
   const [port, address] = [await freePort(), `127.0.0.1:${await freePort()}`]
   const url = `http://${address}`
@@ -50,10 +44,15 @@ export async function registryBench(args: readonly string[]): Promise<void> {
     add(name, await timeRequests(...args))
   const start = async (name: string) => {
     const startedAt = performance.now()
-    const node = await spawnBroker({ port, data, nodeOptions, overrides: { 'registry.listener': address } })
-    process.once('exit', () => node.process.kill('SIGKILL'))
-    await eventually(() => registryJson(`${url}/config`), 120_000, 5)
-    add(`start, ${name}`, `${(performance.now() - startedAt).toFixed(0)} ms, ${node.residentMib().toFixed(0)} MiB`)
+    // `spawnBroker` asks too rarely for a measurement.
+    const timeStart = async () => {
+      while (!(await answers(port)));
+      await eventually(() => registryJson(`${url}/config`), 120_000, 5)
+      return performance.now() - startedAt
+    }
+    const overrides = { 'registry.listener': address }
+    const [node, startMs] = await Promise.all([spawnBroker({ port, data, nodeOptions, overrides }), timeStart()])
+    add(`start, ${name}`, `${startMs.toFixed(0)} ms, ${node.residentMib().toFixed(0)} MiB`)
     return node
   }
   const register = (subject: string, id: number) =>

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { parseArgs } from 'node:util'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { batches } from '#src/base/lists.js'
 import { poll } from '#src/base/retry.js'
@@ -19,20 +18,22 @@ import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
 import { encodeSnapshot } from '#storage/producers/snapshot.js'
+import { number, text } from '../harness/flags.js'
 import { segmentOf } from '../src/replication/tiered/segments.js'
 import { liveMemory } from '../support/heap.js'
 import { SeededRandom } from '../support/random.js'
+import { readFlags } from './flags.js'
 import { describeRounds, formatCells, publish } from './page.js'
 import { Figures } from './table.js'
 import { median } from './works.js'
 
-const usage = `npm run bench -- remote-segments [options]
+const ABOUT = `Starts a node whose one tiered partition has many remote segments. Figures are medians of alternating runs.`
 
-Starts a node whose one tiered partition has many remote segments. Figures are medians of alternating runs.
-
-  --segments N,...   default 0,10000,100000
-  --rounds N         default 5
-`
+const FLAGS = {
+  segments: text('N,...', 'the numbers of segments', '0,10000,100000'),
+  rounds: number('the number of rounds', 5),
+  measure: text('FOLDER', 'only measure one start with these files; each round does this'),
+}
 const RECORDS_PER_SEGMENT = 1000
 const WAIT_MS = 120_000
 
@@ -43,19 +44,12 @@ interface Start {
 }
 
 export async function remoteSegmentsBench(args: readonly string[]): Promise<void> {
-  const options = {
-    segments: { type: 'string', default: '0,10000,100000' },
-    rounds: { type: 'string', default: '5' },
-    measure: { type: 'string' },
-    help: { type: 'boolean' },
-  } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) return void console.log(usage)
+  const { values } = readFlags('remote-segments', ABOUT, FLAGS, args)
   if (values.measure !== undefined) return void console.log(JSON.stringify(await measure(values.measure)))
   const directory = makeTemporaryDirectory()
   try {
     const counts = values.segments.split(',')
-    const rounds = Number(values.rounds)
+    const { rounds } = values
     for (const count of counts) await prepare(join(directory.path, count), Number(count))
     const main = fileURLToPath(new URL('main.js', import.meta.url))
     const figures = new Figures()

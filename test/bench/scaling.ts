@@ -3,24 +3,24 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { parseArgs } from 'node:util'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { number } from '../harness/flags.js'
 import { freePort } from '../harness/ports.js'
 import { OTTLA_MAIN, ottlaOf, type Running, removeDirectory, start } from './brokers.js'
+import { readFlags } from './flags.js'
 import { describeRounds, formatCells, formatLine, publish } from './page.js'
 import { createPartitions, untilServed } from './partitions.js'
 import { compileLoad, temporaryFolder } from './table.js'
 import { runLoad } from './works.js'
 
-const usage = `npm run bench -- scaling [--partitions N]
+const ABOUT = `Measures one node with 10,000 and with 100,000 partitions. Needs 6 GB of disk.`
 
-Measures one node with 10,000 and with 100,000 partitions. Needs 6 GB of disk.
-
-  --partitions N   measure N (a multiple of 100) and ten times N
-`
+const FLAGS = {
+  partitions: number('measure N (a multiple of 100) and ten times N', 10_000),
+}
 
 const PARTITIONS_OF_A_TOPIC = 50
 const IDLE_MS = 3000
@@ -38,12 +38,8 @@ class Column {
 }
 
 export async function scalingBench(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: { partitions: { type: 'string' }, help: { type: 'boolean' } },
-  })
-  if (values.help) return void process.stdout.write(usage)
-  const partitions = Number(values.partitions ?? 10_000)
+  const { values, usage } = readFlags('scaling', ABOUT, FLAGS, args)
+  const { partitions } = values
   assert.ok(partitions > 0 && partitions % 100 === 0, usage)
   const folder = temporaryFolder()
   const load = compileLoad(folder)

@@ -1,12 +1,11 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
-import { createSocket } from 'node:dgram'
-import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
-import { resolve } from 'node:path'
+import type { ChildProcess } from 'node:child_process'
+import { rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { Program } from '../harness/program.js'
+import { responds } from '../harness/wire.js'
 
-const START_TIMEOUT_MS = 60_000
 const OUTPUT_KEPT_CHARS = 20_000
 
 /** The options of Node.js that run a process in the test mode for buffers. */
@@ -15,6 +14,7 @@ export const GUARDING_BUFFERS = ['--require', resolve('dist/test/support/buffer-
 /** An Ottla broker in its own process. */
 export interface SpawnedBroker {
   readonly port: number
+  readonly program: Program
   readonly process: ChildProcess
   /** The end of its output. */
   output(): string
@@ -34,6 +34,12 @@ export interface SpawnOptions {
   readonly launcher?: readonly string[]
 }
 
+/** Unit tests start brokers too, and must leave no files. */
+const logFiles = new Set<string>()
+process.once('exit', () => {
+  for (const file of logFiles) rmSync(file, { force: true })
+})
+
 /** Starts `ottla start` and resolves when it answers ApiVersions. */
 export async function spawnBroker(options: SpawnOptions): Promise<SpawnedBroker> {
   const overrides = Object.entries(options.overrides ?? {}).flatMap(([name, value]) => [
@@ -43,45 +49,25 @@ export async function spawnBroker(options: SpawnOptions): Promise<SpawnedBroker>
   const main = resolve('dist/bundle/main.js')
   const args = [...(options.nodeOptions ?? []), main, 'start', '--port', String(options.port), '--data', options.data]
   const whole = [...(options.launcher ?? []), process.execPath, ...args, '--log-level', 'warn', ...overrides]
-  const child = spawn(whole[0]!, whole.slice(1), { stdio: ['ignore', 'pipe', 'pipe'] })
-  let output = ''
-  const keep = (text: Buffer) => {
-    output = (output + text.toString()).slice(-OUTPUT_KEPT_CHARS)
-  }
-  child.stdout.on('data', keep)
-  child.stderr.on('data', keep)
-  const exited = new Promise<number | null>(resolve => child.once('exit', code => resolve(code)))
-  const isRunning = () => child.exitCode === null && child.signalCode === null
-  const deadline = performance.now() + START_TIMEOUT_MS
-  while (!(await answers(options.port))) {
-    if (!isRunning()) throw new Error(`the broker ended with ${child.exitCode}: ${output}`)
-    if (performance.now() > deadline) throw new Error(`the broker did not answer: ${output}`)
-  }
+  const logFile = join(tmpdir(), `ottla-broker-${process.pid}-${options.port}.log`)
+  logFiles.add(logFile)
+  // Without a handler, Ctrl-C ends this process before it can kill the broker. Suites and benchmarks have a handler,
+  // and must not measure the channel.
+  const hasChannel = process.listenerCount('SIGINT') === 0
+  const program = new Program('the broker', whole, { logFile, niceness: 0, hasChannel })
+  await program.untilServing(`127.0.0.1:${options.port}`)
   return {
     port: options.port,
-    process: child,
-    output: () => output,
-    residentMib: () => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1]) / 1024,
-    isRunning,
-    stop: (signal = 'SIGTERM') => {
-      child.kill(signal)
-      return exited
-    },
+    program,
+    process: program.child,
+    output: () => program.output().slice(-OUTPUT_KEPT_CHARS),
+    residentMib: () => program.residentMib(),
+    isRunning: () => program.isRunning,
+    stop: signal => program.stop(signal).then(() => program.child.exitCode),
   }
 }
 
-/** Whether ApiVersions version 0 succeeds. Takes at least a few ms. */
-export function answers(port: number): Promise<boolean> {
-  return new Promise(resolve => {
-    const socket = connect({ port, host: '127.0.0.1' })
-    const end = (answered: boolean) => {
-      socket.destroy()
-      setTimeout(() => resolve(answered), answered ? 0 : 5)
-    }
-    socket.setTimeout(5000, () => end(false))
-    socket.once('error', () => end(false))
-    socket.once('end', () => end(false))
-    socket.once('connect', () => socket.write(Buffer.from('0000000a0012000000000001ffff', 'hex')))
-    socket.once('data', data => end(data.length >= 10 && data.readInt16BE(8) === 0))
-  })
+/** Whether ApiVersions version 0 succeeds. A failure takes at least a few ms. */
+export async function answers(port: number): Promise<boolean> {
+  return (await responds(`127.0.0.1:${port}`)) || pause(5, false)
 }

@@ -3,15 +3,16 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { on } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { parseArgs } from 'node:util'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { ascending, batches } from '#src/base/lists.js'
+import { number } from '../../harness/flags.js'
 import { freePort } from '../../harness/ports.js'
 import { CLUSTER_ID } from '../../src/controller/support.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { SeededRandom } from '../../support/random.js'
+import { readFlags } from '../flags.js'
 import { type Cells, describeRounds, formatCells, formatLine, publish } from '../page.js'
 import { temporaryFolder } from '../table.js'
 import { median } from '../works.js'
@@ -20,16 +21,15 @@ import { type Hosted, startStandIn } from './stand-in.js'
 
 const TOPIC_PARTITIONS = 100
 
-const usage = `npm run bench -- auto-balance [options]
-
-Measures a controller while automatic balancing asks for all sizes, plans to fill one empty broker and starts the first
+const ABOUT = `Measures a controller while automatic balancing asks for all sizes, plans to fill one empty broker and starts the first
 moves, and for the same time with balancing off. The brokers are stand-ins that send four heartbeats a second. The
-longest pause and the slowest heartbeat are medians of alternating rounds.
+longest pause and the slowest heartbeat are medians of alternating rounds.`
 
-  --brokers N      default 100
-  --partitions N   default 100000, with three replicas each
-  --rounds N       default 5
-`
+const FLAGS = {
+  brokers: number('the number of brokers', 100),
+  partitions: number('the number of partitions, with three replicas each', 100_000),
+  rounds: number('the number of rounds', 5),
+}
 
 interface Window extends Pauses {
   readonly ms: number
@@ -37,15 +37,8 @@ interface Window extends Pauses {
 }
 
 export async function autoBalanceBench(args: readonly string[]): Promise<void> {
-  const options = {
-    brokers: { type: 'string', default: '100' },
-    partitions: { type: 'string', default: '100000' },
-    rounds: { type: 'string', default: '5' },
-    help: { type: 'boolean' },
-  } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) return console.log(usage)
-  const [brokers = 0, partitions = 0, rounds = 0] = [values.brokers, values.partitions, values.rounds].map(Number)
+  const { values, usage } = readFlags('auto-balance', ABOUT, FLAGS, args)
+  const { brokers, partitions, rounds } = values
   assert.ok(brokers >= 4 && partitions >= TOPIC_PARTITIONS && rounds > 0, usage)
   const address = `127.0.0.1:${await freePort()}`
   const controller = await startController(address)

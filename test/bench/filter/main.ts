@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import { Produce } from '#protocol/messages/produce.js'
 import { pythonPackages, succeeds, systemPackages } from '../../compat/cache.js'
 import { versions } from '../../compat/versions.js'
+import { number, text, toggle } from '../../harness/flags.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { connectTo } from '../../support/cluster-client.js'
 import { registryJson } from '../../support/registry/registry-request.js'
 import { spawnBroker } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
+import { readFlags } from '../flags.js'
 import { describeRounds, formatCells, publish } from '../page.js'
 import { Figures, temporaryFolder } from '../table.js'
 import { median } from '../works.js'
@@ -22,18 +23,17 @@ const FILTER = `value.status == "FAILED" && value.customerId == ${CUSTOMER} && v
 const OTTLA = 'dist/bundle/main.cjs'
 const FIGURES = ['time', 'CPU', 'peak memory']
 
-const usage = `npm run bench -- filter [options]
-
-Compares 'ottla consume --filter' with a Python consumer that uses Confluent's AvroDeserializer, and with one that
+const ABOUT = `Compares 'ottla consume --filter' with a Python consumer that uses Confluent's AvroDeserializer, and with one that
 calls fastavro directly. All search the same topic of Avro payments, in alternating runs, and must find the same
-records. Figures are medians of whole processes.
+records. Figures are medians of whole processes.`
 
-  --records N      default 1000000
-  --rounds N       default 5
-  --factor N       Ottla also searches a topic of N times the size, to compare its memory; default 10, 0 for none
-  --waits          instead, measure how long another client waits during filters, exports and imports
-  --profile DIR    write CPU profiles of 'ottla consume'
-`
+const FLAGS = {
+  records: number('the number of records', 1_000_000),
+  rounds: number('the number of rounds', 5),
+  factor: number('Ottla also searches a topic of N times the size, to compare its memory; 0 for none', 10),
+  waits: toggle('instead, measure how long another client waits during filters, exports and imports'),
+  profile: text('DIR', "write CPU profiles of 'ottla consume'"),
+}
 
 interface Cluster {
   readonly port: number
@@ -41,17 +41,8 @@ interface Cluster {
 }
 
 export async function filterBench(args: readonly string[]): Promise<void> {
-  const options = {
-    records: { type: 'string', default: '1000000' },
-    rounds: { type: 'string', default: '5' },
-    factor: { type: 'string', default: '10' },
-    waits: { type: 'boolean' },
-    profile: { type: 'string' },
-    help: { type: 'boolean' },
-  } as const
-  const { values } = parseArgs({ args: [...args], options })
-  if (values.help) return console.log(usage)
-  const [count = 0, rounds = 0, factor = 0] = [values.records, values.rounds, values.factor].map(Number)
+  const { values, usage } = readFlags('filter', ABOUT, FLAGS, args)
+  const { records: count, rounds, factor } = values
   assert.ok(
     [count - 1, rounds - 1, factor].every(number => Number.isInteger(number) && number >= 0),
     usage,
@@ -67,7 +58,6 @@ export async function filterBench(args: readonly string[]): Promise<void> {
     ...(values.waits && { 'console.listener': consoleAddress }),
   }
   const node = await spawnBroker({ port, data: join(folder, 'data'), overrides })
-  process.once('exit', () => node.process.kill('SIGKILL'))
   const [brokers, registry] = [`127.0.0.1:${port}`, `http://${address}`]
   const { batches, matches } = paymentBatches(count, await createTopic({ port, registry }, 'payments'))
   const profile = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`]

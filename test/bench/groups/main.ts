@@ -1,8 +1,9 @@
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import type { NamedTopic } from '../../compat/assignors/cases.js'
+import { choices, number, toggle } from '../../harness/flags.js'
 import { turns } from '../alternate.js'
 import { kafka, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from '../brokers.js'
+import { readFlags } from '../flags.js'
 import { describeRounds } from '../page.js'
 import { Figures, printRows, publishRows, type Row, row, temporaryFolder } from '../table.js'
 import { assignorRows } from './assignors.js'
@@ -15,15 +16,14 @@ import { measureInTurns } from './turns.js'
 const BROKER_WORKS = ['join', 'leave', 'heartbeats', 'share']
 const WORKS = [...BROKER_WORKS, 'assignors']
 
-const usage = `npm run bench -- groups [options]
+const ABOUT = `Compares consumer groups, share groups and assignors with Apache Kafka.`
 
-Compares consumer groups, share groups and assignors with Apache Kafka.
-
-  --only A,B     some of ${WORKS.join(', ')}
-  --rounds N     default 3
-  --warm N       seconds of warm-up of Kafka for each type of group (default 20); Ottla gets a quarter
-  --skip-kafka   only measure Ottla
-`
+const FLAGS = {
+  only: choices(WORKS, 'only these parts'),
+  rounds: number('the number of rounds', 3),
+  warm: number('seconds of warm-up of Kafka for each type of group; Ottla gets a quarter', 20),
+  'skip-kafka': toggle('only measure Ottla'),
+}
 
 /** For all brokers. Heartbeat and assignment intervals have their defaults. */
 const OPTIONS = {
@@ -43,24 +43,11 @@ interface Settings {
 }
 
 export async function groupsBench(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      only: { type: 'string', default: WORKS.join() },
-      rounds: { type: 'string', default: '3' },
-      warm: { type: 'string', default: '20' },
-      'skip-kafka': { type: 'boolean', default: false },
-      help: { type: 'boolean', default: false },
-    },
-  })
-  const works = values.only.split(',')
-  const isValid =
-    works.every(work => WORKS.includes(work)) && /^[1-9]\d*$/.test(values.rounds) && /^\d+$/.test(values.warm)
-  if (!isValid) process.exitCode = 2
-  if (values.help || !isValid) return void process.stdout.write(usage)
-  const rounds = Number(values.rounds)
+  const { values, usage } = readFlags('groups', ABOUT, FLAGS, args)
+  const { only: works = WORKS, rounds } = values
+  if (!Number.isInteger(rounds) || rounds < 1) throw new Error(usage)
   const withKafka = !values['skip-kafka']
-  const warmSeconds = ({ kind }: Running) => Number(values.warm) / (kind.name === 'Kafka' ? 1 : 4)
+  const warmSeconds = ({ kind }: Running) => values.warm / (kind.name === 'Kafka' ? 1 : 4)
   const report = (marker: string, rows: readonly Row[], isComplete: boolean) =>
     publishRows(marker, rows, describeRounds(rounds), isComplete)
   const chosen = BROKER_WORKS.filter(work => works.includes(work))
