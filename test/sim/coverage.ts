@@ -14,7 +14,7 @@ const COMBINED_EVENTS = [
 ]
 
 /** Faults and rare paths that must occur when many seeds are run. */
-const WANTED: readonly string[] = [
+export const WANTED: readonly string[] = [
   ...MISTAKES.map(({ name }) => `mistake: ${name}`),
   COMBINED,
   'fault: kill',
@@ -169,19 +169,5 @@ export class Coverage {
   countCombination(): void {
     const events = [...this.counts.keys()]
     if (COMBINED_EVENTS.every(kind => events.some(event => kind.test(event)))) this.count(COMBINED)
-  }
-
-  add(other: Coverage): void {
-    for (const [what, times] of other.counts) this.count(what, times)
-  }
-
-  /** Expected events that never occurred. */
-  get missing(): readonly string[] {
-    return WANTED.filter(what => !this.counts.has(what))
-  }
-
-  lines(): string[] {
-    const names = [...this.counts.keys()].sort()
-    return names.map(name => `  ${String(this.counts.get(name)).padStart(9)}  ${name}`)
   }
 }

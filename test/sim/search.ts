@@ -1,83 +1,180 @@
-/** The flags and the loop over seeds that the simulators of backups and of mirrors share. */
+/** The command line of the three simulators. Each seed and each mutant is a check. */
 import { readFileSync } from 'node:fs'
-import type { parseArgs } from 'node:util'
-import { isViolation } from './checkers/history.js'
+import { setFlagsFromString } from 'node:v8'
+import { check, type SuiteContext } from '../harness/checks.js'
+import { choice, type Flags, type FlagValues, number, text, toggle, UsageError } from '../harness/flags.js'
+import { requireMatches, takeEvery } from '../harness/selection.js'
+import { defineSuite } from '../harness/suite.js'
+import { isViolation, Violation } from './checkers/history.js'
+import { checkMutants, type Edit, type Trial } from './mutants/mutable-build.js'
 import type { Scheduler } from './scheduler.js'
 
-const PROGRESS_RUNS = 25
+const SEARCH_FLAGS = {
+  seed: number('the first seed (default 1; a mutant has its own)'),
+  from: number('the same as --seed'),
+  runs: number('the number of seeds (default 1; a mutant gets more)'),
+  kept: toggle('run the seeds that once found a bug'),
+  mutants: toggle('put bugs into a copy of the code, and check that each is found'),
+  only: text('TEXT', 'only try the mutants whose name contains TEXT', ''),
+  every: number('only take every Nth seed or mutant', 1),
+  trace: toggle('print every event'),
+  twice: toggle('run each seed twice, and compare the runs'),
+  first: toggle('stop at the first failure'),
+  until: text('TEXT', 'stop at the first failure that contains TEXT'),
+}
 
-export const SEARCH_FLAGS = {
-  seed: { type: 'string' },
-  from: { type: 'string' },
-  runs: { type: 'string' },
-  episode: { type: 'string' },
-  kept: { type: 'boolean' },
-  trace: { type: 'boolean' },
-  twice: { type: 'boolean' },
-  until: { type: 'string' },
-  mutants: { type: 'boolean' },
-  only: { type: 'string' },
-} as const
-
-export type SearchFlags = ReturnType<typeof parseArgs<{ options: typeof SEARCH_FLAGS }>>['values']
+type SearchFlags = FlagValues<typeof SEARCH_FLAGS>
 
 interface SeedResult {
   readonly failure: Error | null
-  readonly scheduler: Scheduler
+  /** Describes the failure instead of its message. */
+  readonly report?: string
+  /** Equal for two runs of one seed. */
+  readonly fingerprint: string
   readonly counts: ReadonlyMap<string, number>
 }
 
-interface Search<Run> {
-  /** The npm script that repeats a run. */
+/** How a mutant is found: by seeds with the flags in `args`, or else by the test in `args`. */
+export interface SimMutant extends Trial {
+  /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
+  readonly search?: { readonly seed: number; readonly runs: number; readonly until: string }
+}
+
+interface Simulator<Declared extends Flags, Run> {
+  /** Its npm script. */
   readonly script: string
-  readonly runs: readonly Run[]
-  /** The events that the summary counts, and those without which the search fails. */
-  readonly counted: readonly string[]
-  readonly expected: readonly string[]
-  run(run: Run, echo: Scheduler['echo']): Promise<SeedResult>
+  readonly about: string
+  readonly flags: Declared
+  readonly mutants: readonly SimMutant[]
+  /** Edits that apply to all mutants. */
+  readonly sharedEdits?: readonly Edit[]
+  keptRuns(): readonly Run[]
+  runOf(seed: number, flags: FlagValues<Declared>): Run
+  /** The flags that repeat a run, besides its seed. */
+  flagsOf(run: Run, flags: FlagValues<Declared>): Readonly<Record<string, unknown>>
+  run(run: Run, flags: FlagValues<Declared>, echo: Scheduler['echo']): Promise<SeedResult>
+  /** The events without which so many runs fail, because a check would then prove nothing. */
+  expected?(runs: number, flags: FlagValues<Declared>): readonly string[]
+  /** Returns further lines for the table of events. */
+  summarize?(runs: number, totals: ReadonlyMap<string, number>): readonly string[]
 }
 
-/** Each line of `keptFile` has a seed, and an episode if the run had one. */
-export function chooseRuns<Episode>(flags: SearchFlags, keptFile: string, episodes: readonly Episode[]) {
-  const parseRun = (seed: number, name: string | undefined) => {
-    const episode = episodes.find(one => one === name)
-    if (episode !== name) throw new Error(`--episode takes one of ${episodes.join(', ')}`)
-    return { seed, episode }
-  }
-  if (flags.kept) {
-    const lines = readFileSync(keptFile, 'utf8').matchAll(/^(\d+) *([\w-]+)?/gm)
-    return [...lines].map(([, seed, episode]) => parseRun(Number(seed), episode))
-  }
-  const [first, length] = [Number(flags.seed ?? flags.from ?? 1), Number(flags.runs ?? 1)]
-  if (!Number.isInteger(first) || !(length >= 1)) throw new Error('--seed, --from and --runs take whole numbers')
-  return Array.from({ length }, (_, at) => parseRun(first + at, flags.episode))
+/** Runs a simulator with the arguments of this process, and exits. */
+export function runSimulator<Declared extends Flags, Run extends { readonly seed: number }>(
+  simulator: Simulator<Declared, Run>,
+): Promise<never> {
+  // A run has thousands of warm functions, and optimizing them all costs more than it saves. Later versions of V8 do
+  // not have this flag.
+  if (process.versions.v8.startsWith('11.')) setFlagsFromString('--interrupt-budget=400000')
+  const command = `npm run ${simulator.script} --`
+  return defineSuite<Flags>({
+    about: `${simulator.about} See docs/internals/simulator.md.`,
+    flags: { ...SEARCH_FLAGS, ...simulator.flags },
+    run: async (context, selection) => {
+      const flags = selection.flags as SearchFlags & FlagValues<Declared>
+      const { seed, from, runs = 1, every } = flags as SearchFlags
+      if (![seed ?? from ?? 1, runs, every].every(Number.isInteger) || runs < 1 || every < 1) {
+        throw new UsageError('--seed, --from, --runs and --every take whole numbers')
+      }
+      const repeat = (only: string) => `${command} --mutants${spell({ only })}`
+      if (flags.mutants) return checkMutants(context, repeat, chooseMutants(simulator, flags), simulator.sharedEdits)
+      const drawn = () => Array.from({ length: runs }, (_, at) => simulator.runOf((seed ?? from ?? 1) + at, flags))
+      return checkSeeds(context, simulator, takeEvery(flags.kept ? simulator.keptRuns() : drawn(), every), flags)
+    },
+  })(command, process.argv.slice(2))
 }
 
-/** Prints the failures and a summary. Resolves with whether the search has passed. */
-export async function search<Run extends { readonly seed: number; readonly episode?: string | undefined }>(
-  flags: SearchFlags,
-  { script, runs, counted, expected, run }: Search<Run>,
-): Promise<boolean> {
-  const totals = new Map(counted.map(what => [what, 0]))
-  const failed: string[] = []
-  for (const [done, one] of runs.entries()) {
-    if (done > 0 && done % PROGRESS_RUNS === 0) console.log(`${done} of ${runs.length} seeds, ${failed.length} failed`)
-    const result = await run(one, flags.trace ? console.log : null)
-    for (const [what, total] of totals) totals.set(what, total + (result.counts.get(what) ?? 0))
-    const differs = flags.twice && (await run(one, null)).scheduler.hash !== result.scheduler.hash
-    const failure = result.failure ?? (differs ? new Error('it is not deterministic') : null)
-    if (failure === null) continue
-    const { seed, episode } = one
-    failed.push(episode === undefined ? `--seed ${seed}` : `--seed ${seed} --episode ${episode}`)
-    console.log(`seed ${seed} FAILED ${isViolation(failure) ? failure.message : failure.stack}`)
-    if (flags.until !== undefined && failure.message.includes(flags.until)) return false
+function chooseMutants({ mutants }: { readonly mutants: readonly SimMutant[] }, flags: SearchFlags): Trial[] {
+  requireMatches(mutants, [flags.only])
+  const named = mutants.filter(({ name }) => name.includes(flags.only))
+  return takeEvery(named, flags.every).map(({ search, ...trial }) => {
+    if (search === undefined) return trial
+    const seeds = ['--seed', `${flags.seed ?? flags.from ?? search.seed}`, '--runs', `${flags.runs ?? search.runs}`]
+    // The options of V8 in the npm script save CPU time in the search too.
+    const options = process.execArgv.filter(option => /-space-size=|-gc$|-bytecode$/.test(option))
+    return { ...trial, args: [...options, ...trial.args, ...seeds, '--until', search.until] }
+  })
+}
+
+async function checkSeeds<Declared extends Flags, Run extends { readonly seed: number }>(
+  context: SuiteContext,
+  simulator: Simulator<Declared, Run>,
+  runs: readonly Run[],
+  flags: SearchFlags & FlagValues<Declared>,
+): Promise<void> {
+  const totals = new Map<string, number>()
+  for (const run of runs) {
+    const startedAt = performance.now()
+    const result = await simulator.run(run, flags, flags.trace ? console.log : null)
+    for (const [what, times] of result.counts) totals.set(what, (totals.get(what) ?? 0) + times)
+    const { fingerprint } = flags.twice ? await simulator.run(run, flags, null) : result
+    const difference = `it is not deterministic: ${result.fingerprint}, then ${fingerprint}`
+    const failure = result.failure ?? (fingerprint === result.fingerprint ? null : new Violation(difference))
+
+    const name = { check: `${flags.kept ? 'kept ' : ''}seed ${run.seed}`, tookMs: performance.now() - startedAt }
+    if (failure === null) {
+      context.report(name)
+      continue
+    }
+    const report = result.report ?? (isViolation(failure) ? failure.message : failure.stack)
+    const repeat = `npm run ${simulator.script} -- --seed ${run.seed}${spell(simulator.flagsOf(run, flags))}`
+    context.report({ ...name, error: `seed ${run.seed} FAILED ${report}\nrepeat it: ${repeat}` })
+    if (flags.first || (flags.until !== undefined && failure.message.includes(flags.until))) return
   }
-  if (runs.length > 1 && !flags.kept)
-    for (const [what, total] of totals) console.log(`${String(total).padStart(8)}  ${what}`)
-  const missing = expected.filter(what => totals.get(what) === 0)
-  if (missing.length > 0) console.log(`never occurred: ${missing.join('; ')}`)
-  const { user, system } = process.cpuUsage()
-  console.log(`${runs.length} seeds, ${failed.length} failed, ${((user + system) / 1e6).toFixed(1)} s of CPU time`)
-  if (failed.length > 0) console.log(`to see the first: npm run ${script} -- ${failed[0]} --trace`)
-  return failed.length + missing.length === 0
+
+  const counted = [...totals.keys()].sort().map(what => `${String(totals.get(what)).padStart(11)}  ${what}`)
+  console.log(['', ...counted, ...(simulator.summarize?.(runs.length, totals) ?? [])].join('\n'))
+  const expected = simulator.expected?.(runs.length, flags) ?? []
+  if (expected.length === 0) return
+  await check(context, 'all expected events occur', () => {
+    const missing = expected.filter(what => !totals.get(what))
+    if (missing.length > 0) throw new Error(`never occurred: ${missing.join('; ')}`)
+  })
+}
+
+/** Writes flags for a shell, and leaves out those without a value. */
+function spell(flags: Readonly<Record<string, unknown>>): string {
+  const given = Object.entries(flags).filter(([, value]) => value !== null && value !== undefined)
+  const word = (value: unknown) => (typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value))
+  const quote = (text: string) => (/^[\w,.-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`)
+  return given.map(([name, value]) => ` --${name} ${quote(word(value))}`).join('')
+}
+
+/** The parts of a simulator whose runs differ only by an episode. A line of `keptFile` has a seed and its episode. */
+export function withEpisodes<Episode extends string>(keptFile: string, episodes: readonly Episode[]) {
+  const episode = choice(episodes, 'only run this episode')
+  return {
+    flags: { episode },
+    keptRuns: () =>
+      [...readFileSync(keptFile, 'utf8').matchAll(/^(\d+) *([\w-]+)?/gm)].map(([, seed, name]) => ({
+        seed: Number(seed),
+        episode: episode.read(name === undefined ? [] : [name]),
+      })),
+    runOf: (seed: number, flags: { readonly episode: Episode | undefined }) => ({ seed, episode: flags.episode }),
+    flagsOf: (run: { seed: number; episode: Episode | undefined }) => ({ episode: run.episode }),
+  }
+}
+
+export interface EpisodeMutant<Episode extends string, Check extends string = string> {
+  readonly name: string
+  /** The invariant whose check must fail. */
+  readonly breaks: Check
+  readonly episode?: Episode
+  /** The first seed to try. */
+  readonly seed: number
+  /** Further edits turn off other protections, which would hide the bug. */
+  readonly edits: readonly Edit[]
+}
+
+/** `main` is the path of the simulator, and `runs` the number of seeds that may be needed. */
+export function episodeMutant(main: string, runs: number, mutant: EpisodeMutant<string>): SimMutant {
+  const { name, edits, seed, breaks, episode } = mutant
+  return {
+    name,
+    edits,
+    // The optimizing compiler costs more than it saves in a few seeds.
+    args: ['--no-opt', main, ...(episode === undefined ? [] : ['--episode', episode])],
+    search: { seed, runs, until: `${breaks}: ` },
+    isFound: line => line.includes(`FAILED ${breaks}: `),
+  }
 }

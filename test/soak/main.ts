@@ -1,46 +1,39 @@
 import assert from 'node:assert/strict'
 import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { parseArgs } from 'node:util'
 import { Limiter } from '#storage/queue/limiter.js'
+import { check } from '../harness/checks.js'
+import { choices, type FlagValues, number, text, toggle, UsageError } from '../harness/flags.js'
+import { defineSuite } from '../harness/suite.js'
+import { checkMutants } from '../sim/mutants/mutable-build.js'
 import { SeededRandom } from '../support/random.js'
 import { KINDS, prepare, scrape } from './churn.js'
 import { connect, type Round } from './clients.js'
 import { growthPerRound, roundsBetweenFloors } from './growth.js'
-import { findLeaks } from './mutants.js'
+import { LEAKS } from './mutants.js'
 import { EXPIRY_MS, type Sample, SoakNodes } from './nodes.js'
 
-const USAGE = `npm run soak -- [options]
-
-Churns short-lived objects on three nodes, and fails if their memory, descriptors or files grow from round to round.
-
-  --minutes N         run three processes in real time, instead of one with a virtual clock
-  --rounds N          the number of rounds with the virtual clock (default 9)
-  --seed N            chooses names, nodes and the order of the work (default 1)
-  --only A,B          churn only these kinds: ${Object.keys(KINDS).join(', ')}
-  --mutants           check that the suite finds leaks that are put into a copy of the code
-  --snapshots FOLDER  write heap snapshots after the warm-up and at the end, to compare in Chrome's DevTools
-`
-
-const { values: flags } = parseArgs({
-  options: {
-    minutes: { type: 'string' },
-    rounds: { type: 'string', default: '9' },
-    seed: { type: 'string', default: '1' },
-    only: { type: 'string', default: Object.keys(KINDS).join() },
-    snapshots: { type: 'string' },
-    mutants: { type: 'boolean' },
-    help: { type: 'boolean' },
-  },
-})
-
-const isVirtual = flags.minutes === undefined
-/** With the virtual clock, all objects expire within their round. In real time, several rounds are alive at once. */
-const ROUND_MS = isVirtual ? 180_000 : 30_000
-const WARM_UP_ROUNDS = isVirtual ? 3 : 6
+const COMMAND = 'npm run soak --'
 const JUDGED_ROUNDS_MIN = 6
-const rounds = isVirtual ? Number(flags.rounds) : Math.floor((Number(flags.minutes) * 60_000) / ROUND_MS)
-const kinds = flags.only.split(',')
+
+const FLAGS = {
+  minutes: number('run three processes in real time, instead of one with a virtual clock'),
+  rounds: number('the number of rounds with the virtual clock', 9),
+  seed: number('chooses names, nodes and the order of the work', 1),
+  only: choices(Object.keys(KINDS), 'churn only these kinds'),
+  mutants: toggle('check that the suite finds leaks that are put into a copy of the code'),
+  snapshots: text('FOLDER', "write heap snapshots after the warm-up and at the end, to compare in Chrome's DevTools"),
+}
+
+function planOf({ minutes, rounds, only, ...flags }: FlagValues<typeof FLAGS>) {
+  const isVirtual = minutes === undefined
+  // With the virtual clock, all objects expire within their round. In real time, several rounds are alive at once.
+  const [roundMs, warmUpRounds] = isVirtual ? [180_000, 3] : [30_000, 6]
+  const total = isVirtual ? rounds : Math.floor((minutes * 60_000) / roundMs)
+  const roundsMin = warmUpRounds + JUDGED_ROUNDS_MIN
+  if (total < roundsMin) throw new UsageError(`a verdict needs ${roundsMin} rounds of ${roundMs / 1000} s`)
+  return { ...flags, isVirtual, roundMs, warmUpRounds, rounds: total, kinds: only ?? Object.keys(KINDS) }
+}
 
 interface Tolerance {
   /** What each round adds by design. */
@@ -53,13 +46,13 @@ interface Tolerance {
  * The heap grows because a log remembers up to 8,192 ended transactions, and a node up to 1,000 warnings. The files grow
  * by the DELETE_SUBJECT records of the registry.
  */
-const TOLERANCES: Partial<Record<keyof Sample, Tolerance>> = {
+const tolerances = (isVirtual: boolean): Partial<Record<keyof Sample, Tolerance>> => ({
   heap: { perRound: 3000, noise: isVirtual ? 50_000 : 600_000 },
   external: { perRound: 0, noise: isVirtual ? 100_000 : 1_500_000 },
   descriptors: { perRound: 0, noise: isVirtual ? 12 : 100 },
   files: { perRound: 0, noise: isVirtual ? 20 : 200 },
   fileBytes: { perRound: 1000, noise: isVirtual ? 30_000 : 400_000 },
-}
+})
 
 const COLUMNS = ['heap', 'external', 'resident', 'descriptors', 'files', 'fileBytes', 'cpuMs'] as const
 
@@ -67,7 +60,7 @@ function printRow(first: string | number, cells: readonly (string | number)[]): 
   console.log([first, ...cells].map(cell => cell.toLocaleString('en').padStart(13)).join(''))
 }
 
-async function churn(round: Round): Promise<void> {
+async function churn(round: Round, kinds: readonly string[]): Promise<void> {
   const limiter = new Limiter(32)
   const work = kinds.flatMap(kind =>
     Array.from({ length: KINDS[kind]!.count }, (_, variant) => ({ kind, variant, order: round.random.next() })),
@@ -81,50 +74,50 @@ async function churn(round: Round): Promise<void> {
   await Promise.all(tasks)
 }
 
-/** Returns whether nothing grows. */
-async function soak(nodes: SoakNodes): Promise<boolean> {
+async function soak(nodes: SoakNodes, plan: ReturnType<typeof planOf>): Promise<void> {
+  const { isVirtual, roundMs, warmUpRounds, rounds, kinds, seed, snapshots } = plan
+  if (snapshots) mkdirSync(snapshots, { recursive: true })
   await nodes.start()
   const admin = connect(nodes, 'admin')
   const postponed: { readonly dueAt: number; readonly task: () => Promise<unknown> }[] = []
   const later: Round['later'] = task => postponed.push({ dueAt: nodes.wallTime + 2 * EXPIRY_MS, task })
-  const round = { nodes, admin, later, random: new SeededRandom(Number(flags.seed)), ...(await prepare(admin)) }
-  let number = 0
+  const round = { nodes, admin, later, random: new SeededRandom(seed), ...(await prepare(admin)) }
+  let ordinal = 0
 
   const run = async (count: number, label = ''): Promise<Sample[]> => {
     const samples: Sample[] = []
     while (samples.length < count) {
-      number++
+      ordinal++
       const due = postponed.splice(0, postponed.filter(({ dueAt }) => dueAt <= nodes.wallTime).length)
-      await Promise.all([churn(round), ...due.map(({ task }) => task())])
+      await Promise.all([churn(round, kinds), ...due.map(({ task }) => task())])
       await scrape(nodes)
-      await nodes.endRound(ROUND_MS)
+      await nodes.endRound(roundMs)
       await scrape(nodes)
 
-      const isSaved = flags.snapshots !== undefined && (number === WARM_UP_ROUNDS || number === rounds)
-      const sample = await nodes.measure(isSaved ? resolve(flags.snapshots!, `${number}.heapsnapshot`) : null)
+      const isSaved = snapshots !== undefined && (ordinal === warmUpRounds || ordinal === rounds)
+      const sample = await nodes.measure(isSaved ? resolve(snapshots!, `${ordinal}.heapsnapshot`) : null)
       samples.push(sample)
       const cells = COLUMNS.map(name => sample[name])
-      printRow(`${label}${number}`, cells)
+      printRow(`${label}${ordinal}`, cells)
       assert.deepEqual(nodes.errors, [], 'the nodes have logged errors')
     }
     return samples
   }
 
   printRow('round', COLUMNS)
-  await run(WARM_UP_ROUNDS, 'warm-up ')
-  let problems = findGrowth(await run(rounds - WARM_UP_ROUNDS))
+  await run(warmUpRounds, 'warm-up ')
+  let problems = findGrowth(await run(rounds - warmUpRounds), isVirtual)
   // Code that runs for the first time adds to the heap once. Among few rounds that looks like a leak, but only a leak
   // grows again.
-  if (problems.length > 0 && isVirtual) problems = findGrowth(await run(rounds - WARM_UP_ROUNDS))
-  console.log(problems.length === 0 ? 'nothing grows' : `FAILED: ${problems.join(', ')} (seed ${flags.seed})`)
-  return problems.length === 0
+  if (problems.length > 0 && isVirtual) problems = findGrowth(await run(rounds - warmUpRounds), isVirtual)
+  assert.ok(problems.length === 0, `${problems.join(', ')} (seed ${seed})`)
 }
 
 /** Prints the growth beside its limits, and describes what exceeds them. */
-function findGrowth(samples: readonly Sample[]): string[] {
+function findGrowth(samples: readonly Sample[], isVirtual: boolean): string[] {
   const growthOf = (name: keyof Sample) => growthPerRound(samples.map(sample => sample[name]))
   const limitOf = (name: keyof Sample) => {
-    const { perRound, noise } = TOLERANCES[name] ?? { perRound: Infinity, noise: 0 }
+    const { perRound, noise } = tolerances(isVirtual)[name] ?? { perRound: Infinity, noise: 0 }
     return perRound + noise / roundsBetweenFloors(samples.length)
   }
   const rounded = (value: number) => Math.round(value * 10) / 10
@@ -134,23 +127,12 @@ function findGrowth(samples: readonly Sample[]): string[] {
   return grown.map(name => `${name} grows by ${Math.round(growthOf(name))} in each round`)
 }
 
-async function main(): Promise<number> {
-  if (flags.help) {
-    process.stdout.write(USAGE)
-    return 0
-  }
-  if (flags.mutants) return findLeaks() ? 0 : 1
-  const roundsMin = WARM_UP_ROUNDS + JUDGED_ROUNDS_MIN
-  assert.ok(rounds >= roundsMin, `a verdict needs ${roundsMin} rounds of ${ROUND_MS / 1000} s`)
-  for (const kind of kinds) assert.ok(kind in KINDS, `there is no kind '${kind}'`)
-  if (flags.snapshots) mkdirSync(flags.snapshots, { recursive: true })
-  const nodes = new SoakNodes(isVirtual)
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => nodes.close().then(() => process.exit(1)))
-  try {
-    return (await soak(nodes)) ? 0 : 1
-  } finally {
-    await nodes.close()
-  }
-}
-
-process.exit(await main())
+await defineSuite({
+  about: 'Churns short-lived objects on three nodes, and fails if their memory, descriptors or files keep growing.',
+  flags: FLAGS,
+  run: async (context, { flags }) => {
+    if (flags.mutants) return checkMutants(context, () => `${COMMAND} --mutants`, LEAKS)
+    const plan = planOf(flags)
+    await check(context, 'nothing grows', () => soak(new SoakNodes(context, plan.isVirtual), plan))
+  },
+})(COMMAND, process.argv.slice(2))

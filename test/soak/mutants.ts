@@ -1,4 +1,4 @@
-import { type Edit, findMutants } from '../sim/mutants/mutable-build.js'
+import type { Edit, Trial } from '../sim/mutants/mutable-build.js'
 
 /** Leaks that the soak suite must find, each with the measure that must grow. */
 const MUTANTS: readonly (Edit & { readonly name: string; readonly grows: string })[] = [
@@ -18,9 +18,11 @@ const MUTANTS: readonly (Edit & { readonly name: string; readonly grows: string 
   },
 ]
 
-export function findLeaks(): boolean {
-  return findMutants(MUTANTS, undefined, (build, mutant) => {
-    const output = build.run([mutant], ['dist/test/soak/main.js'])
-    return new RegExp(`^FAILED: .*${mutant.grows} grows .*`, 'm').exec(output)?.[0]
-  })
-}
+export const LEAKS = MUTANTS.map(
+  (mutant): Trial => ({
+    name: mutant.name,
+    edits: [mutant],
+    args: ['dist/test/soak/main.js'],
+    isFound: line => line.includes(`${mutant.grows} grows by `),
+  }),
+)

@@ -1,14 +1,13 @@
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { clusterProfile } from '#src/config/profiles.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
+import { type SuiteContext, temporaryFolder } from '../harness/checks.js'
 import { freePort } from '../harness/ports.js'
+import { Program } from '../harness/program.js'
 import { kafkaTimingProfile } from '../support/kafka-timing.js'
 import type { Holdings, Question } from './probe.js'
 
@@ -95,17 +94,19 @@ export interface Sample extends Holdings {
 
 /** Three nodes apart from their clients: `ottla start` three times, or one process with a virtual clock. */
 export class SoakNodes {
-  readonly folder = mkdtempSync(join(tmpdir(), 'ottla-soak-'))
+  readonly folder: string
   readonly authority = CertificateAuthority.create({ now: Date.now(), days: 30 })
   /** The errors that the nodes have logged. */
   readonly errors: string[] = []
   /** The time of the nodes at the start of the current round. */
   wallTime = Date.now()
   readonly #isVirtual: boolean
-  #processes: ChildProcess[] = []
+  #processes: Program[] = []
   #firstPort = 0
 
-  constructor(isVirtual: boolean) {
+  constructor(context: SuiteContext, isVirtual: boolean) {
+    this.folder = temporaryFolder(context, 'soak')
+    context.defer(() => Promise.all(this.#processes.map(child => child.stop('SIGKILL'))))
     this.#isVirtual = isVirtual
   }
 
@@ -119,8 +120,8 @@ export class SoakNodes {
     const files = NODE_IDS.map(id => this.#writeOptions(id))
     const flags = ['--cluster-id', CLUSTER_ID, '--log-level', 'warn', '--log-format', 'json']
     this.#processes = this.#isVirtual
-      ? [this.#fork('./virtual-nodes.js', [CLUSTER_ID, ...files])]
-      : files.map(file => this.#fork('../../bundle/main.js', ['start', file, ...flags]))
+      ? [this.#fork('soak-nodes', './virtual-nodes.js', [CLUSTER_ID, ...files])]
+      : files.map((file, at) => this.#fork(`soak-node-${at + 1}`, '../../bundle/main.js', ['start', file, ...flags]))
     const nodesEach = NODE_IDS.length / this.#processes.length
     await Promise.all(this.#processes.map(child => receive(child, nodesEach)))
   }
@@ -152,19 +153,11 @@ export class SoakNodes {
     }
   }
 
-  /** Kills the nodes and deletes their files. */
-  async close(): Promise<void> {
-    await Promise.all(this.#processes.map(child => child.kill('SIGKILL') && once(child, 'exit')))
-    rmSync(this.folder, { recursive: true, force: true })
-  }
-
-  #fork(script: string, args: readonly string[]): ChildProcess {
-    const execArgv = [...V8_FLAGS, '--import', new URL('./probe.js', import.meta.url).href]
-    const child = fork(new URL(script, import.meta.url), args, { execArgv, stdio: ['ignore', 'pipe', 2, 'ipc'] })
-    createInterface(child.stdout!).on('line', line => {
-      if (/"level":(50|60)/.test(line)) this.errors.push(line)
-    })
-    return child
+  #fork(name: string, script: string, args: readonly string[]): Program {
+    const node = [process.execPath, ...V8_FLAGS, '--import', new URL('./probe.js', import.meta.url).href]
+    const onLine = (line: string) => /"level":(50|60)/.test(line) && this.errors.push(line)
+    const command = [...node, fileURLToPath(new URL(script, import.meta.url)), ...args]
+    return new Program(name, command, { onLine, niceness: 0, hasChannel: true })
   }
 
   #writeOptions(id: number): string {
@@ -202,16 +195,19 @@ export class SoakNodes {
   }
 }
 
-function ask<T>(child: ChildProcess, message: object): Promise<T> {
-  child.send(message)
-  return receive(child, 1)
+function ask<T>(program: Program, message: object): Promise<T> {
+  program.assertRunning()
+  program.child.send(message)
+  return receive(program, 1)
 }
 
 /** Resolves with the last of the next `count` messages. */
-function receive<T>(child: ChildProcess, count: number): Promise<T> {
+function receive<T>(program: Program, count: number): Promise<T> {
+  const { child } = program
   return new Promise((resolve, reject) => {
     let left = count
-    const onExit = (status: number | null) => reject(new Error(`a node has ended with status ${status}`))
+    const onExit = (status: number | null) =>
+      reject(new Error(`a node has ended with status ${status}\n${program.lastLines()}`))
     const onMessage = (message: unknown) => {
       if (--left > 0) return
       child.off('exit', onExit).off('message', onMessage)

@@ -1,22 +1,10 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
-
-import { takeEvery } from '../../harness/selection.js'
-import { type Edit, findMutants, type MutableBuild } from '../mutants/mutable-build.js'
-import type { SearchFlags } from '../search.js'
+import type { Edit } from '../mutants/mutable-build.js'
+import { type EpisodeMutant, episodeMutant, type SimMutant } from '../search.js'
 import type { Episode } from './operator.js'
 import type { Check } from './world.js'
 
-const RUNS = '150'
-
-interface SeededMutant {
-  readonly name: string
-  readonly breaks: Check
-  readonly episode: Episode
-  /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
-  readonly seed: number
-  /** Further edits turn off other protections, which would hide the bug. */
-  readonly edits: readonly Edit[]
-}
+const RUNS = 150
 
 /** The model has no HTTP, so a unit test must find this one. */
 interface TestedMutant {
@@ -26,7 +14,7 @@ interface TestedMutant {
   readonly edits: readonly Edit[]
 }
 
-export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
+export const MUTANTS: readonly (EpisodeMutant<Episode, Check> | TestedMutant)[] = [
   {
     name: 'takes --keep 30 as milliseconds',
     breaks: 'kept backups stay',
@@ -245,25 +233,12 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
   },
 ]
 
-/** Returns whether all were found. */
-export function runMutants(flags: SearchFlags, every: string | undefined): boolean {
-  return findMutants(takeEvery(MUTANTS, every), flags.only, (build, mutant) =>
-    'test' in mutant ? runTest(build, mutant) : runSeeds(build, mutant, flags),
-  )
-}
-
-function runSeeds(
-  build: MutableBuild,
-  { edits, seed, breaks, episode }: SeededMutant,
-  { from = String(seed), runs = RUNS }: SearchFlags,
-) {
-  const search = ['--episode', episode, '--from', from, '--runs', runs, '--until', `${breaks}: `]
-  // The optimizing compiler costs more than it saves in a single seed.
-  const output = build.run(edits, ['--no-opt', 'dist/test/sim/backup/main.js', ...search])
-  return output.split('\n').find(line => line.includes(`FAILED ${breaks}: `))
-}
-
-function runTest(build: MutableBuild, { edits, test: [file, name] }: TestedMutant) {
-  const output = build.run(edits, ['--test-reporter=tap', `--test-name-pattern=${name}`, `dist/${file}`])
-  return output.split('\n').find(line => line.startsWith('not ok') && line.includes(name))
-}
+export const BACKUP_MUTANTS = MUTANTS.map((mutant): SimMutant => {
+  if (!('test' in mutant)) return episodeMutant('dist/test/sim/backup/main.js', RUNS, mutant)
+  const [file, name] = mutant.test
+  return {
+    ...mutant,
+    args: ['--test-reporter=tap', `--test-name-pattern=${name}`, `dist/${file}`],
+    isFound: line => line.startsWith('not ok') && line.includes(name),
+  }
+})

@@ -1,23 +1,10 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
-import { takeEvery } from '../../harness/selection.js'
-import { type Edit, findMutants } from '../mutants/mutable-build.js'
-import type { SearchFlags } from '../search.js'
+import { type EpisodeMutant, episodeMutant } from '../search.js'
 import type { Episode } from './plan.js'
 
-const RUNS = '300'
+const RUNS = 300
 
-interface Mutant {
-  readonly name: string
-  /** The invariant whose check must fail. */
-  readonly breaks: string
-  /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
-  readonly seed: number
-  readonly episode?: Episode
-  /** Further edits turn off other protections, which would hide the bug. */
-  readonly edits: readonly Edit[]
-}
-
-export const MUTANTS: readonly Mutant[] = [
+export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
   {
     name: 'a copy takes producers',
     breaks: 'a copy refuses producers',
@@ -239,13 +226,4 @@ export const MUTANTS: readonly Mutant[] = [
   },
 ]
 
-/** Returns whether all were found. */
-export function runMutants({ only, from, runs = RUNS }: SearchFlags, every: string | undefined): boolean {
-  return findMutants(takeEvery(MUTANTS, every), only, (build, { edits, seed, breaks, episode }) => {
-    const search = ['--from', from ?? String(seed), '--runs', runs, '--until', `${breaks}: `]
-    if (episode !== undefined) search.push('--episode', episode)
-    // The optimizing compiler costs more than it saves in a few seeds.
-    const output = build.run(edits, ['--no-opt', 'dist/test/sim/mirror/main.js', ...search])
-    return output.split('\n').find(line => line.includes(`FAILED ${breaks}: `))
-  })
-}
+export const MIRROR_MUTANTS = MUTANTS.map(mutant => episodeMutant('dist/test/sim/mirror/main.js', RUNS, mutant))

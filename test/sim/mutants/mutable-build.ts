@@ -1,7 +1,11 @@
-import { spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+/** Tries mutants in a temporary copy of the compiled code. */
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
+import { describeEnd, run } from '../../harness/process.js'
+
+const TRIAL_MS_MAX = 3_600_000
+const REMARK_CHARS_MAX = 200
 
 /** Replaces a piece of text in a compiled file. */
 export interface Edit {
@@ -11,57 +15,51 @@ export interface Edit {
   readonly put: string
 }
 
-/** A temporary copy of the compiled code, in which mutants are tried. */
-export class MutableBuild {
-  readonly #folder = mkdtempSync(join(tmpdir(), 'sim-mutant-'))
+/** A mutant, and the program that must find it. */
+export interface Trial {
+  readonly name: string
+  readonly edits: readonly Edit[]
+  /** The arguments of Node.js. */
+  readonly args: readonly string[]
+  /** Whether a line of the output reports the bug. */
+  readonly isFound: (line: string) => boolean
+}
 
-  constructor() {
-    cpSync('dist', join(this.#folder, 'dist'), { recursive: true, filter: path => !/\.(map|d\.ts)$/.test(path) })
-    cpSync('package.json', join(this.#folder, 'package.json'))
-    symlinkSync(resolve('node_modules'), join(this.#folder, 'node_modules'))
-  }
+/** Checks that each mutant is found. `repeat` returns the command that tries one again. */
+export async function checkMutants(
+  context: SuiteContext,
+  repeat: (name: string) => string,
+  trials: readonly Trial[],
+  sharedEdits: readonly Edit[] = [],
+): Promise<void> {
+  const cwd = temporaryFolder(context, 'mutant')
+  cpSync('dist', join(cwd, 'dist'), { recursive: true, filter: path => !/\.(map|d\.ts)$/.test(path) })
+  cpSync('package.json', join(cwd, 'package.json'))
+  symlinkSync(resolve('node_modules'), join(cwd, 'node_modules'))
+  for (const edit of sharedEdits) apply(cwd, edit)
 
-  /** Returns a function that undoes the edit. */
-  apply({ file, find, put }: Edit): () => void {
-    const path = join(this.#folder, 'dist', file)
-    const text = readFileSync(path, 'utf8')
-    const parts = text.split(find)
-    if (parts.length !== 2) throw new Error(`the text to replace must occur exactly once in ${file}: ${find}`)
-    writeFileSync(path, parts.join(put))
-    return () => writeFileSync(path, text)
-  }
-
-  /** Runs Node.js with these arguments while the edits apply. Returns its output. */
-  run(edits: readonly Edit[], args: readonly string[]): string {
-    const undos = edits.map(edit => this.apply(edit))
-    const { stdout } = spawnSync(process.execPath, args, { cwd: this.#folder, encoding: 'utf8' })
-    for (const undo of undos.reverse()) undo()
-    return stdout
-  }
-
-  remove(): void {
-    rmSync(this.#folder, { recursive: true, force: true })
+  for (const { name, edits, args, isFound } of trials) {
+    await check(context, `mutant: ${name}`, async () => {
+      const undos: (() => void)[] = []
+      try {
+        for (const edit of edits) undos.unshift(apply(cwd, edit))
+        const finished = await run(process.execPath, args, { cwd, timeoutMs: TRIAL_MS_MAX })
+        const found = finished.stdout.split('\n').find(isFound)
+        if (found !== undefined) return found.trim().slice(0, REMARK_CHARS_MAX)
+        throw new Error(`it was not found: the search ${describeEnd(finished)}\nrepeat it: ${repeat(name)}`)
+      } finally {
+        for (const undo of undos) undo()
+      }
+    })
   }
 }
 
-/** Tries the mutants whose name contains `only`, and returns whether all were found. `find` returns the failure. */
-export function findMutants<Mutant extends { readonly name: string }>(
-  mutants: readonly Mutant[],
-  only: string | undefined,
-  find: (build: MutableBuild, mutant: Mutant) => string | undefined,
-): boolean {
-  const chosen = mutants.filter(({ name }) => name.includes(only ?? ''))
-  const build = new MutableBuild()
-  let count = 0
-  try {
-    for (const mutant of chosen) {
-      const found = find(build, mutant)
-      console.log(found === undefined ? `NOT FOUND  ${mutant.name}` : `found      ${mutant.name}: ${found}`)
-      if (found !== undefined) count++
-    }
-  } finally {
-    build.remove()
-  }
-  console.log(`${count} of ${chosen.length} mutants were found`)
-  return count > 0 && count === chosen.length
+/** Returns a function that undoes the edit. */
+function apply(folder: string, { file, find, put }: Edit): () => void {
+  const path = join(folder, 'dist', file)
+  const text = readFileSync(path, 'utf8')
+  const parts = text.split(find)
+  if (parts.length !== 2) throw new Error(`the text to replace must occur exactly once in ${file}: ${find}`)
+  writeFileSync(path, parts.join(put))
+  return () => writeFileSync(path, text)
 }

@@ -1,17 +1,11 @@
-/**
- * npm run sim -- --mutants [--only NAME] [--seed S] [--runs N]
- * Changes a copy of the compiled code in one place at a time and checks that the simulator finds each bug. A mutant
- * replaces a piece of text in a compiled file.
- */
-
-import { requireMatches, takeEvery } from '../../harness/selection.js'
+/** Bugs that the simulator must find. Each is put into a copy of the compiled code. */
 import type { IoChoice } from '../io-plan.js'
 import { OPERATOR_MUTANTS } from '../operator/mutants.js'
-import type { SearchFlags } from '../search.js'
+import type { SimMutant } from '../search.js'
 import { BALANCE_MUTANTS } from './balance-mutants.js'
 import { GROUP_MUTANTS } from './group-mutants.js'
 import { IO_MUTANTS } from './io-mutants.js'
-import { type Edit, MutableBuild } from './mutable-build.js'
+import type { Edit } from './mutable-build.js'
 import { TIERED_MUTANTS } from './tiered-mutants.js'
 
 export interface Mutant extends Edit {
@@ -320,38 +314,24 @@ export const MUTANTS: readonly Mutant[] = [
   ...OPERATOR_MUTANTS,
 ]
 
-const RUNS = '60'
-const WITHOUT_ASSERTIONS = {
+const RUNS = 60
+
+export const WITHOUT_ASSERTIONS: readonly Edit[] = SILENCED.map(file => ({
+  file,
   find: "import { strict as assert } from 'node:assert';",
   put: 'const assert = { fail() {} };',
-}
+}))
 
-/** Tries the mutants one by one. Returns the names of those that were not found. */
-export function runMutants({ only = '', seed, runs }: SearchFlags, every: string | undefined): string[] {
-  requireMatches(MUTANTS, [only])
-  const named = MUTANTS.filter(({ name }) => name.includes(only))
-  const survivors: string[] = []
-  const build = new MutableBuild()
-  try {
-    for (const file of SILENCED) build.apply({ file, ...WITHOUT_ASSERTIONS })
-    for (const mutant of takeEvery(named, every)) {
-      const found = tryOne(build, mutant, seed ?? String(mutant.seed ?? 1), runs ?? RUNS)
-      console.log(`${found === null ? 'NOT FOUND' : 'found    '}  ${mutant.name}${found === null ? '' : `: ${found}`}`)
-      if (found === null) survivors.push(mutant.name)
-    }
-  } finally {
-    build.remove()
-  }
-  return survivors
-}
-
-function tryOne(build: MutableBuild, mutant: Mutant, seed: string, runs: string): string | null {
-  const { nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
+export const CLUSTER_MUTANTS = MUTANTS.map((mutant): SimMutant => {
+  const { name, seed = 1, nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
   const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
-  const options = ['--seed', seed, '--runs', runs, '--brief', '--until', breaks, ...cluster]
-  const output = build.run([mutant, mutant.unguarded ?? []].flat(), ['dist/test/sim/main.js', ...options])
-  const failures: readonly string[] = output.match(/seed \d+ FAILED .*/g) ?? []
-  return failures.find(line => line.includes(breaks))?.slice(0, 200) ?? null
-}
+  return {
+    name,
+    edits: [mutant, mutant.unguarded ?? []].flat(),
+    args: ['dist/test/sim/main.js', '--brief', ...cluster],
+    search: { seed, runs: RUNS, until: breaks },
+    isFound: line => /seed \d+ FAILED /.test(line) && line.includes(breaks),
+  }
+})
