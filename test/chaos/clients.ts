@@ -1,10 +1,9 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { copyFileSync, createWriteStream } from 'node:fs'
+import { copyFileSync, renameSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { createInterface } from 'node:readline'
 import { pythonPackages } from '../compat/cache.js'
 import { kafkajsPackages } from '../compat/suites/kafkajs.js'
 import { versions } from '../compat/versions.js'
+import { Program } from '../harness/program.js'
 import type { ChaosEvent } from './history.js'
 
 /** How long a client may take to complete its pending requests, ms. Slightly longer than its own limit. */
@@ -32,7 +31,10 @@ async function commandOf(name: ClientName): Promise<Command> {
   if (name === 'kafkajs') {
     // Node.js searches for packages relative to the program.
     const cwd = await kafkajsPackages()
-    copyFileSync(join(clients, 'kafkajs.mjs'), join(cwd, 'chaos.mjs'))
+    // Another suite may be starting the same file.
+    const copy = join(cwd, `chaos-${process.pid}.mjs`)
+    copyFileSync(join(clients, 'kafkajs.mjs'), copy)
+    renameSync(copy, join(cwd, 'chaos.mjs'))
     return { command: process.execPath, args: ['chaos.mjs'], cwd }
   }
   const command = await pythonPackages('confluent', { 'confluent-kafka': versions.confluentKafka })
@@ -62,34 +64,21 @@ export async function startClient(
     CHAOS_PAUSE_MS: pauseMs?.toString(),
     KAFKAJS_NO_PARTITIONER_WARNING: '1',
   }
-  const child: ChildProcess = spawn(command, args, {
-    cwd,
-    env: { ...process.env, ...env },
-    stdio: ['pipe', 'pipe', 'pipe'],
-  })
-  child.stderr?.pipe(createWriteStream(join(folder, `${name}.log`)))
-  child.stdin?.on('error', () => {})
   let isDone = false
-  createInterface({ input: child.stdout! }).on('line', line => {
+  const onLine = (line: string) => {
     const event = JSON.parse(line) as ChaosEvent | { e: 'done' }
     if (event.e === 'done') isDone = true
     else say(event)
-  })
-  const ended = new Promise<void>(resolve => {
-    child.once('close', (code, signal) => {
-      if (!isDone)
-        say({
-          e: 'wrong',
-          what: `${name} ended with ${code ?? signal} before its requests were complete: see ${folder}`,
-        })
-      resolve()
-    })
+  }
+  const logFile = join(folder, `${name}.log`)
+  const program = new Program(name, [command, ...args], { cwd, env, logFile, onLine, niceness: 0 })
+  void program.exited.then(status => {
+    const how = program.child.signalCode ?? status
+    if (!isDone) say({ e: 'wrong', what: `${name} ended with ${how} before its requests were complete: see ${folder}` })
   })
   const stop = async () => {
-    child.stdin?.write('stop\n')
-    const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX)
-    await ended
-    clearTimeout(timer)
+    program.writeLine('stop')
+    await program.ended(STOP_MS_MAX)
   }
-  return { name, stop, kill: () => void child.kill('SIGKILL') }
+  return { name, stop, kill: () => program.kill() }
 }

@@ -1,11 +1,10 @@
-import { setImmediate } from 'node:timers/promises'
+import { setTimeout as pause, setImmediate } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { PeerError } from '#src/peers/peer.js'
 import { READ_COMMITTED, type ReadRecord, recordsIn } from '../sim/client/reader.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
 import type { ChaosEvent } from './history.js'
-import { pause } from './nodes.js'
 
 const BYTES_MAX = 1 << 20
 const WAIT_MS = 200

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
@@ -6,7 +7,6 @@ import { type Peer, PeerError } from '#src/peers/peer.js'
 import type { SeededRandom } from '../support/random.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
 import type { ChaosEvent } from './history.js'
-import { pause } from './nodes.js'
 
 const INTERVAL_MS = 50
 const BACKOFF_MS = 20

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { Produce } from '#protocol/messages/produce.js'
@@ -6,7 +7,6 @@ import { PeerError } from '#src/peers/peer.js'
 import type { SeededRandom } from '../support/random.js'
 import { ClusterClient } from './cluster-client.js'
 import { type ChaosEvent, valueText } from './history.js'
-import { pause } from './nodes.js'
 
 /** A broker remembers the last five batches of a producer, so no more may be in flight. */
 const IN_FLIGHT_MAX = 5

@@ -1,9 +1,10 @@
 /** The table of faults. When a function resolves, its fault has ended completely. */
+import { setTimeout as pause } from 'node:timers/promises'
 import { AddRaftVoter } from '#protocol/messages/add-raft-voter.js'
 import { RemoveRaftVoter } from '#protocol/messages/remove-raft-voter.js'
 import { CLOUD_VOLUME, type SlowDisk } from '../support/slow/disk.js'
 import { RefusedError } from './cluster-client.js'
-import { type Node, pause, SESSION_TIMEOUT_MS } from './nodes.js'
+import { type Node, SESSION_TIMEOUT_MS } from './nodes.js'
 import type { Party } from './proxy.js'
 import { calm, controllerId, lead, nodeOf, otherNodes, type Scene, someLeader } from './scene.js'
 

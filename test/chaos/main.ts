@@ -1,69 +1,55 @@
-/**
- * npm run chaos -- [--minutes 10] [--seed S] [--only FAULT,...] [--clients kafkajs,librdkafka] [--port 46000]
- *                  [--slow-disk] [--override OPTION=VALUE]... [--folder DIR] [--check HISTORY] [--list]
- *
- * Runs three nodes with real clients, connects everything through a proxy, and injects faults. At the end, checker.ts
- * compares the final state with what the clients were promised. The final checks take some time after --minutes.
- *
- * The nodes take turns with the values of log.dir.io.mode, unless --override sets one. --slow-disk, which needs root,
- * puts log directories on devices like cloud volumes, and adds the faults that throttle and stall them.
- */
+import assert from 'node:assert/strict'
 import { createReadStream } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { createInterface } from 'node:readline'
-import { parseArgs } from 'node:util'
+import { check, type SuiteContext } from '../harness/checks.js'
+import {
+  choices,
+  describeList,
+  type Flag,
+  type FlagValues,
+  number,
+  text,
+  texts,
+  toggle,
+  UsageError,
+} from '../harness/flags.js'
+import { freePort } from '../harness/ports.js'
+import { defineSuite } from '../harness/suite.js'
 import { testSeed } from '../support/random.js'
 import { whyNoSlowDisk } from '../support/slow/disk.js'
-import { HistoryChecker, type Violation } from './checker.js'
-import type { ClientName } from './clients.js'
+import { HistoryChecker } from './checker.js'
 import { FAULTS } from './faults.js'
 import type { ChaosEvent } from './history.js'
-import { type Happened, type Outcome, run } from './run.js'
+import { type Happened, type Outcome, PORTS, run } from './run.js'
 import { CLIENTS } from './workload.js'
 
-const { values: options } = parseArgs({
-  options: {
-    minutes: { type: 'string', default: '10' },
-    seed: { type: 'string', default: String(testSeed()) },
-    only: { type: 'string' },
-    clients: { type: 'string', default: CLIENTS.join(',') },
-    port: { type: 'string', default: '46000' },
-    host: { type: 'string', default: process.platform === 'linux' ? '127.0.46.1' : '127.0.0.1' },
-    'slow-disk': { type: 'boolean', default: false },
-    override: { type: 'string', multiple: true, default: [] },
-    folder: { type: 'string', default: tmpdir() },
-    check: { type: 'string' },
-    list: { type: 'boolean', default: false },
-  },
-})
-
-function fail(message: string): never {
-  process.stderr.write(`chaos: ${message}\n`)
-  process.exit(2)
+/** Like `choices`, but all words by default, and none for an empty value. */
+function someOf<Word extends string>(words: readonly Word[], help: string): Flag<readonly Word[]> {
+  const flag = choices(words, help)
+  return { ...flag, read: given => (given.length === 0 ? words : (flag.read(given.filter(Boolean)) ?? [])) }
 }
 
-function chosen<T extends string>(what: string, text: string | undefined, known: readonly T[]): readonly T[] {
-  const names = text === undefined ? known : text.split(',').filter(name => name !== '')
-  for (const name of names) {
-    if (!known.includes(name as T)) fail(`unknown ${what} ${name}; choose from ${known.join(', ')}`)
-  }
-  return names as readonly T[]
-}
+const FAULT_NAMES = FAULTS.map(({ name }) => name)
 
-function number(name: string, text: string): number {
-  const value = Number(text)
-  if (!Number.isFinite(value) || value < 0) fail(`--${name} ${text}: must be a number`)
-  return value
+const FLAGS = {
+  minutes: number('how long faults happen; the final checks follow', 10),
+  seed: number('chooses the faults (default: random)'),
+  only: someOf(FAULT_NAMES, 'only these faults'),
+  clients: someOf(CLIENTS, 'only these real clients'),
+  port: number(`the first of ${PORTS} ports, instead of free ones`),
+  host: text('ADDRESS', 'the address of the nodes', process.platform === 'linux' ? '127.0.46.1' : '127.0.0.1'),
+  'slow-disk': toggle('put log directories on devices like cloud volumes, and throttle and stall them; needs root'),
+  override: texts('OPTION=VALUE', 'set an option of the nodes; by default, they take turns with log.dir.io.mode'),
+  folder: text('DIR', 'the parent of the folder with logs and data', tmpdir()),
+  check: text('HISTORY', 'only check the history of an earlier run again'),
+  list: toggle('only describe the faults'),
 }
 
 function pair(text: string): [string, string] {
   const at = text.indexOf('=')
-  if (at <= 0) fail(`--override ${text}: must be option=value`)
+  if (at <= 0) throw new UsageError(`--override ${text}: must be option=value`)
   return [text.slice(0, at), text.slice(at + 1)]
-}
-
-function printViolations(violations: readonly Violation[]): void {
-  for (const { kind, text } of violations) console.log(`VIOLATION ${kind}: ${text}`)
 }
 
 function printTable(rows: readonly (readonly (string | number)[])[]): void {
@@ -109,8 +95,12 @@ function printTotals({ checker, events }: Pick<Outcome, 'checker' | 'events'>): 
   for (const text of checker.replaced) console.log(`replaced ${text}`)
 }
 
-/** Checks the history of an earlier run again. */
-async function check(path: string): Promise<void> {
+function checkViolations(context: SuiteContext, violations: Outcome['violations'], advice: readonly string[]) {
+  const lines = [...violations.map(({ kind, text }) => `VIOLATION ${kind}: ${text}`), ...advice]
+  return check(context, 'no violations', () => assert.ok(violations.length === 0, lines.join('\n')))
+}
+
+async function checkAgain(context: SuiteContext, path: string): Promise<void> {
   const checker = new HistoryChecker()
   let events = 0
   for await (const line of createInterface({ input: createReadStream(path) })) {
@@ -119,57 +109,46 @@ async function check(path: string): Promise<void> {
     events++
   }
   const violations = checker.finish()
-  printViolations(violations)
   printTotals({ checker, events })
-  process.exitCode = violations.length === 0 ? 0 : 1
+  await checkViolations(context, violations, [])
 }
 
-async function main(): Promise<void> {
-  const names = chosen(
-    'fault',
-    options.only,
-    FAULTS.map(({ name }) => name),
-  )
-  const clients: readonly ClientName[] = chosen('client', options.clients, CLIENTS)
-  const seed = number('seed', options.seed)
-  const minutes = number('minutes', options.minutes)
-  const hasSlowDisks = options['slow-disk']
+async function injectFaults(context: SuiteContext, flags: FlagValues<typeof FLAGS>): Promise<void> {
+  const { minutes, seed = testSeed(), only, clients, 'slow-disk': hasSlowDisks } = flags
   const obstacle = hasSlowDisks ? whyNoSlowDisk() : null
-  if (obstacle !== null) fail(obstacle)
+  if (obstacle !== null) throw new UsageError(obstacle)
   console.log(`seed ${seed}, ${minutes} minutes`)
   const begun = performance.now()
-  const outcome = await run({
+  const outcome = await run(context, {
     minutes,
     seed,
-    faults: FAULTS.filter(({ name }) => names.includes(name)),
+    faults: FAULTS.filter(({ name }) => only.includes(name)),
     clients,
-    host: options.host,
-    firstPort: number('port', options.port),
-    overrides: Object.fromEntries(options.override.map(pair)),
+    host: flags.host,
+    firstPort: flags.port ?? (await freePort(PORTS)),
+    overrides: Object.fromEntries(flags.override.map(pair)),
     hasSlowDisks,
-    parent: options.folder,
+    parent: flags.folder,
     print: line => console.log(`${((performance.now() - begun) / 1000).toFixed(1).padStart(6)} s  ${line}`),
   })
   for (const line of outcome.skipped) console.log(line)
   printHappened(outcome.happened)
   printTotals(outcome)
-  const { violations } = outcome
-  printViolations(violations)
-  if (violations.length > 0) {
-    const only = options.only === undefined ? '' : ` --only ${options.only}`
-    const others = options.clients === CLIENTS.join(',') ? '' : ` --clients ${options.clients}`
-    const overrides = options.override.map(text => ` --override ${text}`).join('')
-    const disks = hasSlowDisks ? ' --slow-disk' : ''
-    console.log(`repeat it: npm run chaos -- --seed ${seed} --minutes ${minutes}${only}${others}${disks}${overrides}`)
-    console.log(`logs and data: ${outcome.folder}; history: ${outcome.historyFile}`)
-  } else console.log(`no violations; logs: ${outcome.folder}`)
-  process.exitCode = violations.length === 0 ? 0 : 1
+  await checkViolations(context, outcome.violations, [
+    `repeat it: npm run chaos -- ${[...process.argv.slice(2).map(arg => arg || "''"), '--seed', seed].join(' ')}`,
+    `logs and data: ${outcome.folder}; history: ${outcome.historyFile}`,
+  ])
 }
 
-if (options.list) for (const { name, about } of FAULTS) console.log(`${name.padEnd(18)} ${about}`)
-else if (options.check !== undefined) await check(options.check)
-else {
-  await main()
-  // Do not wait for connections to stopped nodes.
-  process.stdout.write('', () => process.exit())
-}
+await defineSuite({
+  about: `Runs three nodes with real clients, connects everything through a proxy, and injects faults. At the end, it
+compares the final state with what the clients were promised.`,
+  flags: FLAGS,
+  run: (context, { flags }) => {
+    if (flags.list) {
+      console.log(describeList(FAULTS.map(({ name, about }) => [name, about])))
+      process.exit(0)
+    }
+    return flags.check === undefined ? injectFaults(context, flags) : checkAgain(context, flags.check)
+  },
+})('npm run chaos --', process.argv.slice(2))

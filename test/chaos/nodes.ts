@@ -1,16 +1,8 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import {
-  closeSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { join, resolve } from 'node:path'
+import { Program } from '../harness/program.js'
 import { responds } from '../harness/wire.js'
 import { IO_MODES } from '../support/disks/io-modes.js'
 import { GUARDING_BUFFERS } from '../support/spawned-broker.js'
@@ -44,7 +36,6 @@ const OPTIONS: Readonly<Record<string, string>> = {
 /** Time limits for a start and for a stop after SIGTERM, ms. */
 const START_MS_MAX = 60_000
 const STOP_MS_MAX = 40_000
-const POLL_MS = 10
 export const SESSION_TIMEOUT_MS = Number(OPTIONS['broker.session.timeout.ms'])
 
 export interface NodeOptions {
@@ -89,8 +80,7 @@ export class Node {
   readonly data: string
   readonly logFile: string
   readonly #properties: string
-  #child: ChildProcess | null = null
-  #ended: Promise<string> = Promise.resolve('')
+  #process: Program | undefined
   #mayEnd = true
   #starts = 0
   /** The node has responded since its start. Before that, a signal may end it without a clean shutdown. */
@@ -145,11 +135,7 @@ export class Node {
   }
 
   get isRunning(): boolean {
-    return this.#child !== null && this.#child.exitCode === null && this.#child.signalCode === null
-  }
-
-  get pid(): number {
-    return this.#child?.pid ?? -1
+    return this.#process?.isRunning === true
   }
 
   /** The id of the formatted directory. */
@@ -164,88 +150,61 @@ export class Node {
   format(initial: string | null): void {
     mkdirSync(this.data, { recursive: true })
     const quorum = initial === null ? ['--no-initial-controllers'] : ['--initial-controllers', initial]
-    this.#run(['format', this.#properties, '--cluster-id', this.options.clusterId, ...quorum])
+    const args = ['format', this.#properties, '--cluster-id', this.options.clusterId, ...quorum]
+    execFileSync(process.execPath, [this.#main, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
   }
 
-  #run(args: readonly string[]): void {
-    const main = join(this.options.program, 'dist', 'bundle', 'main.js')
-    execFileSync(process.execPath, [main, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
+  get #main(): string {
+    return join(this.options.program, 'dist', 'bundle', 'main.js')
   }
 
   /** Starts the process. Resolves when it responds through the proxy. */
   async start(): Promise<void> {
-    const main = join(this.options.program, 'dist', 'bundle', 'main.js')
     this.#starts++
     this.#writeProperties()
-    const log = openSync(this.logFile, 'a')
-    const args = [main, 'start', this.#properties, '--log-level', process.env.CHAOS_LOG_LEVEL ?? 'info']
-    const child = spawn(process.execPath, [...GUARDING_BUFFERS, ...args, '--log-format', 'json'], {
-      // The IPC channel ends the node when this process ends.
-      stdio: ['ignore', log, log, 'ipc'],
-      cwd: this.options.program,
-      // A separate session: Ctrl-C goes only to this process, and schedulers that distribute CPU time by session treat
-      // the nodes equally.
-      detached: true,
-    })
-    closeSync(log)
-    this.#child = child
+    const logging = ['--log-level', process.env.CHAOS_LOG_LEVEL ?? 'info', '--log-format', 'json']
+    const command = [process.execPath, ...GUARDING_BUFFERS, this.#main, 'start', this.#properties, ...logging]
+    const options = { logFile: this.logFile, cwd: this.options.program, niceness: 0, hasChannel: true }
+    this.#process = new Program(`node ${this.id}`, command, options)
     this.#mayEnd = false
     this.#isReady = false
     this.isFrozen = false
-    this.#ended = new Promise(resolve => {
-      child.once('exit', (code, signal) => {
-        this.options.proxy.shut(this.id)
-        const how = code === null ? `by ${signal}` : `with status ${code}`
-        if (!this.#mayEnd)
-          this.options.onUnexpectedEnd(`node ${this.id} ended unexpectedly ${how}: see ${this.logFile}`)
-        resolve(how)
-      })
+    void this.#process.exited.then(() => {
+      this.options.proxy.shut(this.id)
+      if (!this.#mayEnd) this.#reportEnd('unexpectedly')
     })
     await this.untilAnswers()
   }
 
+  #reportEnd(when: string): void {
+    const { exitCode, signalCode } = this.#process!.child
+    const how = exitCode === null ? `by ${signalCode}` : `with status ${exitCode}`
+    this.options.onUnexpectedEnd(`node ${this.id} ended ${how} ${when}: see ${this.logFile}`)
+  }
+
   /** Resolves when the node responds through the proxy. Throws after the time limit. */
   async untilAnswers(): Promise<void> {
-    const deadline = performance.now() + START_MS_MAX
     const { host, port, proxy } = this.options
-    let isOpen = false
-    for (;;) {
-      if (!this.isRunning) throw new Error(`node ${this.id} did not start: see ${this.logFile}`)
-      if (!isOpen && (await listens(host, port + 1))) {
-        // The node needs the others before it is ready, so open the proxy first.
-        await proxy.open(this.id)
-        isOpen = true
-      }
-      if (isOpen && (await responds(`${host}:${port}`))) {
-        this.#isReady = true
-        return
-      }
-      if (performance.now() > deadline) throw new Error(`node ${this.id} does not respond: see ${this.logFile}`)
-      await pause(POLL_MS)
-    }
+    // The node needs the others before it is ready, so open the proxy first.
+    await this.#process!.until(() => listens(host, port + 1), START_MS_MAX)
+    await proxy.open(this.id)
+    await this.#process!.until(() => responds(`${host}:${port}`), START_MS_MAX)
+    this.#isReady = true
   }
 
   /** Kills the process. Resolves when it has ended. */
   async kill(): Promise<void> {
     this.#mayEnd = true
-    this.#child?.kill('SIGKILL')
+    const ended = this.#process?.stop('SIGKILL')
     this.options.proxy.shut(this.id)
-    await this.#ended
+    await ended
   }
 
-  /** Sends SIGTERM. */
+  /** Sends SIGTERM, and SIGKILL if the node does not end in time. */
   async stop(): Promise<void> {
     this.#mayEnd = true
-    this.#child?.kill('SIGTERM')
-    const timer = setTimeout(() => {
-      this.options.onUnexpectedEnd(`node ${this.id} did not end within ${STOP_MS_MAX} ms of SIGTERM`)
-      this.#child?.kill('SIGKILL')
-    }, STOP_MS_MAX)
-    const how = await this.#ended
-    clearTimeout(timer)
-    if (how !== 'with status 0' && (this.#isReady || how !== 'by SIGTERM')) {
-      this.options.onUnexpectedEnd(`node ${this.id} ended ${how} after SIGTERM: see ${this.logFile}`)
-    }
+    if ((await this.#process!.stop('SIGTERM', STOP_MS_MAX)) === 0) return
+    if (this.#isReady || this.#process!.child.signalCode !== 'SIGTERM') this.#reportEnd('after SIGTERM')
   }
 
   /** The process may end by itself from now on, for example because its disk is full. */
@@ -255,12 +214,12 @@ export class Node {
 
   freeze(): void {
     this.isFrozen = true
-    this.#child?.kill('SIGSTOP')
+    this.#process?.signal('SIGSTOP')
   }
 
   thaw(): void {
     this.isFrozen = false
-    this.#child?.kill('SIGCONT')
+    this.#process?.signal('SIGCONT')
   }
 
   /** Deletes all data of the node. */
@@ -273,8 +232,7 @@ export class Node {
   }
 }
 
-async function listens(host: string, port: number): Promise<boolean> {
-  const { connect } = await import('node:net')
+function listens(host: string, port: number): Promise<boolean> {
   return new Promise(resolve => {
     const socket = connect({ host, port })
     const end = (found: boolean) => {
@@ -284,8 +242,4 @@ async function listens(host: string, port: number): Promise<boolean> {
     socket.once('connect', () => end(true))
     socket.once('error', () => end(false))
   })
-}
-
-export function pause(ms: number): Promise<void> {
-  return new Promise(resolve => setTimeout(resolve, ms))
 }

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { History } from '../sim/checkers/history.js'
@@ -8,7 +9,6 @@ import type { ProcessorWorld } from '../sim/client/transactional-producer.js'
 import { SimProcess } from '../sim/process.js'
 import { SeededRandom } from '../support/random.js'
 import type { ChaosEvent } from './history.js'
-import { pause } from './nodes.js'
 
 export const INPUT_PARTITIONS = 2
 export const OUTPUT_PARTITIONS = 3

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
@@ -6,7 +7,6 @@ import { readRecords } from '#protocol/records/reader.js'
 import { type Peer, PeerError } from '#src/peers/peer.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
 import type { ChaosEvent } from './history.js'
-import { pause } from './nodes.js'
 
 const BYTES_MAX = 1 << 20
 const WAIT_MS = 200

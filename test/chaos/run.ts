@@ -1,6 +1,8 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { createNodeRandom } from '#src/runtime/node/random.js'
+import type { SuiteContext } from '../harness/checks.js'
 import { SeededRandom } from '../support/random.js'
 import { CLOUD_VOLUME, SlowDisk } from '../support/slow/disk.js'
 import { HistoryChecker, type Violation } from './checker.js'
@@ -10,7 +12,7 @@ import type { Fault } from './faults.js'
 import { readAll } from './finish.js'
 import { GapMeter } from './gaps.js'
 import { type ChaosEvent, HistoryLog } from './history.js'
-import { copyProgram, dataFolderOf, Node, pause } from './nodes.js'
+import { copyProgram, dataFolderOf, Node } from './nodes.js'
 import { ProxyNetwork } from './proxy.js'
 import { calm, EXACT_PARTITIONS, leaders, type Scene } from './scene.js'
 import { SmallDisk } from './small-disk.js'
@@ -18,6 +20,7 @@ import { Workload } from './workload.js'
 
 const NODES = 3
 const PORTS_A_NODE = 10
+export const PORTS = (NODES + 1) * PORTS_A_NODE
 const QUIET_MS = 1500
 /** With so little unwritten data allowed, a stall soon blocks appends, although the load is small. */
 const DIRTY_MIB = 1
@@ -172,8 +175,9 @@ function* deck(faults: readonly Fault[], random: SeededRandom): Generator<Fault>
 }
 
 /** A complete run. Throws only if it cannot start; later errors are violations. */
-export async function run(options: RunOptions): Promise<Outcome> {
+export async function run(context: SuiteContext, options: RunOptions): Promise<Outcome> {
   const cluster = await makeCluster(options)
+  for (const disk of cluster.disks) context.defer(() => disk.unmount())
   const { folder, log, checker, random, nodes, meter } = cluster
   options.print(`folder ${folder}`)
   const happened: Happened[] = []
@@ -186,12 +190,6 @@ export async function run(options: RunOptions): Promise<Outcome> {
   // Clients use their own generator, because their number of draws differs between runs.
   const load = { client: cluster.client, movesBetween: nodes.map(({ id }) => id), changesTopics: true }
   const workload = new Workload(load, new SeededRandom(options.seed + 1), meter, event => log.add(event))
-  const interrupt = onInterrupt(() => {
-    for (const node of nodes) if (node.isRunning) process.kill(node.pid, 'SIGKILL')
-    workload.kill()
-    for (const disk of cluster.disks) disk.unmount()
-    process.exit(130)
-  })
   try {
     await startCluster(cluster)
     await workload.start(folder, options.clients)
@@ -216,7 +214,6 @@ export async function run(options: RunOptions): Promise<Outcome> {
   } catch (error) {
     log.add({ e: 'wrong', what: stackOf(error) })
   } finally {
-    interrupt()
     workload.kill()
     cluster.client.close()
     for (const disk of cluster.slowDisks) await disk.resume()
@@ -245,13 +242,4 @@ function keepData({ nodes, disks, slowDisks, folder }: Cluster): void {
 
 function stackOf(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error)
-}
-
-/** Calls back on Ctrl-C. Returns a function that removes the handler. */
-function onInterrupt(callback: () => void): () => void {
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
-  for (const signal of signals) process.once(signal, callback)
-  return () => {
-    for (const signal of signals) process.off(signal, callback)
-  }
 }

@@ -1,10 +1,11 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import type { SeededRandom } from '../support/random.js'
 import type { SlowDisk } from '../support/slow/disk.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
-import { type Node, pause } from './nodes.js'
+import type { Node } from './nodes.js'
 import type { ProxyNetwork } from './proxy.js'
 import type { SmallDisk } from './small-disk.js'
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { pause } from '../compat/cluster/started.js'
+import { setTimeout as pause } from 'node:timers/promises'
 import { SlowDisk } from '../support/slow/disk.js'
 import { eventually } from '../support/wait.js'
 

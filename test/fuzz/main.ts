@@ -1,36 +1,25 @@
-/**
- * npm run fuzz -- [--frames 1000000] [--conversations 1000] [--only PATTERN] [--seed S] [--connections 16]
- * Starts a broker and sends it mutated frames on many connections, while a well-behaved client keeps working. The broker
- * must stay alive and below its memory limit, and the client must not fail. Before that, another broker gets group
- * requests with wrong values (group-fuzzer.ts), and must be able to load what they made it write.
- */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import { gunzipSync } from 'node:zlib'
+import { check, part, type SuiteContext, step, temporaryFolder } from '../harness/checks.js'
+import { type FlagValues, number, text } from '../harness/flags.js'
 import { freePort } from '../harness/ports.js'
+import { defineSuite } from '../harness/suite.js'
 import { SeededRandom, testSeed } from '../support/random.js'
 import { GUARDING_BUFFERS, type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
 import { makeFrame, type RequestVector } from './frames.js'
 import { awaitGroups, fuzzGroups } from './group-fuzzer.js'
 import { SteadyClient } from './steady-client.js'
 
-const { values: options } = parseArgs({
-  options: {
-    frames: { type: 'string', default: '1000000' },
-    conversations: { type: 'string', default: '1000' },
-    /** Frames only of the requests whose names match. */
-    only: { type: 'string', default: '' },
-    seed: { type: 'string', default: String(testSeed()) },
-    connections: { type: 'string', default: '16' },
-    'resident-mib-max': { type: 'string', default: '700' },
-  },
-})
-const framesWanted = Number(options.frames)
-const random = new SeededRandom(Number(options.seed))
-const residentMibMax = Number(options['resident-mib-max'])
+const FLAGS = {
+  frames: number('the number of mutated frames', 1_000_000),
+  conversations: number('the number of conversations with group coordinators', 1000),
+  only: text('PATTERN', 'only mutate the requests whose names match', ''),
+  seed: number('chooses the mutations (default: random)'),
+  connections: number('the number of connections at a time', 16),
+  'resident-mib-max': number('the memory limit of the broker', 700),
+}
 
 /** Few, because the broker closes the connection at the first invalid frame and ignores the rest. */
 const FRAMES_A_WRITE = 4
@@ -40,21 +29,22 @@ const VECTOR_BYTES_MAX = 4096
 /** Valid requests of these kinds would break the test. */
 const LEFT_OUT = new Set(['UnregisterBrokerRequest', 'DeleteTopicsRequest', 'UpdateFeaturesRequest'])
 
-const vectors: RequestVector[] = gunzipSync(readFileSync('test/vectors/messages.jsonl.gz'))
-  .toString('utf8')
-  .split('\n')
-  .filter(line => line !== '')
-  .map(line => JSON.parse(line) as RequestVector)
-  .filter(vector => vector.kind === 'request' && !LEFT_OUT.has(vector.name) && vector.hex.length < 2 * VECTOR_BYTES_MAX)
-  .filter(vector => new RegExp(options.only).test(vector.name))
+function readVectors(names: RegExp): RequestVector[] {
+  return gunzipSync(readFileSync('test/vectors/messages.jsonl.gz'))
+    .toString('utf8')
+    .split('\n')
+    .filter(line => line !== '')
+    .map(line => JSON.parse(line) as RequestVector)
+    .filter(({ kind, name, hex }) => kind === 'request' && !LEFT_OUT.has(name) && hex.length < 2 * VECTOR_BYTES_MAX)
+    .filter(({ name }) => names.test(name))
+}
 
 let sent = 0
 let connections = 0
 let closedByBroker = 0
-let residentMibPeak = 0
 
 /** Sends frames on one connection until the broker closes it or its share is sent. Some connections never read. */
-function attack(port: number): Promise<void> {
+function attack(port: number, random: SeededRandom, vectors: RequestVector[], framesWanted: number): Promise<void> {
   return new Promise(resolve => {
     const socket: Socket = connect({ port, host: '127.0.0.1' })
     const share = 1 + random.below(FRAMES_A_CONNECTION_MAX)
@@ -90,15 +80,18 @@ function attack(port: number): Promise<void> {
   })
 }
 
-async function attackUntilEnough(broker: SpawnedBroker): Promise<void> {
-  while (sent < framesWanted && broker.isRunning()) {
-    await attack(broker.port)
-    residentMibPeak = Math.max(residentMibPeak, broker.isRunning() ? broker.residentMib() : 0)
-  }
+function expectNone(failures: readonly string[]): void {
+  assert.ok(failures.length === 0, failures.join('\n'))
 }
 
-/** Returns the failures. An error in the log is one: a handler has thrown, or a coordinator cannot load its records. */
-async function converse(data: string): Promise<string[]> {
+async function startBroker(context: SuiteContext, data: string, overrides = {}): Promise<SpawnedBroker> {
+  const broker = await spawnBroker({ port: await freePort(), data, overrides, nodeOptions: GUARDING_BUFFERS })
+  context.defer(() => broker.stop('SIGKILL'))
+  return broker
+}
+
+/** An error in the log is a failure: a handler has thrown, or a coordinator cannot load its records. */
+async function converse(context: SuiteContext, seed: number, conversations: number): Promise<void> {
   const overrides = {
     'offsets.topic.num.partitions': '2',
     'share.coordinator.state.topic.num.partitions': '2',
@@ -107,51 +100,68 @@ async function converse(data: string): Promise<string[]> {
     'group.streams.assignment.interval.ms': '0',
     'group.streams.initial.rebalance.delay.ms': '0',
   }
-  const found: string[] = []
-  const withBroker = async (use: (port: number) => Promise<void>): Promise<void> => {
-    const broker = await spawnBroker({ port: await freePort(), data, overrides, nodeOptions: GUARDING_BUFFERS })
-    const errors = new Set<string>()
-    const watch = (text: Buffer | string): void => {
-      for (const line of String(text).match(ERROR_LINES) ?? []) errors.add(line.slice(0, 1000))
-    }
-    watch(broker.output())
-    broker.process.stdout!.on('data', watch)
-    broker.process.stderr!.on('data', watch)
-    await use(broker.port).catch(error => found.push(String(error)))
-    if (!broker.isRunning()) found.push(`the broker ended: ${broker.output()}`)
-    await broker.stop('SIGKILL')
-    found.push(...[...errors].slice(0, 10))
-  }
-  await withBroker(async port => {
+  const data = temporaryFolder(context, 'fuzz')
+  const checkWithBroker = (name: string, use: (port: number) => Promise<unknown>) =>
+    check(context, name, async () => {
+      const { port, program } = await startBroker(context, data, overrides)
+      const found: string[] = []
+      await use(port).catch(error => found.push(String(error)))
+      if (!program.isRunning) found.push(`the broker ended: ${program.lastLines()}`)
+      await program.stop('SIGKILL')
+      const errors = new Set(
+        program
+          .output()
+          .match(ERROR_LINES)
+          ?.map(line => line.slice(0, 1000)),
+      )
+      expectNone([...found, ...[...errors].slice(0, 10)])
+    })
+  await checkWithBroker('requests with wrong values cause no error', async port => {
     const client = await SteadyClient.start(port)
-    found.push(...(await fuzzGroups(port, new SeededRandom(random.seed), Number(options.conversations))))
-    found.push(...(await client.finish()))
+    expectNone([...(await fuzzGroups(port, new SeededRandom(seed), conversations)), ...(await client.finish())])
   })
-  await withBroker(awaitGroups)
-  return found
+  await checkWithBroker('the coordinators load what these requests have written', awaitGroups)
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'ottla-fuzz-'))
-const failures: string[] = []
-console.log(`seed ${random.seed}, ${framesWanted} frames`)
-failures.push(...(await converse(join(folder, 'groups'))))
-const broker = await spawnBroker({ port: await freePort(), data: join(folder, 'data'), nodeOptions: GUARDING_BUFFERS })
-try {
+async function sendFrames(context: SuiteContext, seed: number, flags: FlagValues<typeof FLAGS>): Promise<void> {
+  const [random, vectors] = [new SeededRandom(seed), readVectors(new RegExp(flags.only))]
+  const broker = await startBroker(context, temporaryFolder(context, 'fuzz'))
   const client = await SteadyClient.start(broker.port)
-  await Promise.all(Array.from({ length: Number(options.connections) }, () => attackUntilEnough(broker)))
-  if (!broker.isRunning()) failures.push(`the broker ended: ${broker.output()}`)
-  failures.push(...(await client.finish()))
-  if (residentMibPeak > residentMibMax) failures.push(`memory reached ${residentMibPeak.toFixed(0)} MiB`)
-  console.log(`${sent} frames over ${connections} connections, ${closedByBroker} closed by the broker`)
-  console.log(`client: ${client.summary()}; peak memory ${residentMibPeak.toFixed(0)} MiB of ${residentMibMax}`)
-  if (broker.isRunning()) {
-    const code = await broker.stop()
-    if (code !== 0) failures.push(`the broker ended with ${code} after SIGTERM: ${broker.output()}`)
+  let peakMib = 0
+  const attackUntilEnough = async () => {
+    while (sent < flags.frames && broker.isRunning()) {
+      await attack(broker.port, random, vectors, flags.frames)
+      peakMib = Math.max(peakMib, broker.isRunning() ? broker.residentMib() : 0)
+    }
   }
-} finally {
-  if (broker.isRunning()) await broker.stop('SIGKILL')
-  rmSync(folder, { recursive: true, force: true })
+
+  await step(context, 'the broker stays alive', async () => {
+    await Promise.all(Array.from({ length: flags.connections }, attackUntilEnough))
+    broker.program.assertRunning()
+    return `${sent} frames over ${connections} connections, ${closedByBroker} closed by the broker`
+  })
+  await check(context, 'a well-behaved client keeps working', async () => {
+    expectNone(await client.finish())
+    return client.summary()
+  })
+  await check(context, 'the broker stays below its memory limit', () => {
+    const remark = `peak memory ${peakMib.toFixed(0)} MiB of ${flags['resident-mib-max']}`
+    assert.ok(!(peakMib > flags['resident-mib-max']), remark)
+    return remark
+  })
+  await check(context, 'the broker ends with status 0 after SIGTERM', async () =>
+    assert.equal(await broker.stop(), 0, broker.output()),
+  )
 }
-for (const failure of failures) console.log(`FAILED: ${failure}`)
-console.log(`${failures.length === 0 ? 1 : 0} passed, ${failures.length} failed`)
-process.exitCode = failures.length === 0 ? 0 : 1
+
+await defineSuite({
+  about: `Sends a broker group requests with wrong values. Then sends another broker mutated frames on many connections,
+while a well-behaved client keeps working.`,
+  flags: FLAGS,
+  run: async (context, { flags }) => {
+    const seed = flags.seed ?? testSeed()
+    console.log(`seed ${seed}, ${flags.frames} frames`)
+    await part(context, 'groups', context => converse(context, seed, flags.conversations))
+    await part(context, 'frames', context => sendFrames(context, seed, flags))
+  },
+})('npm run fuzz --', process.argv.slice(2))

@@ -1,10 +1,9 @@
-/**
- * npm run -s vectors -- FILE...
- * Runs files of vectors (.jsonl or .jsonl.gz; messages or records, told apart by their keys), prints `N passed, M failed`
- * and the first differences, and fails if there are any.
- */
 import { readFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { gunzipSync } from 'node:zlib'
+import { check } from '../harness/checks.js'
+import { UsageError } from '../harness/flags.js'
+import { defineSuite } from '../harness/suite.js'
 import { checkMessageVector, type MessageVector } from '../support/message-vectors.js'
 import { checkRecordVector, type RecordVector } from '../support/record-vectors.js'
 
@@ -17,7 +16,7 @@ function linesOf(file: string): string[] {
   return text.split('\n').filter(line => line.trim() !== '')
 }
 
-async function check(line: string): Promise<{ name: string; difference: string | null }> {
+async function checkVector(line: string): Promise<{ name: string; difference: string | null }> {
   let vector: MessageVector | RecordVector
   try {
     vector = JSON.parse(line)
@@ -31,23 +30,28 @@ async function check(line: string): Promise<{ name: string; difference: string |
   return { name: line.slice(0, 60), difference: 'neither a message vector (json, version) nor a record vector (batches)' }
 }
 
-const files = process.argv.slice(2)
-if (files.length === 0) {
-  console.error('usage: npm run -s vectors -- FILE.jsonl[.gz]...')
-  process.exit(2)
-}
-let passed = 0
-let failed = 0
-for (const file of files) {
-  for (const line of linesOf(file)) {
-    const { name, difference } = await check(line)
-    if (difference === null) {
-      passed++
-    } else {
-      failed++
-      if (failed <= DIFFERENCES_SHOWN) console.log(`${name}: ${difference}`)
+await defineSuite({
+  about: 'Checks files of vectors (.jsonl or .jsonl.gz) for messages or records, and prints the first differences.',
+  operands: 'FILE...',
+  run: async (context, { operands }) => {
+    if (operands.length === 0) throw new UsageError('name at least one file of vectors')
+    let [passed, failed] = [0, 0]
+    for (const file of operands) {
+      const lines = linesOf(file)
+      await check(context, basename(file), async () => {
+        const differences: string[] = []
+        for (const line of lines) {
+          const { name, difference } = await checkVector(line).catch(error => ({ name: line.slice(0, 60), difference: error }))
+          if (difference !== null) differences.push(`${name}: ${difference}`)
+        }
+        passed += lines.length - differences.length
+        failed += differences.length
+        if (differences.length > 0) throw new Error(differences.slice(0, DIFFERENCES_SHOWN).join('\n'))
+      })
     }
-  }
-}
-console.log(`${passed} passed, ${failed} failed`)
-process.exitCode = failed > 0 || passed === 0 ? 1 : 0
+
+    // Scripts read this line, which counts vectors. So it replaces the usual summary, which counts checks.
+    await new Promise(resolve => process.stdout.write(`${passed} passed, ${failed} failed\n`, resolve))
+    process.exit(failed > 0 || passed === 0 ? 1 : 0)
+  },
+})('npm run vectors --', process.argv.slice(2))
