@@ -45,7 +45,9 @@ export async function checkMutants(
         for (const edit of edits) undos.unshift(apply(cwd, edit))
         const finished = await run(process.execPath, args, { cwd, timeoutMs: TRIAL_MS_MAX })
         const found = finished.stdout.split('\n').find(isFound)
-        if (found !== undefined) return found.trim().slice(0, REMARK_CHARS_MAX)
+        const seeds = finished.stdout.match(/^(ok {2}|FAIL) seed /gm)?.length ?? 0
+        const advice = seeds > 1 ? `\nit took ${seeds} seeds: to save time, let the mutant start at this one` : ''
+        if (found !== undefined) return found.trim().slice(0, REMARK_CHARS_MAX) + advice
         throw new Error(`it was not found: the search ${describeEnd(finished)}\nrepeat it: ${repeat(name)}`)
       } finally {
         for (const undo of undos) undo()

@@ -76,7 +76,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ignores diverging epochs in a fetch',
-    seed: 10,
+    seed: 22,
     file: 'src/replication/fetch/fetch-reading.js',
     find: 'if (end.epoch < asked.lastFetchedEpoch || end.endOffset < asked.fetchOffset) {',
     put: 'if (false) {',
@@ -220,7 +220,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'does not repeat a transaction marker after a lost response',
-    seed: 6,
+    seed: 9,
     file: 'src/coordinator/transaction/marker-sender.js',
     find: 'queue.pause(this.#options.clock.now());',
     put: 'return;',
