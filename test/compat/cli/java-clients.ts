@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
-import type { ChildProcess } from 'node:child_process'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { check, type SuiteContext } from '../../harness/checks.js'
-import { run, runOrThrow } from '../../harness/process.js'
+import { describeEnd } from '../../harness/process.js'
 import { commandsFor, numbered } from '../../src/cli/admin/run.js'
 import { eventually } from '../../support/wait.js'
-import { oracleScript } from '../broker.js'
+import { kafkaClasspath, startJava } from '../java.js'
+import { ToolServer } from '../tool-server.js'
 
 /** The commands exchange records with Kafka's own clients and codecs, and describe their groups. */
 export async function checkJavaClients(context: SuiteContext): Promise<void> {
   const { ok, fails, json } = commandsFor({ bootstrapServers: context.bootstrap })
-  const tool = (line: string) => [oracleScript, 'tool', ...line.split(' '), '--bootstrap-server', context.bootstrap]
+  const argsOf = (line: string) => [...line.split(' '), '--bootstrap-server', context.bootstrap]
   const input = numbered(200).replaceAll('\n', '\tvalue\n')
   await check(context, 'Kafka reads and writes each compression type', async () => {
     for (const [at, type] of compressionTypes.entries()) {
@@ -23,7 +23,10 @@ export async function checkJavaClients(context: SuiteContext): Promise<void> {
   await check(context, 'keys go to the same partitions as with the Java client', async () => {
     await ok('topics create ours theirs -p 3')
     await ok('produce ours --key-separator \\t', { input })
-    await runOrThrow('bash', tool('console-producer --topic theirs --reader-property parse.key=true'), { input })
+    const tools = new ToolServer()
+    const args = argsOf('--topic theirs --reader-property parse.key=true')
+    const finished = await tools.run('console-producer', args, { input, timeoutMs: 120_000 }).finally(() => tools.end())
+    assert.ok(finished.code === 0, describeEnd(finished))
     for (const partition of [0, 1, 2]) {
       const read = (topic: string) => ok(`consume ${topic} -p ${partition} --key-separator :`)
       assert.equal(await read('ours'), await read('theirs'))
@@ -32,11 +35,9 @@ export async function checkJavaClients(context: SuiteContext): Promise<void> {
   await check(context, 'a group of the consumer protocol starts at reset offsets, and is described', async () => {
     await ok('groups reset-offsets java --topic ours --to -1 --yes')
     const settings = '--command-property group.protocol=consumer --command-property auto.commit.interval.ms=100'
-    let child: ChildProcess | undefined
-    const onStart = (started: ChildProcess) => {
-      child = started
-    }
-    const ended = run('bash', tool(`console-consumer --topic ours --group java ${settings}`), { onStart })
+    const args = argsOf(`org.apache.kafka.tools.consumer.ConsoleConsumer --topic ours --group java ${settings}`)
+    const lines: string[] = []
+    const consumer = startJava('console-consumer', await kafkaClasspath(), args, line => lines.push(line))
     try {
       await eventually(async () => {
         const [{ type, lag, members }] = await json('groups describe java')
@@ -44,8 +45,8 @@ export async function checkJavaClients(context: SuiteContext): Promise<void> {
       }, 90_000)
       await fails('groups delete java --yes', 1, /has 1 member/)
     } finally {
-      child?.kill()
+      await consumer.stop()
     }
-    assert.equal((await ended).stdout.match(/^value$/gm)?.length, 3)
+    assert.equal(lines.filter(line => line === 'value').length, 3)
   })
 }

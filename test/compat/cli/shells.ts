@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { runOrThrow } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
 import { page } from '../../src/cli/admin/manual.js'
 import { eventually } from '../../support/wait.js'
 import { succeeds, systemPackages } from '../cache.js'
@@ -26,22 +25,17 @@ export async function checkShells(context: SuiteContext, { cwd, env }: Place): P
   for (const [name, [command, before]] of Object.entries(shells)) {
     await check(context, `Tab completes commands, options, topics and files in ${name}`, async () => {
       // `script` gives the shell a terminal.
-      const child = spawn('script', ['-qc', command, '/dev/null'], { cwd, env: { ...env, TERM: 'xterm' } })
-      const ended = once(child, 'close')
-      let screen = ''
-      child.stdout.on('data', text => {
-        screen += text
-      })
+      const shell = new Program(name, ['script', '-qc', command, '/dev/null'], { cwd, env: { ...env, TERM: 'xterm' } })
       const type = (keys: string, expected: RegExp) => {
-        child.stdin.write(`${keys}\n`)
-        return eventually(async () => assert.match(screen, expected), 60_000)
+        shell.writeLine(keys)
+        return eventually(async () => assert.match(shell.output(), expected), 60_000)
       }
       try {
         await type(`${before}${setupOf(name)}; echo ready$?`, /ready0/)
         await type(`ottla prod\t-b ${context.bootstrap} ima\t--ra\t--file log\t`, /Wrote 1 record to images/)
       } finally {
-        child.stdin.end('exit\n')
-        await ended
+        shell.writeLine('exit')
+        await shell.ended(10_000)
       }
     })
   }

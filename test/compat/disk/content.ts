@@ -1,3 +1,5 @@
+import assert from 'node:assert/strict'
+import { setTimeout as pause } from 'node:timers/promises'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { Fetch } from '#protocol/messages/fetch.js'
@@ -51,7 +53,7 @@ export async function prepare(peer: Peer): Promise<void> {
     const failed = response.topics.find(({ errorCode }) => errorCode !== 0 && errorCode !== ALREADY_THERE)
     if (failed === undefined) return
     if (attempt === ATTEMPTS_MAX) throw new Error(`${failed.name}: error ${failed.errorCode} ${failed.errorMessage}`)
-    await new Promise(resolve => setTimeout(resolve, 100))
+    await pause(100)
   }
 }
 
@@ -111,7 +113,7 @@ async function produce(peer: Peer, partition: number, records: Buffer): Promise<
   })
   const result = response.responses[0]!.partitionResponses[0]!
   if (RETRIABLE.has(result.errorCode)) {
-    await new Promise(resolve => setTimeout(resolve, 50))
+    await pause(50)
     return produce(peer, partition, records)
   }
   if (result.errorCode !== 0) throw new Error(`Produce returned ${result.errorCode}`)
@@ -133,44 +135,28 @@ export async function commit(peer: Peer, offset: number): Promise<void> {
     const code = response.topics[0]!.partitions[0]!.errorCode
     if (code === 0) return
     if (!RETRIABLE.has(code)) throw new Error(`OffsetCommit returned ${code}`)
-    await new Promise(resolve => setTimeout(resolve, 100))
+    await pause(100)
   }
 }
 
-/** Returns a message for each difference from what was written. */
-export async function check(
-  peer: Peer,
-  who: string,
-  written: readonly Written[],
-  committed: number,
-): Promise<string[]> {
-  const problems: string[] = []
-  for (let partition = 0; partition < PARTITIONS; partition++) {
+/** Throws unless the broker has the records that were written, the offset of the group, and the topic's configs. */
+export async function assertContent(peer: Peer, written: readonly Written[], committed: number): Promise<void> {
+  for (const [partition, expected] of written.entries()) {
     const found = await readAll(peer, partition)
-    for (const [offset, value] of written[partition]!) {
-      if (found.get(offset) !== value) {
-        problems.push(
-          `${who}: partition ${partition} has ${found.get(offset)?.slice(0, 30)} at ${offset}, not ${value.slice(0, 30)}`,
-        )
-        break
-      }
-    }
-    if (found.size !== written[partition]!.size) {
-      problems.push(`${who}: partition ${partition} has ${found.size} records, not ${written[partition]!.size}`)
-    }
+    for (const [offset, value] of expected)
+      assert.equal(found.get(offset), value, `partition ${partition} at ${offset}`)
+    assert.equal(found.size, expected.size)
   }
   for (;;) {
     const topics = [{ name: TOPIC, partitionIndexes: [0] }]
     await peer.send(FindCoordinator, 3, { key: GROUP, keyType: 0 })
     const response = await peer.send(OffsetFetch, 7, { groupId: GROUP, topics, requireStable: false })
     if (RETRIABLE.has(response.errorCode)) {
-      await new Promise(resolve => setTimeout(resolve, 100))
+      await pause(100)
       continue
     }
     const partition = response.topics[0]?.partitions[0]
-    if (partition?.committedOffset !== committed || partition.metadata !== 'here') {
-      problems.push(`${who}: the group is at ${partition?.committedOffset}, not at ${committed}`)
-    }
+    assert.deepEqual([partition?.committedOffset, partition?.metadata], [committed, 'here'])
     break
   }
   const configs = await peer.send(DescribeConfigs, 4, {
@@ -179,10 +165,7 @@ export async function check(
     ],
   })
   const values = new Map(configs.results[0]?.configs.map(({ name, value }) => [name, value]))
-  if (values.get('retention.ms') !== RETENTION_MS || values.get('cleanup.policy') !== 'compact') {
-    problems.push(`${who}: the options of ${CONFIGURED_TOPIC} are ${JSON.stringify([...values])}`)
-  }
-  return problems
+  assert.deepEqual([values.get('retention.ms'), values.get('cleanup.policy')], [RETENTION_MS, 'compact'])
 }
 
 async function readAll(peer: Peer, partition: number): Promise<Written> {
@@ -197,7 +180,7 @@ async function readAll(peer: Peer, partition: number): Promise<Written> {
     })
     const data = response.responses[0]!.partitions[0]!
     if (RETRIABLE.has(data.errorCode)) {
-      await new Promise(resolve => setTimeout(resolve, 50))
+      await pause(50)
       continue
     }
     if (data.errorCode !== 0) throw new Error(`Fetch at offset ${next} returned ${data.errorCode}`)

@@ -1,0 +1,24 @@
+import type { SuiteContext } from '../../harness/checks.js'
+import { MixedCluster } from '../mixed/mixed-cluster.js'
+import type { MixedNode } from '../mixed/node.js'
+import { installPrograms } from '../mixed/programs.js'
+
+/** Formats a node of Kafka that is a whole cluster, and removes it with the part. Its controller has the next port. */
+export async function singleKafka(context: SuiteContext): Promise<{ node: MixedNode; port: number }> {
+  const options = {
+    'default.replication.factor': '1',
+    'min.insync.replicas': '1',
+    'offsets.topic.replication.factor': '1',
+    'transaction.state.log.replication.factor': '1',
+    'transaction.state.log.min.isr': '1',
+    'transaction.state.log.num.partitions': '5',
+    'share.coordinator.state.topic.replication.factor': '1',
+    'share.coordinator.state.topic.min.isr': '1',
+  }
+  const nodes = [{ kind: 'kafka', id: 1, roles: 'broker,controller' }] as const
+  const plan = { nodes, quorum: { kind: 'static', voters: [1] }, options } as const
+  const cluster = await MixedCluster.make(plan, await installPrograms(), {})
+  context.defer(() => cluster.remove())
+  const node = cluster.node(1)
+  return { node, port: Number(node.address.split(':')[1]) }
+}
