@@ -1,10 +1,6 @@
 import { spawn } from 'node:child_process'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { runOrThrow } from '../../harness/process.js'
-import { compatDirectory, oracleScript } from '../broker.js'
-import { javaPackages } from '../cache.js'
-import { compileJava } from '../java.js'
+import { compileWithKafka } from '../setups/kafka-code.js'
 import { type Case, toJson } from './cases.js'
 
 export interface KafkaResponse {
@@ -22,13 +18,7 @@ export interface KafkaAssignors {
 
 /** Starts Assign.java with the classes of Kafka's broker. */
 export async function startKafkaAssignors(javaFlags: readonly string[]): Promise<KafkaAssignors> {
-  await javaPackages()
-  const jars = await runOrThrow('bash', [oracleScript, 'classpath'], { env: { KAFKA: 'core' }, timeoutMs: 900_000 })
-  const classpath = await compileJava(
-    'assignors',
-    [join(compatDirectory, 'assignors', 'Assign.java')],
-    jars.stdout.trim(),
-  )
+  const classpath = await compileWithKafka('assignors/Assign.java')
   const java = spawn('java', [...javaFlags, '-cp', classpath, 'Assign'], { stdio: ['pipe', 'pipe', 'inherit'] })
   const lines = createInterface({ input: java.stdout })[Symbol.asyncIterator]()
   // If Java ends, `ask` reports it.

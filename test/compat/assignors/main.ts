@@ -1,18 +1,11 @@
-import { parseArgs } from 'node:util'
+import assert from 'node:assert/strict'
+import { check } from '../../harness/checks.js'
+import { number, text, UsageError } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import { SeededRandom } from '../../support/random.js'
 import { type Case, holdsUninitialized, resultOf, toJson } from './cases.js'
 import { type KafkaAssignors, startKafkaAssignors } from './kafka-assignors.js'
 import { casesOf, partitionHistory, randomTable, taskHistory } from './random-cases.js'
-
-const usage = `npm run compat -- assignors [options]
-
-Compares the assignors with Apache Kafka's classes for random groups: which members get a new target, and the content and
-order of each record. Needs Java 17, because later versions size their hash tables differently.
-
-  --groups N    groups per assignor (default 10000)
-  --seed N      default 1
-  --only TEXT   only run checks whose name contains TEXT
-`
 
 const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
 /** So that Java and Node.js work at the same time. */
@@ -34,33 +27,24 @@ const CHECKS: readonly Check[] = [
   { name: 'sticky', share: 1, history: taskHistory },
 ]
 
-export async function assignorsMain(args: readonly string[]): Promise<number> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      groups: { type: 'string', default: '10000' },
-      seed: { type: 'string', default: '1' },
-      only: { type: 'string', default: '' },
-      help: { type: 'boolean', default: false },
-    },
-  })
-  const checks = CHECKS.filter(({ name }) => name.includes(values.only))
-  if (values.help || checks.length === 0 || !/^[1-9]\d*$/.test(values.groups) || !/^\d+$/.test(values.seed)) {
-    process.stdout.write(usage)
-    return values.help ? 0 : 2
-  }
-  const kafka = await startKafkaAssignors(JAVA_FLAGS)
-  try {
-    let failed = false
-    for (const check of checks) {
-      if (!(await compare(kafka, check, Math.ceil(Number(values.groups) * check.share), Number(values.seed))))
-        failed = true
-    }
-    return failed ? 1 : 0
-  } finally {
-    kafka.stop()
-  }
-}
+export const suite = defineSuite({
+  about:
+    "Compares the assignors with Apache Kafka's classes for random groups: which members get a new target, and the\n" +
+    'content and order of each record. Needs Java 17, because later versions size their hash tables differently.',
+  flags: {
+    groups: number('groups per assignor', 10_000),
+    seed: number('the seed of the groups', 1),
+    only: text('TEXT', 'only run checks whose name contains TEXT', ''),
+  },
+  async run(context, { flags: { groups, seed, only } }) {
+    const checks = CHECKS.filter(({ name }) => name.includes(only))
+    if (checks.length === 0 || groups === 0) throw new UsageError('--only and --groups leave nothing to compare')
+    const kafka = await startKafkaAssignors(JAVA_FLAGS)
+    context.defer(kafka.stop)
+    for (const one of checks)
+      await check(context, one.name, () => compare(kafka, one, Math.ceil(groups * one.share), seed))
+  },
+})
 
 /**
  * Kafka's simple assignor can run out of members and throw, if members hold partitions that are no longer initialized.
@@ -71,8 +55,8 @@ function isKnownFailure(input: Case, error: string | undefined): boolean {
   return holdsUninitialized(input.group)
 }
 
-/** Prints the counts and the shortest difference. Returns whether all results are equal. */
-async function compare(kafka: KafkaAssignors, { name, history }: Check, count: number, seed: number): Promise<boolean> {
+/** Returns the counts. Throws with the shortest difference unless all results are equal. */
+async function compare(kafka: KafkaAssignors, { history }: Check, count: number, seed: number): Promise<string> {
   const random = new SeededRandom(seed)
   const cases = casesOf(Infinity, () => history(random))
   let started = 0
@@ -91,13 +75,13 @@ async function compare(kafka: KafkaAssignors, { name, history }: Check, count: n
       } else if (isKnownFailure(input, error)) {
         failures++
       } else {
-        const difference = `     input ${toJson(input)}\n     Ottla ${ours}\n     Kafka ${theirs}\n`
+        const difference = `input ${toJson(input)}\nOttla ${ours}\nKafka ${theirs}`
         if (shortest === '' || difference.length < shortest.length) shortest = difference
       }
     }
   }
   await Promise.all(Array.from({ length: CASES_IN_FLIGHT }, work))
-  const counts = `${equal} of ${count} equal${failures > 0 ? `, Kafka throws for ${failures} more` : ''}`
-  process.stdout.write(`${equal === count ? 'ok  ' : 'FAIL'} ${name}: ${counts} (seed ${seed})\n${shortest}`)
-  return equal === count
+  const counts = `${equal} of ${count} equal${failures > 0 ? `, Kafka throws for ${failures} more` : ''} (seed ${seed})`
+  assert.ok(equal === count, `${counts}\n${shortest}`)
+  return counts
 }

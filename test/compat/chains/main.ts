@@ -1,19 +1,12 @@
-import { parseArgs } from 'node:util'
+import assert from 'node:assert/strict'
+import { check } from '../../harness/checks.js'
+import { number, toggle } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import { askKafkaCode } from '../setups/kafka-code.js'
 import { HOST } from './draft.js'
 import { type Chain, createChain, generateChain, singleTraitChains } from './generate.js'
 import { createJudge } from './judge.js'
 import { ruleChains } from './rules.js'
-
-const usage = `npm run compat -- chains [options]
-
-Shows generated certificate chains to Java's trust manager and to Ottla. Fails if Ottla accepts what Java refuses.
-
-  --long       each trait alone, and 3000 seeds instead of 130
-  --seed N     the first seed (default 1)
-  --count N    the number of seeds
-  --verbose    also print the chains that only Java accepts
-`
 
 /** Refusing everything must not pass: this share of all chains, and of those that Java accepts, must be accepted. */
 const ACCEPTED_SHARE_MIN = { ofAll: 0.3, ofJava: 0.75 }
@@ -26,49 +19,48 @@ interface JavaVerdict {
   readonly acceptsPath: boolean
 }
 
-export async function chainsMain(args: readonly string[]): Promise<number> {
-  const flag = { type: 'boolean', default: false } as const
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      seed: { type: 'string', default: '1' },
-      count: { type: 'string' },
-      long: flag,
-      verbose: flag,
-      help: flag,
-    },
-  })
-  if (values.help) {
-    process.stdout.write(usage)
-    return 0
-  }
-  const length = Number(values.count ?? (values.long ? 3000 : 130))
-  const chains: (Chain & { readonly isValid?: boolean })[] = [
-    createChain('client', 2, []),
-    ...ruleChains(),
-    ...(values.long ? singleTraitChains() : []),
-    ...Array.from({ length }, (_, at) => generateChain(Number(values.seed) + at)),
-  ]
-  const verdicts = await askKafkaCode<JavaVerdict>('Chains.java', chains.map(toJavaInput))
-  const counts = { accepted: 0, refused: 0, stricter: 0, reordered: 0, FAIL: 0 }
-  for (const [at, chain] of chains.entries()) {
-    const [java, refusal] = [verdicts[at]!, await createJudge(chain)(chain)]
-    const breaksTable = [java.refusal, refusal].some(one => chain.isValid === (one !== null))
-    const outcome = breaksTable ? 'FAIL' : compare(java, refusal)
-    counts[outcome]++
-    if (outcome === 'FAIL' || (values.verbose && (refusal === null) !== (java.refusal === null))) {
-      console.log(`${outcome} ${chain.name} | ${refusal ?? java.refusal}`)
-    }
-  }
-  const { accepted, refused, stricter, reordered, FAIL: failed } = counts
-  console.log(
-    `${chains.length} chains: both accept ${accepted}, both refuse ${refused}, only Java accepts ${stricter}, ` +
-      `Java accepts ${reordered} only as a plain path, ${failed} failed`,
-  )
-  const needed = Math.max(ACCEPTED_SHARE_MIN.ofAll * chains.length, ACCEPTED_SHARE_MIN.ofJava * (accepted + stricter))
-  if (chains.length >= SAMPLE_MIN && accepted < needed) throw new Error('too few chains were accepted')
-  return failed === 0 ? 0 : 1
-}
+export const suite = defineSuite({
+  about: "Shows generated certificate chains to Java's trust manager and to Ottla.",
+  flags: {
+    long: toggle('each trait alone, and 3000 seeds instead of 130'),
+    seed: number('the first seed', 1),
+    count: number('the number of seeds'),
+    verbose: toggle('also print the chains that only Java accepts'),
+  },
+  async run(context, { flags }) {
+    const chains: (Chain & { readonly isValid?: boolean })[] = [
+      createChain('client', 2, []),
+      ...ruleChains(),
+      ...(flags.long ? singleTraitChains() : []),
+      ...Array.from({ length: flags.count ?? (flags.long ? 3000 : 130) }, (_, at) => generateChain(flags.seed + at)),
+    ]
+    const verdicts = await askKafkaCode<JavaVerdict>('Chains.java', chains.map(toJavaInput))
+    const counts = { accepted: 0, refused: 0, stricter: 0, reordered: 0 }
+    await check(context, 'Ottla accepts no chain that Java refuses, and both follow the table of rules', async () => {
+      const failed: string[] = []
+      for (const [at, chain] of chains.entries()) {
+        const [java, refusal] = [verdicts[at]!, await createJudge(chain)(chain)]
+        const breaksTable = [java.refusal, refusal].some(one => chain.isValid === (one !== null))
+        const outcome = breaksTable ? 'FAIL' : compare(java, refusal)
+        const line = `${chain.name} | ${refusal ?? java.refusal}`
+        if (outcome === 'FAIL') failed.push(line)
+        else counts[outcome]++
+        if (flags.verbose && (refusal === null) !== (java.refusal === null)) console.log(`${outcome} ${line}`)
+      }
+      assert.ok(failed.length === 0, failed.join('\n'))
+      return (
+        `${chains.length} chains: both accept ${counts.accepted}, both refuse ${counts.refused}, ` +
+        `only Java accepts ${counts.stricter}, Java accepts ${counts.reordered} only as a plain path`
+      )
+    })
+    if (chains.length < SAMPLE_MIN) return
+    await check(context, 'Ottla accepts enough chains', () => {
+      const { accepted, stricter } = counts
+      const { ofAll, ofJava } = ACCEPTED_SHARE_MIN
+      assert.ok(accepted >= Math.max(ofAll * chains.length, ofJava * (accepted + stricter)), `only ${accepted}`)
+    })
+  },
+})
 
 function compare(java: JavaVerdict, refusal: string | null) {
   if (refusal !== null && /^(TypeError|RangeError|ERR_OUT_OF_RANGE)/.test(refusal)) return 'FAIL'

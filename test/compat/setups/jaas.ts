@@ -132,7 +132,6 @@ const OPTIONS: Readonly<Record<string, Options>> = {
 }
 
 export const jaasPart: Part = {
-  name: 'jaas',
   about: 'JAAS files and options, and the variables that name them',
   explained: [
     { name: /: unused: /, ottla: /^starts .*"alice"/, reason: 'Ottla skips the content of unused sections' },

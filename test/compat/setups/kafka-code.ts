@@ -7,20 +7,20 @@ import { compileJava } from '../java.js'
 const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto']
 const RUN_MS_MAX = 900_000
 
-/**
- * Runs a Java program of this folder with the jars of Kafka's broker, which include Jackson. The program reads one line
- * of JSON for each input, and prints one line of JSON for each. Lines that do not start with `{` are ignored.
- */
-export async function askKafkaCode<Result>(
-  file: string,
-  inputs: readonly object[],
-  javaFlags: readonly string[] = [],
-): Promise<Result[]> {
+/** Compiles a Java file of the suites with the jars of Kafka's broker, which include Jackson. Returns the class path. */
+export async function compileWithKafka(file: string): Promise<string> {
   await javaPackages()
-  const name = basename(file, '.java')
   const jars = await runOrThrow('bash', [oracleScript, 'classpath'], { env: { KAFKA: 'core' }, timeoutMs: RUN_MS_MAX })
-  const classpath = await compileJava(`setups-${name}`, [join(compatDirectory, 'setups', file)], jars.stdout.trim())
-  const { stdout } = await runOrThrow('java', [...JAVA_FLAGS, ...javaFlags, '-cp', classpath, name], {
+  return compileJava(basename(file, '.java'), [join(compatDirectory, file)], jars.stdout.trim())
+}
+
+/**
+ * Runs a Java program of this folder. The program reads one line of JSON for each input, and prints one line of JSON
+ * for each. Lines that do not start with `{` are ignored.
+ */
+export async function askKafkaCode<Result>(file: string, inputs: readonly object[]): Promise<Result[]> {
+  const classpath = await compileWithKafka(join('setups', file))
+  const { stdout } = await runOrThrow('java', [...JAVA_FLAGS, '-cp', classpath, basename(file, '.java')], {
     input: inputs.map(input => `${JSON.stringify(input)}\n`).join(''),
     timeoutMs: RUN_MS_MAX,
   })

@@ -1,65 +1,49 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { parseArgs } from 'node:util'
+import assert from 'node:assert/strict'
+import { check, temporaryFolder } from '../../harness/checks.js'
+import { toggle } from '../../harness/flags.js'
+import { defineSuite } from '../../harness/suite.js'
 import { jaasPart } from './jaas.js'
 import { oauthPart } from './oauth.js'
 import type { Outcome, Part } from './part.js'
 import { saslMessagesPart } from './sasl-messages.js'
 import { tlsPart } from './tls/part.js'
 
-const PARTS: readonly Part[] = [tlsPart, jaasPart, oauthPart, saslMessagesPart]
+const PARTS: Readonly<Record<string, Part>> = { tls: tlsPart, jaas: jaasPart, oauth: oauthPart, sasl: saslMessagesPart }
 
-const usage = `npm run compat -- setups [options]
-
-Gives the same settings and files to Apache Kafka's code and to Ottla. Fails on each difference that has no listed reason.
-
-  --only A,B   only run these parts
-  --verbose    also print the results that are equal or explained
-
-${PARTS.map(({ name, about }) => `  ${name.padEnd(13)}${about}\n`).join('')}`
-
-export async function setupsMain(args: readonly string[]): Promise<number> {
-  const flag = { type: 'boolean', default: false } as const
-  const { values } = parseArgs({ args: [...args], options: { only: { type: 'string' }, verbose: flag, help: flag } })
-  const names = values.only?.split(',') ?? PARTS.map(({ name }) => name)
-  const parts = PARTS.filter(({ name }) => names.includes(name))
-  if (values.help || parts.length !== names.length) {
-    process.stdout.write(usage)
-    return values.help ? 0 : 2
-  }
-  let failures = 0
-  for (const part of parts) {
-    const folder = mkdtempSync(join(tmpdir(), `ottla-setups-${part.name}-`))
-    try {
-      failures += report(part, await part.run(folder), values.verbose)
-    } finally {
-      rmSync(folder, { recursive: true, force: true })
+export const suite = defineSuite({
+  about:
+    "Gives the same settings and files to Apache Kafka's code and to Ottla. Each difference needs a listed reason.",
+  parts: PARTS,
+  flags: { verbose: toggle('also print the results that are equal or explained') },
+  async run(context, { flags, parts }) {
+    for (const name of parts) {
+      await check(context, `${name}: Ottla does what Kafka does, apart from the explained differences`, async () => {
+        const outcomes = await PARTS[name]!.run(temporaryFolder(context, `setups-${name}`))
+        return judge(PARTS[name]!, outcomes, flags.verbose)
+      })
     }
-  }
-  return failures === 0 ? 0 : 1
+  },
+})
+
+/** Throws if a difference has no reason. Otherwise returns how often each reason applied. */
+function judge({ explained }: Part, outcomes: readonly Outcome[], isVerbose: boolean): string {
+  assert.ok(outcomes.length > 0, 'the part has compared nothing')
+  const different = outcomes.filter(({ kafka, ottla }) => kafka !== ottla)
+  const reasons = different.map(({ name, ottla }) =>
+    explained.find(one => one.name.test(name) && one.ottla.test(ottla)),
+  )
+  const failed = different.filter((_, at) => reasons[at] === undefined)
+  const lines = [...new Set(explained.map(({ reason }) => reason))].map(reason => {
+    const count = reasons.filter(one => one?.reason === reason).length
+    return `${count === 0 ? 'never seen' : `explained ${count} times`}: ${reason}`
+  })
+  const equal = outcomes.length - different.length
+  lines.push(`${equal} equal, ${different.length - failed.length} explained, ${failed.length} failed`)
+  if (isVerbose) for (const outcome of outcomes) console.log(describe(outcome))
+  assert.ok(failed.length === 0, [...failed.map(describe), ...lines].join('\n'))
+  return lines.join('\n')
 }
 
-/** Prints the differences, and how often each reason applied. Returns the number of differences without a reason. */
-function report(part: Part, outcomes: readonly Outcome[], isVerbose: boolean): number {
-  if (outcomes.length === 0) throw new Error(`the part ${part.name} has compared nothing`)
-  const counts = new Map(part.explained.map(({ reason }) => [reason, 0]))
-  let equal = 0
-  let failures = 0
-  for (const outcome of outcomes) {
-    const { name, kafka, ottla } = outcome
-    const reason = part.explained.find(one => one.name.test(name) && one.ottla.test(ottla))?.reason
-    const fails = kafka !== ottla && reason === undefined
-    if (kafka === ottla) equal++
-    else if (reason === undefined) failures++
-    else counts.set(reason, counts.get(reason)! + 1)
-    if (!fails && !isVerbose) continue
-    console.log(`${fails ? 'FAIL' : 'ok  '} ${part.name}: ${name}\n       Kafka ${kafka}\n       Ottla ${ottla}`)
-    if (outcome.details) console.log(outcome.details.replace(/^/gm, '       '))
-  }
-  for (const [reason, count] of counts) {
-    console.log(`${count === 0 ? 'never seen' : `explained ${count} times`}: ${reason}`)
-  }
-  console.log(`${part.name}: ${equal} equal, ${outcomes.length - equal - failures} explained, ${failures} failed`)
-  return failures
+function describe({ name, kafka, ottla, details }: Outcome): string {
+  return `${name}\n${`Kafka ${kafka}\nOttla ${ottla}\n${details ?? ''}`.trimEnd().replace(/^/gm, '  ')}`
 }

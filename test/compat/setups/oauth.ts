@@ -430,7 +430,6 @@ function unsecuredSetup(): Setup {
 }
 
 export const oauthPart: Part = {
-  name: 'oauth',
   about: 'key sets and tokens of OAuth providers',
   explained: [
     {

@@ -18,7 +18,6 @@ export interface ExplainedDifference {
 }
 
 export interface Part {
-  readonly name: string
   readonly about: string
   readonly explained: readonly ExplainedDifference[]
   /** `folder` is empty, and is removed afterwards. */

@@ -65,7 +65,6 @@ function oauthLogin(text: string): Login {
 }
 
 export const saslMessagesPart: Part = {
-  name: 'sasl',
   about: 'headers and attributes in the messages of PLAIN, SCRAM and OAUTHBEARER',
   explained: [
     { name: /SCRAM-SHA-256 "n,,n=ü/, ottla: /^accepts "ü"$/, reason: 'SCRAM users may have names outside of ASCII' },

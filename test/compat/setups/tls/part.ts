@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { RECORDED, recordingOf } from '../../../src/security/tls/recorded-setups.js'
 import { protocolsOf, runOnOttla, startPeer, type TlsResult, type TlsSetup } from '../../../src/security/tls/setups.js'
-import { javaPackages, succeeds, systemPackages } from '../../cache.js'
+import { succeeds, systemPackages } from '../../cache.js'
 import { askKafkaCode } from '../kafka-code.js'
 import type { Outcome, Part } from '../part.js'
 import { chainSetups } from './chains.js'
@@ -12,11 +12,9 @@ import { Pki } from './pki.js'
 
 /** With `UPDATE=1`, the set-ups without files are recorded with Kafka's results, which the unit tests use. */
 export const tlsPart: Part = {
-  name: 'tls',
   about: 'key stores, trust stores, chains, key purposes, host names and ssl.* options',
   explained,
   async run(folder) {
-    await javaPackages()
     await systemPackages([{ packages: ['openssl'], present: () => succeeds('openssl', ['version']) }])
     const pki = new Pki(folder)
     const withoutFiles = [...chainSetups(pki), ...hostSetups(pki), ...optionSetups(pki)]
