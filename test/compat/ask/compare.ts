@@ -1,10 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { run } from '../../harness/process.js'
+import { describeEnd, run } from '../../harness/process.js'
 import { oracleScript } from '../broker.js'
 import type { AllowedDifference } from './allowed.js'
-import type { Step } from './step.js'
+import { NOW, type Step } from './step.js'
 
 const RUN_MS_MAX = 900_000
 const DIFFERENCES_SHOWN = 60
@@ -18,22 +18,42 @@ export interface Difference {
   readonly fields: readonly string[]
 }
 
-/** Sends the steps to both addresses. Returns null if the script did not come to its end. */
-export async function compare(steps: readonly Step[], ottla: string, kafka: string) {
+export interface Comparison {
+  /** The number of equal responses. */
+  readonly same: number
+  readonly differences: readonly Difference[]
+  /** Kafka's responses, if `Recording` was given. Ask.java describes the format. */
+  readonly responses: string
+}
+
+export interface Recording {
+  /** What Kafka's responses depend on besides the steps. It counts as a part of the script. */
+  readonly setup: unknown
+  /** The responses of an earlier run, which stand in for Kafka. */
+  readonly responses?: string
+}
+
+/** Sends the steps to both addresses, or only to Ottla if the recording has responses. */
+export async function compare(
+  steps: readonly Step[],
+  ottla: string,
+  kafka: string,
+  recording?: Recording,
+): Promise<Comparison> {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-ask-'))
-  const file = join(folder, 'script.jsonl')
+  const [script, recorded] = [join(folder, 'script.jsonl'), join(folder, 'responses.jsonl')]
   // Kafka reads a double only if it has a fraction.
   const lines = steps.map(step => JSON.stringify(step).replace(/("value":-?\d+)(?=,"remove")/g, '$1.0'))
-  writeFileSync(file, `${lines.join('\n')}\n`)
+  writeFileSync(script, `${lines.join('\n')}\n# ${JSON.stringify(recording?.setup)}\n`)
+  writeFileSync(recorded, recording?.responses ?? '')
+  const args = recording?.responses === undefined ? ['--diff', kafka] : []
+  if (recording !== undefined) args.push(args.length > 0 ? '--record' : '--replay', recorded, String(NOW))
   try {
-    const finished = await run('bash', [oracleScript, 'ask', ottla, '--diff', kafka, file], {
-      timeoutMs: RUN_MS_MAX,
-    })
+    const finished = await run('bash', [oracleScript, 'ask', ottla, ...args, script], { timeoutMs: RUN_MS_MAX })
     const summary = /(\d+) passed, (\d+) failed\s*$/.exec(finished.stdout)
-    if (summary !== null) return { same: Number(summary[1]), differences: differencesOf(finished.stdout, lines) }
-    console.log(finished.stdout.slice(-4000) + finished.stderr.slice(-4000))
-    console.log('the script did not come to its end')
-    return null
+    if (summary === null) throw new Error(`the script did not come to its end: Ask.java ${describeEnd(finished)}`)
+    const differences = differencesOf(finished.stdout, lines)
+    return { same: Number(summary[1]), differences, responses: readFileSync(recorded, 'utf8') }
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
@@ -50,7 +70,7 @@ function differencesOf(output: string, lines: readonly string[]): Difference[] {
   return differences
 }
 
-/** Prints differences that are not allowed, and how often each allowed one occurred. Returns the exit status. */
+/** Prints differences that are not allowed, and how often each allowed one occurred. Returns 0 if all are allowed. */
 export function report(
   same: number,
   differences: readonly Difference[],
@@ -75,6 +95,6 @@ export function report(
     for (const field of fields) console.log(`  ${field}`)
   }
   if (refused.length > DIFFERENCES_SHOWN) console.log(`... and ${refused.length - DIFFERENCES_SHOWN} more`)
-  console.log(`${same + differences.length - refused.length} passed, ${refused.length} failed`)
+  console.log(`${same + differences.length - refused.length} responses are as expected, ${refused.length} differ`)
   return refused.length === 0 ? 0 : 1
 }

@@ -1,14 +1,14 @@
 import { stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
-import { ask, type Step, untilLed } from './step.js'
+import { ask, NOW, type Step, untilLed } from './step.js'
 
 const LIMITED = 'limited'
 const UNLIMITED = 'unlimited'
 
 /** A batch with a record for each size. */
 function batchOf(sizes: readonly number[], compression: CompressionType): Buffer {
-  const records = sizes.map(bytes => ({ timestamp: Date.now(), key: null, value: Buffer.alloc(bytes, 'x') }))
+  const records = sizes.map(bytes => ({ timestamp: NOW, key: null, value: Buffer.alloc(bytes, 'x') }))
   return Buffer.from(buildBatch({ records, compression }))
 }
 

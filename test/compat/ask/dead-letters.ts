@@ -1,6 +1,6 @@
 import { buildBatch } from '#protocol/records/build.js'
 import { findShareCoordinator, UNTIL_STATE_LOADED } from './share-state.js'
-import { ask, type Step, untilLed } from './step.js'
+import { ask, NOW, type Step, untilLed } from './step.js'
 
 const SOURCE = 'poisoned'
 const topicId = '$poisoned'
@@ -95,7 +95,7 @@ function caseSteps({ name: groupId, configs, copies = false }: Case): Step[] {
 export function deadLetterSteps(): Step[] {
   const headers = [{ key: 'own', value: Buffer.from('header') }]
   const records = [Buffer.from('small'), Buffer.alloc(500, 'x'), Buffer.from('good'), null].map((value, index) => ({
-    timestamp: Date.now(),
+    timestamp: NOW,
     key: Buffer.from(`key ${index}`),
     value,
     headers,

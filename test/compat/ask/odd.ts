@@ -1,6 +1,6 @@
 import { stampCrc, writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { ask, inVersions, type Step, untilLed } from './step.js'
+import { ask, inVersions, NOW, type Step, untilLed } from './step.js'
 
 /** Requests found by random tests: duplicate entries, empty lists, negative sizes, several errors at once. */
 export function oddSteps(): Step[] {
@@ -257,8 +257,7 @@ function featureSteps(): Step[] {
 
 /** A batch that is shorter than its header affects only its partition. An unknown partition is reported first. */
 function produceSteps(): Step[] {
-  const now = Date.now()
-  const good = Buffer.from(buildBatch({ records: [{ timestamp: now, key: null, value: Buffer.from('v') }] }))
+  const good = Buffer.from(buildBatch({ records: [{ timestamp: NOW, key: null, value: Buffer.from('v') }] }))
   const changed = (change: (bytes: Buffer) => void): Buffer => {
     const bytes = Buffer.from(good)
     change(bytes)
@@ -341,7 +340,7 @@ function readSteps(): Step[] {
 
 /** Intended differences: see allowed.ts. */
 function otherwiseSteps(): Step[] {
-  const records = buildBatch({ records: [{ timestamp: Date.now(), key: null, value: Buffer.from('v') }] })
+  const records = buildBatch({ records: [{ timestamp: NOW, key: null, value: Buffer.from('v') }] })
   const data = { index: 0, records: { hex: Buffer.from(records).toString('hex') } }
   const zero = { topicId: 'AAAAAAAAAAAAAAAAAAAAAA', partitions: [{ partition: 0 }, { partition: 1 }] }
   return [

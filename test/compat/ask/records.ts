@@ -1,10 +1,8 @@
 import { gzipSync } from 'node:zlib'
 import { readInt16, stampCrc, writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { type BatchHeaderOptions, buildBatch, type NewRecord } from '#protocol/records/build.js'
-import { ask, inVersions, type Step, untilLed } from './step.js'
+import { ask, inVersions, NOW, type Step, untilLed } from './step.js'
 
-/** A time that both brokers accept. Both receive the same bytes. */
-const NOW = Date.now()
 const YEAR_MS = 365 * 24 * 3600 * 1000
 const TOPIC = 'records'
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAABAA'

@@ -62,26 +62,17 @@ const securedParts: Parts = {
   logins: loginSteps,
 }
 
-/**
- * The whole script or some parts: valid and invalid requests of every API at every version boundary. The name
- * 'secured' stands for all secured parts.
- */
-export function script(
-  chosen: readonly string[] = [...Object.keys(parts), 'secured'],
-  isShort = false,
-): {
-  plain: Step[]
-  secured: Step[]
-} {
-  const known = Object.keys({ ...parts, ...securedParts })
-  const names = chosen.flatMap(name => (name === 'secured' ? Object.keys(securedParts) : [name]))
-  const unknown = names.find(name => !known.includes(name))
-  if (unknown !== undefined) throw new Error(`unknown part ${unknown}; there are secured, ${known.join(', ')}`)
-  return {
-    plain: withBarriers(names.flatMap(name => parts[name]?.(isShort) ?? [])),
-    secured: withBarriers(names.flatMap(name => securedParts[name]?.(isShort) ?? [])).map(step => ({
-      user: 'admin',
-      ...step,
-    })),
-  }
+/** Each script has brokers of its own. */
+const scripts = { plain: parts, secured: securedParts }
+export type ScriptName = keyof typeof scripts
+
+/** The name of a script stands for all its parts. */
+export const PART_NAMES = Object.keys({ ...scripts, ...parts, ...securedParts })
+
+/** Returns the chosen parts of a script: valid and invalid requests of every API at every version boundary. */
+export function script(name: ScriptName, chosen: readonly string[], isShort: boolean): Step[] {
+  const own = scripts[name]
+  const names = chosen.flatMap(one => (one === name ? Object.keys(own) : [one]))
+  const steps = withBarriers(names.flatMap(one => own[one]?.(isShort) ?? []))
+  return name === 'secured' ? steps.map(step => ({ user: 'admin', ...step })) : steps
 }

@@ -1,13 +1,14 @@
 /** Every API on both listeners: for a client without permissions, and with each single permission. */
 import { encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { stampCrc, writeInt64 } from '#protocol/records/batch.js'
 import { AclOperation, type AclResourceType } from '#src/metadata/acl/acl-codes.js'
 import { SUPPORTED_OPERATIONS } from '#src/security/acl/authorizer.js'
 import { encodePrincipal, userPrincipal } from '#src/security/principal.js'
 import { takeEvery } from '../../../harness/selection.js'
 import { allow, type Creation, deny } from '../../../support/acls.js'
 import { type GuardedRequest, guardedRequests, servedAs } from '../../../support/guarded-requests.js'
-import { ask, type Step, untilLed } from '../step.js'
+import { ask, NOW, type Step, untilLed } from '../step.js'
 import { setAcls, untilCoordinated } from './acls.js'
 
 /** Topics, groups and transactional ids. ACLs apply only to names that begin with 'shown'. */
@@ -36,12 +37,21 @@ const UNORDERED: Readonly<Record<string, string>> = {
   IncrementalAlterConfigs: 'responses',
 }
 
-/** The script has bytes as base64. */
-function withTextBytes(value: unknown): unknown {
-  if (value instanceof Uint8Array) return Buffer.from(value).toString('base64')
-  if (Array.isArray(value)) return value.map(withTextBytes)
+/** Gives a batch of one record the time of the script, as a recording needs it. */
+function atScriptTime(batch: Buffer): object {
+  for (const position of [27, 35]) writeInt64(batch, position, NOW)
+  stampCrc(batch, 0)
+  return { hex: batch.toString('hex') }
+}
+
+/** The script has bytes as text. */
+function withTextBytes(value: unknown, name = ''): unknown {
+  if (value instanceof Uint8Array) {
+    return name === 'records' ? atScriptTime(Buffer.from(value)) : Buffer.from(value).toString('base64')
+  }
+  if (Array.isArray(value)) return value.map(item => withTextBytes(item))
   if (typeof value !== 'object' || value === null) return value
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, withTextBytes(field)]))
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, withTextBytes(field, name)]))
 }
 
 function stepsOf(guarded: GuardedRequest, more: Step, chosen: (versions: number[]) => number[]): Step[] {

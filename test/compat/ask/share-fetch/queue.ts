@@ -1,9 +1,8 @@
 import { buildBatch } from '#protocol/records/build.js'
 import type { Acknowledgement } from '#src/share-delivery/partition/acknowledge.js'
-import { ask, type Step, untilLed } from '../step.js'
+import { ask, NOW, type Step, untilLed } from '../step.js'
 import { topicsOf } from '../transactions/producer.js'
 
-const NOW = Date.now()
 /** Kafka builds these lists from hash tables. */
 const sort = ['responses', 'partitions']
 const FIRST_PARTITION = '/responses/0/partitions/0'

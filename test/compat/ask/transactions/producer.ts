@@ -1,12 +1,11 @@
 import { buildBatch } from '#protocol/records/build.js'
-import { ask, type Step } from '../step.js'
+import { ask, NOW, type Step } from '../step.js'
 
 /**
  * Requests of transactional producers. The producer id that a broker gave to the transactional id `ID` is `$ID`. Epochs
  * are the same on both brokers, so the script contains them as numbers.
  */
 
-const NOW = Date.now()
 /** Kafka builds these lists from hash tables. */
 const UNORDERED = [
   'resultsByTransaction',
@@ -20,8 +19,9 @@ const UNORDERED = [
 /** Partitions of a topic, as several requests name them. */
 export const of = (name: string, ...partitions: number[]) => ({ name, partitions })
 
+/** The timeout outlasts the script, so that the states of transactions do not depend on its pace. */
 export const init = (version: number, id: string | null, more: object = {}, step: Step = {}): Step =>
-  ask('InitProducerId', version, { transactionalId: id, transactionTimeoutMs: 60_000, ...more }, step)
+  ask('InitProducerId', version, { transactionalId: id, transactionTimeoutMs: 800_000, ...more }, step)
 
 /** InitProducerId that succeeds, if necessary after a previous transaction was aborted. Saves the producer id. */
 export const start = (id: string, more: object = {}, step: Step = {}): Step =>

@@ -69,7 +69,7 @@ class RandomProducers {
     const command = {
       type: 'initialize',
       transactionalId: id,
-      timeoutMs: 60_000,
+      timeoutMs: 800_000,
       expected,
       newProducerId: null,
     } as const
