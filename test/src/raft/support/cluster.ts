@@ -441,7 +441,7 @@ function describeKey(key: ReplicaKey | null): string {
   return key === null ? '-' : String(key.id)
 }
 
-function describeEffect(effect: RaftEffect): string {
+export function describeEffect(effect: RaftEffect): string {
   switch (effect.type) {
     case 'persistElection': {
       const { epoch, leaderId, voted } = effect.state
@@ -499,7 +499,7 @@ function describeCall(call: OutboundCall | InboundCall): string {
   }
 }
 
-function describeResponse(response: OutboundResult | InboundResult): string {
+export function describeResponse(response: OutboundResult | InboundResult): string {
   const error = response.error === 0 ? '' : ` ${errorName(response.error)}`
   const hint = 'leaderId' in response ? ` epoch=${response.epoch} leader=${response.leaderId}` : ''
   switch (response.api) {

@@ -52,7 +52,7 @@ function isBeyond(id: SnapshotId, disk: ModelDisk): boolean {
   return id.endOffset > 0 && (id.epoch > latestEpoch || (id.epoch === latestEpoch && id.endOffset > endOffsetOf(disk)))
 }
 
-function queries(disk: ModelDisk): LogQueries {
+export function queries(disk: ModelDisk): LogQueries {
   return {
     get startOffset() {
       return disk.startOffset
@@ -93,6 +93,8 @@ export class Replica {
   effectsLeft = Infinity
   /** The node has lost power. */
   isGone = false
+  /** If false, a received snapshot is not installed, and the test passes the outcome to the machine. */
+  installsSnapshots = true
   readonly #randomBelow: (bound: number) => number
   #receiving: { id: SnapshotId; bytes: number; handle: ModelSnapshot | null } | null = null
 
@@ -182,7 +184,7 @@ export class Replica {
       case 'writeSnapshot':
         return this.#receive(effect)
       case 'installSnapshot':
-        return this.#install(effect.id)
+        return this.installsSnapshots ? this.#install(effect.id) : null
       default:
         return null
     }
