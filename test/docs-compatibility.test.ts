@@ -8,7 +8,7 @@ import { brokerHandlers } from '#src/handlers/broker.js'
 import { controllerHandlers } from '#src/handlers/controller.js'
 import { supportedFeatures } from '#src/metadata/supported-features.js'
 import { advertisedApis, servedApis } from '#src/request/api-table.js'
-import { expectBetween } from './support/generated-text.js'
+import { expectBetween } from './harness/generated-text.js'
 
 const FILE = 'docs/reference/compatibility.md'
 const tables = { broker: brokerHandlers, controller: controllerHandlers }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { expectBetween, expectGenerated } from '../support/generated-text.js'
+import { expectBetween, expectGenerated } from './generated-text.js'
 import { commandOf, stepsOf } from './runner/steps.js'
 import { PARTS, SUITES } from './suites.js'
 
