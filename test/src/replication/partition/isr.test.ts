@@ -70,3 +70,15 @@ test('a response with an older partition epoch or another leader epoch is not co
   assert.equal(isr.settle(proposal, none([1, 2], 6, 2)), 'waiting')
   assert.throws(() => isr.propose([1]), /under way/)
 })
+
+test('a response that leaves the partition epoch as it was is committed', () => {
+  const isr = new IsrState([1, 2], 1, 5)
+  assert.equal(isr.settle(isr.propose([2, 1]), none([1, 2], 5)), 'committed')
+})
+
+test('metadata of a new leader epoch ends a proposal whatever its partition epoch is', () => {
+  const isr = new IsrState([1, 2], 1, 5)
+  isr.propose([1])
+  isr.learn([1, 3], 2, 5)
+  assert.deepEqual([isr.committed, isr.leaderEpoch, isr.pending], [[1, 3], 2, null])
+})

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { DirectoryId } from '#src/metadata/directory-id.js'
 import type { BrokerView } from '#src/replication/broker-view.js'
 import { LeaderState } from '#src/replication/partition/leader.js'
 
@@ -172,4 +173,103 @@ test('inherited records wait for a follower in the ISR, and also when it may jus
   const response = { ...proposal, errorCode: ErrorCode.NONE, partitionEpoch: proposal.partitionEpoch + 1 }
   assert.equal(state.isr.settle(proposal, response), 'committed')
   assert.equal(state.highWatermark(40, 80, 40_000), 40)
+})
+
+test('a replica that is being added counts for the maximal ISR, but not yet for acks=all', () => {
+  const state = leader([1, 2], [1], 2)
+  assert.deepEqual([state.isUnderMinInsync, state.isMaximalIsrUnderMin], [true, true])
+  state.onFollowerFetch(2, fetch(0), 0, 0)
+  state.expand(2, 0, 0)
+  assert.deepEqual([state.isUnderMinInsync, state.isMaximalIsrUnderMin], [true, false])
+})
+
+test('a new leader with an empty ELR commits inherited records before any further metadata', () => {
+  assert.equal(successor([1], []).highWatermark(5, 100, 0), 80)
+  const state = successor([1], [])
+  state.update({ ...image([1, 2, 3], [1]), elr: [2] }, 0)
+  assert.equal(state.highWatermark(5, 100, 0), 5)
+})
+
+test('a fetch is stale only if the broker has registered again since', () => {
+  const state = leader([1, 2], [1, 2])
+  assert.deepEqual([state.isStaleFetch(2, 7), state.isStaleFetch(2, 8)], [false, false])
+})
+
+test('a follower leaves the ISR when it has lagged for longer than replica.lag.time.max.ms', () => {
+  const state = leader([1, 2], [1, 2])
+  assert.equal(state.shrink(100, 30_000), null)
+  assert.deepEqual(state.shrink(100, 30_001)?.isr, [1])
+  assert.equal(state.shrink(100, 30_002), null, 'one change at a time')
+})
+
+test('a follower that has all records stays in the ISR however long ago it fetched', () => {
+  const state = leader([1, 2], [1, 2])
+  state.onFollowerFetch(2, fetch(100), 100, 0)
+  assert.equal(state.shrink(100, 90_000), null)
+})
+
+test('a follower that fetches but never reaches an earlier end of the leader leaves the ISR', () => {
+  const state = leader([1, 2], [1, 2])
+  for (const step of [1, 2, 3, 4]) state.onFollowerFetch(2, fetch(step), 100 * step, 10_000 * step)
+  assert.deepEqual(state.shrink(400, 40_000)?.isr, [1])
+})
+
+test('a member of the ISR that is no replica is removed, but the last member never is', () => {
+  assert.deepEqual(leader([1], [1, 2]).shrink(0, 0)?.isr, [1])
+  assert.equal(leader([1, 2], [2]).shrink(100, 90_000), null)
+})
+
+test('a fetch that finds nothing new keeps a follower in sync only if it had all records', () => {
+  const state = leader([1, 2, 3], [1, 2, 3])
+  state.onFollowerFetch(2, fetch(100), 100, 0)
+  state.onFollowerFetch(3, fetch(99), 100, 0)
+  for (const id of [2, 3, 4]) state.onIdleFollower(id, 20_000)
+  assert.deepEqual(state.shrink(101, 40_000)?.isr, [1, 2])
+})
+
+test('only a follower outside the ISR is added, and only while no other change is pending', () => {
+  const state = leader([1, 2, 3, 4], [1, 2])
+  for (const id of [2, 3, 4]) state.onFollowerFetch(id, fetch(100), 100, 0)
+  assert.deepEqual([state.expand(2, 100, 0), state.expand(5, 0, 0)], [null, null])
+  assert.deepEqual(state.expand(3, 100, 0)?.isr, [1, 2, 3])
+  assert.equal(state.expand(4, 100, 0), null)
+})
+
+/** Says whether follower 2, which was caught up at offset 100, holds back the high watermark and may join the ISR. */
+function standingOf(brokers: Partial<BrokerView>, directory = 'second', brokerEpoch = 7) {
+  const state = leader([1, 2], [1], 1, { ...brokersBut(), ...brokers })
+  state.update({ ...image([1, 2], [1]), directories: ['first', directory] }, 0)
+  state.onFollowerFetch(2, { ...fetch(100), brokerEpoch }, 100, 0)
+  return { isAwaited: state.highWatermark(100, 120, 0) === 100, mayJoin: state.expand(2, 100, 0) !== null }
+}
+
+test('a follower that the controller would refuse is neither awaited nor proposed', () => {
+  const refused = { isAwaited: false, mayJoin: false }
+  assert.deepEqual(standingOf({ isActive: () => false }), refused, 'it is shutting down')
+  assert.deepEqual(standingOf({}, DirectoryId.LOST), refused, 'it has given up its replica')
+  assert.deepEqual(standingOf({}, 'second', 6), refused, 'it has registered again')
+  assert.deepEqual(standingOf({}, 'second', -1), { isAwaited: true, mayJoin: true }, 'its fetch has no broker epoch')
+})
+
+test('the high watermark does not wait for a follower outside the ISR whose log directory is offline', () => {
+  const hasDirectory = (_: number, directory: string) => directory === 'second'
+  assert.equal(standingOf({ hasDirectory }).isAwaited, true)
+  assert.equal(standingOf({ hasDirectory }, 'failed').isAwaited, false)
+})
+
+test('a follower outside the ISR starts as lagging, also in a new leader epoch', () => {
+  const state = leader([1, 2], [1])
+  state.onFollowerFetch(2, fetch(50), 100, 10)
+  assert.equal(state.highWatermark(0, 100, 10), 100)
+  state.renew(image([1, 2], [1], 1), 100, 20)
+  state.onFollowerFetch(2, fetch(100), 120, 30)
+  assert.equal(state.highWatermark(100, 120, 30), 120)
+})
+
+test('after a new leader epoch, a member of the ISR is judged as if it had just fetched', () => {
+  const state = leader([1, 2, 3], [1, 2])
+  state.renew(image([1, 2, 3], [1, 2], 1), 100, 5000)
+  const progressOf = (id: number) => [state.follower(id)!.leaderEndAtFetch, state.follower(id)!.lastFetchAt]
+  assert.deepEqual(progressOf(2), [100, 5000])
+  assert.deepEqual(progressOf(3), [-1, -Infinity])
 })

@@ -93,3 +93,42 @@ test('each waiter is called once, even if one of them fails all others', () => {
   line.advance(9)
   assert.equal(late.outcome, 'reached')
 })
+
+test('waiters for the same offset are called in the order of their arrival', () => {
+  const line = new OffsetWaiters()
+  const calls: number[] = []
+  for (const [index, end] of [5, 9, 5, 5].entries()) line.add(new TestWaiter(end, () => calls.push(index)))
+  line.advance(9)
+  assert.deepEqual(calls, [0, 2, 3, 1])
+})
+
+test('a waiter for an offset below those of completed waiters is called, and they are not called again', () => {
+  const line = new OffsetWaiters()
+  const waiters = [5, 9, 3].map(end => new TestWaiter(end))
+  line.add(waiters[0]!)
+  line.add(waiters[1]!)
+  line.advance(5)
+  line.add(waiters[2]!)
+  line.advance(9)
+  assert.ok(waiters.every(({ outcome }) => outcome === 'reached'))
+})
+
+test('purging the queue does not bring completed waiters back', () => {
+  const line = new OffsetWaiters()
+  const waiters = Array.from({ length: 1100 }, (_, i) => new TestWaiter(i + 1))
+  for (const waiter of waiters) {
+    line.add(waiter)
+    line.advance(10)
+    if (waiter.endOffset === 20) line.advance(15)
+  }
+  line.advance(1100)
+  assert.ok(waiters.every(({ outcome }) => outcome === 'reached'))
+})
+
+test('adding many active waiters looks at each of them only a few times', () => {
+  const line = new OffsetWaiters()
+  let looks = 0
+  const waiter = Object.defineProperty(new TestWaiter(1), 'isOver', { get: () => looks++ < 0 })
+  for (let i = 0; i < 3000; i++) line.add(waiter)
+  assert.ok(looks <= 2 * 3000, `${looks} looks`)
+})

@@ -9,11 +9,13 @@ import type { Api, Encodable, Fields } from '#protocol/schema.js'
 import { createShardLog } from '#src/broker/coordinators/partition-shard-log.js'
 import { writeTxnMarkers } from '#src/handlers/write-txn-markers.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
+import { lookUpIn, whileInPlace } from '#src/replication/partition/partition-lookup.js'
 import type { AnyHandler } from '#src/request/api-table.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../../support/disks/stalling-disk.js'
 import { nodeConfig } from '../../controller/support.js'
 import { batchOf, replicaSetting } from '../../handlers/replica-support.js'
+import { nameOf, settle, TestReplica } from './support.js'
 
 const T = 1_700_000_000_000
 const logDirs = ['/one', '/two']
@@ -196,4 +198,39 @@ test('a coordinator takes commands while producers fill the queue, until its own
   stalling.release()
   await clock.settle()
   assert.equal(shardLog.isFull, false)
+})
+
+const interruptions: Record<string, readonly [number, (replica: TestReplica) => unknown, string]> = {
+  'a leader whose ISR changes': [1, replica => replica.change({ isr: [1] }), 'done'],
+  'a leader that is deposed': [1, replica => replica.elect(2), 'NOT_LEADER_OR_FOLLOWER'],
+  'a leader that goes offline': [1, ({ partition }) => partition.goOffline(), 'KAFKA_STORAGE_ERROR'],
+  'a follower that gets another leader': [2, replica => replica.elect(-1), 'done'],
+  'a follower that is removed': [2, ({ partition }) => partition.markRemoved(), 'NOT_LEADER_OR_FOLLOWER'],
+}
+
+for (const [name, [leader, interrupt, expected]] of Object.entries(interruptions)) {
+  test(`slow disk I/O on ${name} ends with ${expected}, and stops watching the partition`, async () => {
+    const replica = new TestReplica().elect(leader)
+    const work = settle().then(() => 'done')
+    const outcome = whileInPlace(replica.partition, work).catch(nameOf)
+    interrupt(replica)
+    assert.deepEqual([await outcome, replica.partition.waiting.hasFetches], [expected, false])
+  })
+}
+
+test('disk I/O that ends after it was given up leaves the other fetches of the partition waiting', async () => {
+  const replica = new TestReplica().elect(1)
+  const { partition } = replica
+  const outcome = whileInPlace(partition, settle()).catch(nameOf)
+  replica.elect(2)
+  await outcome
+  partition.waiting.addFetch({ nextWaiting: null, previousWaiting: null, onMoved: () => {} })
+  await settle()
+  assert.equal(partition.waiting.hasFetches, true)
+})
+
+test('a lookup in a log whose data is in memory returns without a promise', () => {
+  const { partition } = new TestReplica({ records: 2 })
+  const offset = lookUpIn(partition, () => partition.log.lastStableOffset(2))
+  assert.equal(offset, 2)
 })

@@ -36,3 +36,21 @@ test('the leader has no epochs: truncate to the high watermark', () => {
   assert.equal(truncationTarget(log([[1, 0]], 50, 30), { epoch: -1, endOffset: -1 }), 30)
   assert.equal(truncationTarget(log([[1, 0]], 50, 30), { epoch: -1, endOffset: 45 }), 45)
 })
+
+test("the leader knows an end offset but no epoch: truncate to that offset, whatever the follower's epochs are", () => {
+  const own = { ...log([[1, 20]], 50), endOffsetOf: () => ({ epoch: -1, endOffset: 20 }) }
+  assert.equal(truncationTarget(own, { epoch: -1, endOffset: 45 }), 45)
+})
+
+test('epoch 0 and end offset 0 are real values', () => {
+  const own = log([[0, 0], [2, 20]], 50, 10) // biome-ignore format: as in the drawing
+  assert.equal(truncationTarget(own, { epoch: 0, endOffset: 40 }), 20)
+  assert.equal(truncationTarget(own, { epoch: 0, endOffset: 0 }), 0)
+  const withEmptyEpoch = log([[0, 0], [2, 0]], 50) // biome-ignore format: as in the drawing
+  assert.equal(truncationTarget(withEmptyEpoch, { epoch: 0, endOffset: 40 }), 0)
+})
+
+test("the follower's earlier epoch is kept whole, even if it ends after the leader's epoch", () => {
+  const own = log([[1, 0], [5, 45]], 50) // biome-ignore format: as in the drawing
+  assert.equal(truncationTarget(own, { epoch: 4, endOffset: 40 }), 45)
+})

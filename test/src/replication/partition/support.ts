@@ -1,0 +1,197 @@
+import { type ErrorCode, errorName } from '#protocol/errors.js'
+import type { PartitionImage } from '#src/metadata/image.js'
+import { Partition, type PartitionHost } from '#src/replication/partition/partition.js'
+import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
+import type { WaitingFetch } from '#src/replication/partition/waiting-requests.js'
+import { FirstSequences } from '#src/replication/produce/first-sequences.js'
+import { errorCodeOf, isExpectedError } from '#src/replication/replication-error.js'
+import type { Tier } from '#src/replication/tiered/tier.js'
+import { TopicIndex } from '#src/replication/topic-index.js'
+import type { IoMode } from '#storage/directory-io.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { type BatchSpec, batchOf, configOf, put, rig, startMs, topicId } from '../../../storage/support.js'
+import { SimDisk } from '../../../support/disks/sim-disk.js'
+import { StallingDisk } from '../../../support/disks/stalling-disk.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
+
+/** Broker 1, as far as a partition sees it. It counts what the partition asks for. */
+class TestHost implements PartitionHost {
+  readonly nodeId = 1
+  readonly replicaLagMsMax = 30_000
+  readonly brokers = { liveEpochOf: () => 7, isActive: () => true, hasDirectory: () => true }
+  readonly verification = { transactionVerification: true }
+  readonly firstSequences = new FirstSequences({ checksFirstSequence: true })
+  readonly asked = { writes: 0, wakeUps: 0, checkpoints: 0, pauseChecks: 0 }
+  readonly syncFailures: string[] = []
+  tier: Pick<Tier, 'reader'> | null = null
+  nowMs = 0
+  /** True after a pause of the process that the broker has not noticed yet. */
+  hasPaused = false
+  isInDoubt = false
+
+  now(): number {
+    return this.nowMs
+  }
+
+  checkForPause(): void {
+    this.asked.pauseChecks++
+    this.isInDoubt ||= this.hasPaused
+    this.hasPaused = false
+  }
+
+  mayBeDeposed(): boolean {
+    return this.isInDoubt
+  }
+
+  markGathered(partition: Partition): void {
+    this.asked.writes++
+    partition.appender.isGathered = true
+  }
+
+  markWaking(partition: Partition): void {
+    this.asked.wakeUps++
+    queueMicrotask(() => partition.waiting.wakeFetches())
+  }
+
+  markHighWatermarkMoved(partition: Partition): void {
+    this.asked.checkpoints++
+    partition.isHighWatermarkMoved = true
+  }
+
+  onSyncFailure(_partition: Partition, _log: PartitionLog, error: unknown): void {
+    this.syncFailures.push(nameOf(error))
+  }
+}
+
+export interface ReplicaOptions {
+  readonly config?: Partial<PartitionConfig>
+  readonly ioMode?: IoMode
+  readonly topic?: string
+  /** The number of records that the log has at the start, all of leader epoch 0. */
+  readonly records?: number
+  readonly highWatermark?: number
+}
+
+/** The metadata of a partition that has only this replica. */
+export const alone = { replicas: [1], isr: [1] }
+
+/** A partition with a real log on a simulated disk, and no broker around it. Brokers 1 and 2 are in sync by default. */
+export class TestReplica {
+  readonly host = new TestHost()
+  readonly disk = new SimDisk('posix')
+  readonly stalling = new StallingDisk(this.disk)
+  readonly partition: Partition
+  image: PartitionImage = {
+    replicas: [1, 2],
+    isr: [1, 2],
+    directories: [],
+    removingReplicas: [],
+    addingReplicas: [],
+    elr: [],
+    lastKnownElr: [],
+    leader: -1,
+    leaderRecoveryState: 0,
+    leaderEpoch: 0,
+    partitionEpoch: 0,
+  }
+
+  constructor({ config, ioMode, topic = 'events', records = 0, highWatermark = 0 }: ReplicaOptions = {}) {
+    const { log, directory } = rig(config, this.disk, startMs, ioMode)
+    fill(log, records)
+    const hosted = new TopicIndex().add(topic, topicId, 1)
+    const options = { ...configOf(), minInsyncReplicas: 1, ...config }
+    this.partition = new Partition(this.host, hosted, 0, { log, directory, highWatermark }, options)
+  }
+
+  /** Applies the metadata of the next partition epoch. */
+  change(changes: Partial<PartitionImage>): this {
+    this.image = { ...this.image, partitionEpoch: this.image.partitionEpoch + 1, ...changes }
+    this.partition.apply(this.image)
+    return this
+  }
+
+  elect(leader: number, changes: Partial<PartitionImage> = {}): this {
+    return this.change({ leader, leaderEpoch: this.image.leaderEpoch + 1, ...changes })
+  }
+
+  configure(changes: Partial<PartitionConfig>): void {
+    this.partition.updateConfig({ ...this.partition.config, ...changes })
+  }
+
+  /** Stages the batch of a client, without writing it. */
+  gather(spec: BatchSpec = {}, needsAll = false) {
+    return { ...this.partition.appender.appendFromClient(batchOf(spec), 0, startMs, needsAll) }
+  }
+
+  /** Appends one record of a client, as a whole turn of the broker does. */
+  produce(): void {
+    this.gather()
+    this.partition.appender.write()
+  }
+
+  /** Lets a follower fetch from this leader. */
+  fetch(id: number, fetchOffset: number, logStartOffset = 0): void {
+    const { leader, log } = this.partition
+    leader!.onFollowerFetch(id, { fetchOffset, logStartOffset, brokerEpoch: 7 }, log.logEndOffset, this.host.nowMs)
+    this.partition.advanceHighWatermark()
+  }
+
+  /** Starts a write that waits. Its `outcome` is 'waiting', 'reached' or the name of an error. */
+  wait(until: 'whenCommitted' | 'whenStored' | 'whenConfirmed', endOffset: number): { outcome: string } {
+    const result = { outcome: 'waiting' }
+    const onLost = (code: ErrorCode) => Object.assign(result, { outcome: errorName(code) })
+    this.partition[until]({ endOffset, onReached: () => Object.assign(result, { outcome: 'reached' }), onLost })
+    return result
+  }
+
+  /** Whether `action` wakes a fetch that waits for this partition. */
+  isWokenBy(action: () => unknown): boolean {
+    const fetch: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved: () => {} }
+    const before = this.host.asked.wakeUps
+    this.partition.waiting.addFetch(fetch)
+    action()
+    this.partition.waiting.removeFetch(fetch)
+    return this.host.asked.wakeUps > before
+  }
+
+  /** Gives the partition a future replica on another disk. `finish` switches to it. */
+  startMove(records: number, ioMode?: IoMode) {
+    const { config } = this.partition
+    const disk = new SimDisk('posix')
+    const stalling = new StallingDisk(disk)
+    const { directory } = rig(config, disk, startMs, ioMode)
+    const log = directory.create({ topic: 'events', partition: 0, topicId, config, nowMs: startMs, isFuture: true })
+    fill(log, records)
+    this.partition.future = { log, directory }
+    const finish = (): void => {
+      directory.promoteFuture(log, startMs)
+      this.partition.replaceLog(log, directory)
+    }
+    return { log, directory, disk, stalling, finish }
+  }
+}
+
+/** Appends batches of one record each. The timestamp of a record is `startMs` plus its offset. */
+export function fill(log: PartitionLog, records: number): void {
+  for (let i = 0; i < records; i++) put(log, ['value'], { timestamp: startMs + log.logEndOffset })
+}
+
+/** Lets all disk operations finish that are not held back. */
+export function settle(): Promise<void> {
+  return new VirtualClock().settle()
+}
+
+/** The name of the error code that a client gets for `error`. A bug is thrown again. */
+export function nameOf(error: unknown): string {
+  if (!isExpectedError(error)) throw error
+  return errorName(errorCodeOf(error))
+}
+
+export function refusalOf(action: () => unknown): string {
+  try {
+    action()
+    return 'NONE'
+  } catch (error) {
+    return nameOf(error)
+  }
+}
