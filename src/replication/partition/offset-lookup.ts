@@ -47,8 +47,7 @@ export async function findOffset(partition: Partition, query: OffsetQuery): Prom
   const known = answered instanceof Promise ? await answered : answered
   if ('offset' in known) return known
   const found = await whileInPlace(partition, search(partition, query))
-  if (found === null) return NOTHING
-  if (found.offset < known.end) return found
+  if (found !== null && found.offset < known.end) return found
   if (known.mayLag) throw notAvailable(partition)
   return NOTHING
 }

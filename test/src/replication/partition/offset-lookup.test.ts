@@ -44,6 +44,14 @@ test('a new leader tells clients no offset that depends on its high watermark un
   assert.deepEqual(await askAll(replica, times), [4, 2, 1, 0])
 })
 
+test('a new leader whose high watermark lags does not say that no record is that recent', async () => {
+  const replica = new TestReplica({ records: 4, highWatermark: 2 }).elect(1)
+  assert.equal(await ask(replica, startMs + 9), 'OFFSET_NOT_AVAILABLE')
+  assert.equal(await ask(replica, startMs + 9, { reader: 'replica' }), -1)
+  replica.fetch(2, 4)
+  assert.equal(await ask(replica, startMs + 9), -1)
+})
+
 test('only replicas get the offsets of a partition that is being restored, and a wrong epoch is reported first', async () => {
   const copyWriter = { kind: 'restore', epoch: 1, nonce: 'n', name: 'backup' } as const
   const replica = new TestReplica({ records: 2, config: { copyWriter } }).elect(1, alone)
