@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { mock, test } from 'node:test'
 import { encodeCondition } from '#src/replication/produce/conditional-append.js'
 import { batchOf, startMs } from '../../../storage/support.js'
 import { alone, refusalOf, TestReplica } from './support.js'
@@ -98,6 +98,15 @@ test('max.message.bytes applies to a coordinator unless it asks for an exemption
   const refusal = (isUnlimited: boolean) =>
     refusalOf(() => appender.appendFromCoordinator(batch, startMs, 0, null, isUnlimited))
   assert.deepEqual([refusal(false), refusal(true)], ['MESSAGE_TOO_LARGE', 'NONE'])
+})
+
+test('the exemption of a coordinator ends above 128 MiB', () => {
+  const { appender, log } = new TestReplica().elect(1).partition
+  const info = appender.appendFromCoordinator(batchOf(), startMs)
+  const append = mock.method(log, 'append', () => info).mock
+  for (const length of [2 ** 27, 2 ** 27 + 1]) appender.appendFromCoordinator({ length } as Buffer, 0, 0, null, true)
+  const exemptions = append.calls.map(call => call.arguments[3]!.isUnlimited)
+  assert.deepEqual(exemptions, [true, false])
 })
 
 test('a batch of a client is validated before it gets offsets', () => {

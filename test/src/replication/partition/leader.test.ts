@@ -273,3 +273,11 @@ test('after a new leader epoch, a member of the ISR is judged as if it had just 
   assert.deepEqual(progressOf(2), [100, 5000])
   assert.deepEqual(progressOf(3), [-1, -Infinity])
 })
+
+test('the slowest member of the ISR decides the high watermark, wherever it is in the list of replicas', () => {
+  for (const slowest of [2, 3]) {
+    const state = leader([1, 2, 3], [1, 2, 3])
+    for (const id of [2, 3]) state.onFollowerFetch(id, fetch(id === slowest ? 60 : 80), 100, 0)
+    assert.equal(state.highWatermark(0, 100, 0), 60)
+  }
+})

@@ -73,6 +73,14 @@ test('a lookup that has waited for the disk checks the leader epoch again, and t
   assert.deepEqual(await Promise.all(answers), [[2, 'FENCED_LEADER_EPOCH'], 'FENCED_LEADER_EPOCH'])
 })
 
+test('a search by time fails if the leader is deposed right after the request has arrived', async () => {
+  const replica = new TestReplica({ records: 2, highWatermark: 2 }).elect(1)
+  replica.partition.log.offsetForTime = () => settle().then(() => null)
+  const answer = ask(replica, startMs)
+  replica.elect(2)
+  assert.equal(await answer, 'NOT_LEADER_OR_FOLLOWER')
+})
+
 /* ---- Tiered storage ---- */
 
 test('a log that is not tiered has no tiered offset and no pending upload', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { type OffsetWaiter, OffsetWaiters } from '#src/replication/partition/offset-waiters.js'
+import { heapTest, liveMemory } from '../../../support/heap.js'
 
 class TestWaiter implements OffsetWaiter {
   readonly endOffset: number
@@ -116,11 +117,9 @@ test('a waiter for an offset below those of completed waiters is called, and the
 test('purging the queue does not bring completed waiters back', () => {
   const line = new OffsetWaiters()
   const waiters = Array.from({ length: 1100 }, (_, i) => new TestWaiter(i + 1))
-  for (const waiter of waiters) {
-    line.add(waiter)
-    line.advance(10)
-    if (waiter.endOffset === 20) line.advance(15)
-  }
+  for (const waiter of waiters.slice(0, 20)) line.add(waiter)
+  line.advance(10)
+  for (const waiter of waiters.slice(20)) line.add(waiter)
   line.advance(1100)
   assert.ok(waiters.every(({ outcome }) => outcome === 'reached'))
 })
@@ -131,4 +130,18 @@ test('adding many active waiters looks at each of them only a few times', () => 
   const waiter = Object.defineProperty(new TestWaiter(1), 'isOver', { get: () => looks++ < 0 })
   for (let i = 0; i < 3000; i++) line.add(waiter)
   assert.ok(looks <= 2 * 3000, `${looks} looks`)
+})
+
+heapTest('completed waiters are released when the queue is empty, and in groups while it is not', async () => {
+  const keptOf = async (completed: number, pending: number) => {
+    const line = new OffsetWaiters()
+    const references = Array.from({ length: completed + pending }, (_, i) => new WeakRef(new TestWaiter(i + 1)))
+    for (const reference of references) line.add(reference.deref()!)
+    line.advance(completed)
+    // A WeakRef keeps its target until the end of the turn.
+    await new Promise(resolve => setImmediate(resolve))
+    liveMemory()
+    return references.filter(reference => reference.deref() !== undefined).length - line.size
+  }
+  assert.deepEqual([await keptOf(3, 0), await keptOf(256, 1)], [0, 0])
 })

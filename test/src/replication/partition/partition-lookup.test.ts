@@ -234,3 +234,11 @@ test('a lookup in a log whose data is in memory returns without a promise', () =
   const offset = lookUpIn(partition, () => partition.log.lastStableOffset(2))
   assert.equal(offset, 2)
 })
+
+test('a lookup that waits for a stalled disk ends when the leader is deposed', async () => {
+  const replica = new TestReplica().elect(1)
+  replica.partition.log.prepare = () => new Promise(() => {})
+  const outcome = Promise.resolve(lookUpIn(replica.partition, () => 'done')).catch(nameOf)
+  replica.elect(2)
+  assert.equal(await Promise.race([outcome, settle()]), 'NOT_LEADER_OR_FOLLOWER')
+})
