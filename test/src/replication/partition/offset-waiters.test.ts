@@ -145,3 +145,11 @@ heapTest('completed waiters are released when the queue is empty, and in groups 
   }
   assert.deepEqual([await keptOf(3, 0), await keptOf(256, 1)], [0, 0])
 })
+
+test('waiters that gave up are purged as soon as the queue has 1024 entries', () => {
+  const line = new OffsetWaiters()
+  for (let i = 0; i < 1024; i++) line.add(Object.assign(new TestWaiter(1), { isOver: true }))
+  assert.equal(line.size, 1024)
+  line.add(new TestWaiter(1))
+  assert.equal(line.size, 1)
+})
