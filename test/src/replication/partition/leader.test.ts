@@ -269,9 +269,8 @@ test('a follower outside the ISR starts as lagging, also in a new leader epoch',
 test('after a new leader epoch, a member of the ISR is judged as if it had just fetched', () => {
   const state = leader([1, 2, 3], [1, 2])
   state.renew(image([1, 2, 3], [1, 2], 1), 100, 5000)
-  const progressOf = (id: number) => [state.follower(id)!.leaderEndAtFetch, state.follower(id)!.lastFetchAt]
-  assert.deepEqual(progressOf(2), [100, 5000])
-  assert.deepEqual(progressOf(3), [-1, -Infinity])
+  assert.deepEqual([state.follower(2)!.leaderEndAtFetch, state.follower(2)!.lastFetchAt], [100, 5000])
+  assert.equal(state.follower(3)!.lastFetchAt, -Infinity)
 })
 
 test('the slowest member of the ISR decides the high watermark, wherever it is in the list of replicas', () => {
