@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 
@@ -16,4 +16,21 @@ export function logPath(name: string): string {
   const path = join(logDirectory, `${name}.log`)
   mkdirSync(dirname(path), { recursive: true })
   return path
+}
+
+export function hasMounts(folder: string): boolean {
+  return existsSync('/proc/mounts') && readFileSync('/proc/mounts', 'utf8').includes(folder)
+}
+
+/** A test that was killed may have left a bind mount, and the files behind that are not ours. */
+export function removeUnlessMounted(folder: string): void {
+  if (hasMounts(folder)) {
+    console.log(`${folder} is kept, because something is mounted in it`)
+    return
+  }
+  try {
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+  } catch (error) {
+    console.log(`${folder} is kept: ${(error as Error).message}`)
+  }
 }

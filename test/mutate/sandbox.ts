@@ -1,9 +1,10 @@
 /** A private copy of the project, in which one test file at a time runs against changed code. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { hasMounts, removeUnlessMounted } from '../harness/folders.js'
 
 const POLL_MS = 50
 const TICKS_PER_SECOND = 100
@@ -52,7 +53,7 @@ export class Sandbox {
 
   /** Runs a test file until its first failure. `code` replaces the compiled form of the sources that are its keys. */
   async run(test: string, code: ReadonlyMap<string, string>, limits: Times): Promise<Run> {
-    const temporary = join(this.#root, 't')
+    const temporary = mkdtempSync(join(this.#root, 't'))
     const originals = new Map<string, Buffer>()
     for (const [source, text] of code) {
       const path = join(this.#root, compiledPathOf(source))
@@ -60,10 +61,10 @@ export class Sandbox {
       writeFileSync(path, text)
     }
     writeFileSync(this.reportPath, '')
-    mkdirSync(temporary, { recursive: true })
     const run = await this.#watch(test, temporary, limits)
     for (const [path, bytes] of originals) writeFileSync(path, bytes)
-    rmSync(temporary, { recursive: true, force: true, maxRetries: 5 })
+    // The slow disk of a killed test removes itself a little later. Its folder then goes with the sandbox.
+    if (!hasMounts(temporary)) removeUnlessMounted(temporary)
     return run
   }
 
@@ -125,6 +126,6 @@ export class Sandbox {
 
   remove(): void {
     this.#kill()
-    rmSync(this.#root, { recursive: true, force: true, maxRetries: 5 })
+    removeUnlessMounted(this.#root)
   }
 }

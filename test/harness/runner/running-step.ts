@@ -1,6 +1,7 @@
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
+import { removeUnlessMounted } from '../folders.js'
 import { Program } from '../program.js'
 import type { Step } from './steps.js'
 
@@ -73,17 +74,4 @@ function summaryOf(output: string): string {
   const ours = output.match(/^\d+ passed, \d+ failed/gm)?.at(-1)
   const [, passed, failed] = /^[#ℹ] pass (\d+)\n[#ℹ] fail (\d+)$/m.exec(output) ?? []
   return passed !== undefined ? `${passed} passed, ${failed} failed` : (ours ?? output.trimEnd().split('\n').at(-1)!)
-}
-
-/** A suite that was killed may have left a bind mount, and the files behind that are not ours. */
-function removeUnlessMounted(folder: string): void {
-  if (existsSync('/proc/mounts') && readFileSync('/proc/mounts', 'utf8').includes(folder)) {
-    console.log(`${folder} is kept, because something is mounted in it`)
-    return
-  }
-  try {
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
-  } catch (error) {
-    console.log(`${folder} is kept: ${(error as Error).message}`)
-  }
 }
