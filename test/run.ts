@@ -19,6 +19,12 @@ const OWN_OPTIONS = [NEW_SEEDS, '--all', '--slow', '--simulated']
 const SLOW_LIST = 'test/slow-tests.txt'
 const REPEATED_MAX = 10
 const REPEATED_LENGTH_MAX = 2000
+/**
+ * Tests keep all cores busy, and run most code only briefly. So V8 should collect garbage less often and without helper
+ * threads, and optimize only very hot functions. Newer versions of Node.js do not have the last flag.
+ */
+const V8_FLAGS = ['--min-semi-space-size=16', '--single-threaded-gc']
+if (process.version.startsWith('v20.')) V8_FLAGS.push('--interrupt-budget=1000000')
 
 // No test may depend on the authorities that this machine trusts, and reading them delays each new process.
 const { NODE_EXTRA_CA_CERTS: _, ...inherited } = process.env
@@ -58,9 +64,10 @@ if (files.length === 0) {
   process.exit(1)
 }
 // By default, Node.js runs one file at a time on two cores.
-const concurrency = `--test-concurrency=${Math.max(2, availableParallelism() - 1)}`
-const scripts = patterns.length === 0 ? scriptsOf(files) : files.map(compiledPath)
-const run = spawn(process.execPath, [...GUARDING_BUFFERS, '--test', concurrency, ...options, ...scripts], {
+const cores = Math.max(2, availableParallelism() - 1)
+const scripts = patterns.length === 0 ? scriptsOf(files, cores) : files.map(compiledPath)
+const flags = [...V8_FLAGS, ...GUARDING_BUFFERS, '--test', `--test-concurrency=${cores}`]
+const run = spawn(process.execPath, [...flags, ...options, ...scripts], {
   stdio: ['inherit', process.stdout.isTTY ? 'inherit' : 'pipe', 'inherit'],
   env,
 })

@@ -7,6 +7,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
 
 const V8_FLAGS = ['--expose-gc', '--predictable', '--no-flush-bytecode']
 /** In the process of a test, this environment variable has the name of the test. */
@@ -15,18 +16,20 @@ const PASSED = 'the heap test has passed'
 
 /** Like `test`, but runs the current file again in a new process, and only this test of it. */
 export function heapTest(name: string, body: () => void | Promise<void>): void {
+  // Files share processes, so only the stack tells which file has the test.
+  const file = fileURLToPath(/file:.*\.test\.js/.exec(new Error().stack!)![0])
   test(name, async () => {
-    if (process.env[NAME_VARIABLE] === undefined) return runInOwnProcess(name)
+    if (process.env[NAME_VARIABLE] === undefined) return runInOwnProcess(file, name)
     await body()
     console.log(PASSED)
   })
 }
 
-function runInOwnProcess(name: string): void {
+function runInOwnProcess(file: string, name: string): void {
   // With NODE_TEST_CONTEXT, the process would report in the binary format of the test runner.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
   const only = `--test-name-pattern=^${name.replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}$`
-  const { status, stdout, stderr } = spawnSync(process.execPath, [...V8_FLAGS, only, process.argv[1]!], {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [...V8_FLAGS, only, file], {
     env: { ...env, [NAME_VARIABLE]: name },
     encoding: 'utf8',
   })

@@ -5,37 +5,43 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 
 /** Enough processes that the cores are evenly used. */
-const SHARED_PROCESSES = 16
+const PROCESSES_PER_CORE = 4
 const NEEDS_OWN_PROCESS = [
-  // The file uses the process, fakes its globals or measures its memory.
-  /\bprocess\.\w|import\.meta|globalThis|\bmock\b|support\/heap|fake-browser/,
+  // The file changes the process, listens to it or looks at what it holds.
+  /\bprocess\.(?!(env|execPath|platform|versions?|pid|cwd|roles|js)\b)\w|process\.env\S* =[^=]|\(process\b(\.env)?,/,
+  /globalThis|fake-browser|syncBuiltinESMExports/,
+  // The file repeats other test files, and a process loads each file only once.
+  /import\('.*\.test\.js'/,
   // Codecs are loaded once per process.
-  /isCompressionLoaded/,
-  // A hook or an await outside of a test would affect the tests of other files.
-  /^(before|after)(Each)?\(|^(await|(const|let) .*\bawait) /m,
+  /isCompressionLoaded|enableKeptDecoders/,
+  // These hooks would also run for the tests of later files.
+  /^(before|after)Each\(/m,
 ]
 /** Their tests check what remains in the process, such as sockets and timers. */
-const FOLDERS_OF_OWN_PROCESSES = /^src\/(cli|runtime\/node|testing(?!\/controls))\//
+const FOLDERS_OF_OWN_PROCESSES = /^(src\/runtime\/node|src\/testing(?!\/controls)|storage\/system)\//
 
 export function compiledPath(path: string): string {
   return `dist/test/${path.replace(/\.ts$/, '.js')}`
 }
 
-/** Returns the scripts that run these test files, whose paths are relative to test/. Writes those that import several. */
-export function scriptsOf(paths: readonly string[]): string[] {
+/** Writes the scripts that run these test files, whose paths are relative to test/, and returns their paths. */
+export function scriptsOf(paths: readonly string[], cores: number): string[] {
   const isolated = paths.filter(path => {
     const text = readFileSync(`test/${path}`, 'utf8')
     return FOLDERS_OF_OWN_PROCESSES.test(path) || NEEDS_OWN_PROCESS.some(pattern => pattern.test(text))
   })
   const shared = paths.filter(path => !isolated.includes(path))
-  const filesPerProcess = Math.ceil(shared.length / SHARED_PROCESSES)
-  const scripts = isolated.map(compiledPath)
-  mkdirSync('dist/test/shared', { recursive: true })
-  while (shared.length > 0) {
-    const members = shared.splice(0, filesPerProcess)
-    const script = `dist/test/shared/${members[0]!.replace(/\W/g, '-')}-${members.length}.js`
-    writeFileSync(script, members.map(path => `import '../../../${compiledPath(path)}'\n`).join(''))
-    scripts.push(script)
-  }
+  const filesPerProcess = Math.ceil(shared.length / (PROCESSES_PER_CORE * cores))
+  // Node.js starts the scripts in the order of their names. The long ones come first, so that the cores end together.
+  const scripts = isolated.map(path => writeScript('single', [path]))
+  while (shared.length > 0) scripts.push(writeScript('group', shared.splice(0, filesPerProcess)))
   return scripts
+}
+
+function writeScript(kind: string, members: readonly string[]): string {
+  const script = `dist/test/shared/${kind}-${members[0]!.replace(/\W/g, '-')}-${members.length}.js`
+  const list = JSON.stringify(members.map(compiledPath), null, 2)
+  mkdirSync('dist/test/shared', { recursive: true })
+  writeFileSync(script, `import { runInTurn } from '../run-in-turn.js'\nawait runInTurn(${list})\n`)
+  return script
 }
