@@ -43,7 +43,8 @@ export async function runInTurn(paths: readonly string[]): Promise<void> {
     await import(pathToFileURL(current).href).catch(error => void test(current, () => Promise.reject(error)))
     tracking?.disable()
     await new Promise<void>(resolve => {
-      after(() => resolve())
+      // The inner hook comes after those that the tests have added.
+      after(() => after(() => resolve()))
       startTests()
     })
   }
