@@ -94,6 +94,9 @@ test('unknown tagged fields survive a round trip in every flexible message', () 
 
 /** Reads and expects either a value or a ProtocolError. */
 function survives(name: string, version: number, frame: Buffer): void {
+  // Stack traces would take most of the time. The message of a failure has the bytes that reproduce it.
+  const { stackTraceLimit } = Error
+  Error.stackTraceLimit = 0
   try {
     const reader = new Reader(frame)
     messageCodec(ALL_MESSAGES.get(name)!, version).read(reader)
@@ -101,6 +104,8 @@ function survives(name: string, version: number, frame: Buffer): void {
   } catch (error) {
     if (!(error instanceof ProtocolError))
       throw new Error(`${name} v${version} ${frame.toString('hex')}`, { cause: error })
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit
   }
 }
 
