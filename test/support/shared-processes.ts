@@ -26,16 +26,25 @@ export function compiledPath(path: string): string {
 
 /** Writes the scripts that run these test files, whose paths are relative to test/, and returns their paths. */
 export function scriptsOf(paths: readonly string[], cores: number): string[] {
-  const isolated = paths.filter(path => {
-    const text = readFileSync(`test/${path}`, 'utf8')
-    return FOLDERS_OF_OWN_PROCESSES.test(path) || NEEDS_OWN_PROCESS.some(pattern => pattern.test(text))
-  })
-  const shared = paths.filter(path => !isolated.includes(path))
+  const texts = new Map(paths.map(path => [path, readFileSync(`test/${path}`, 'utf8')]))
+  const plain = paths.filter(path => !canRunInTurn(texts.get(path)!))
+  const others = paths.filter(path => !plain.includes(path))
+  const isolated = others.filter(
+    path => FOLDERS_OF_OWN_PROCESSES.test(path) || NEEDS_OWN_PROCESS.some(pattern => pattern.test(texts.get(path)!)),
+  )
+  const shared = others.filter(path => !isolated.includes(path))
   const filesPerProcess = Math.ceil(shared.length / (PROCESSES_PER_CORE * cores))
   // Node.js starts the scripts in the order of their names. The long ones come first, so that the cores end together.
   const scripts = isolated.map(path => writeScript('single', [path]))
   while (shared.length > 0) scripts.push(writeScript('group', shared.splice(0, filesPerProcess)))
-  return scripts
+  return [...scripts, ...plain.map(compiledPath)]
+}
+
+/** `runInTurn` relies on the moments at which node:test runs its hooks, and these differ between releases. */
+function canRunInTurn(text: string): boolean {
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
+  if (major > 24) return !/^(await|(const|let) .*\bawait) /m.test(text)
+  return major === 24 || (major === 22 && minor >= 23) || (major === 20 && minor >= 19)
 }
 
 function writeScript(kind: string, members: readonly string[]): string {
