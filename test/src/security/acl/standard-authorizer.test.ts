@@ -4,12 +4,14 @@ import { ErrorCode } from '#protocol/errors.js'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { describeAcls } from '#src/handlers/describe-acls.js'
 import { AclOperation, AclResourceType, PatternType, PermissionType } from '#src/metadata/acl/acl-codes.js'
+import { ResourceType } from '#src/metadata/image.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { servedApis } from '#src/request/api-table.js'
 import { ownRequestContext } from '#src/request/request-context.js'
 import { RequestRunner } from '#src/request/request-runner.js'
-import { operationBits } from '#src/security/acl/authorizer.js'
+import { clusterOperations, DENIALS, NOT_ASKED, operationBits } from '#src/security/acl/authorizer.js'
+import { configDenial } from '#src/security/acl/config-resources.js'
 import { createAuthorizer } from '#src/security/acl/standard-authorizer.js'
 import { userPrincipal } from '#src/security/principal.js'
 import { anonymousSession, OWN_SESSION } from '#src/security/session.js'
@@ -113,6 +115,73 @@ test('requests on a listener that does not start early wait for the ACLs, or unt
   assert.equal(await patient, ErrorCode.NONE)
 })
 
+test('a request that is refused because the ACLs are not loaded causes a warning', () => {
+  const { of, logger } = begin()
+  assert.throws(() => of('alice').allows('CLUSTER_ACTION', 'CLUSTER'))
+  assert.deepEqual(
+    logger.lines.map(({ level, fields }) => [level, fields]),
+    [['warn', { principal: 'User:alice', client: '127.0.0.1', api: 'Test' }]],
+  )
+})
+
+test('the node itself never waits for the ACLs, and nobody waits once they are loaded', async () => {
+  const { authorizer, load } = begin({ 'early.start.listeners': '' })
+  assert.equal(authorizer.beginWait(OWN_SESSION, 'CONTROLLER'), null)
+  assert.notEqual(authorizer.beginWait(sessionOf('admin'), 'CONTROLLER'), null)
+  await load()
+  assert.equal(authorizer.beginWait(sessionOf('alice'), 'CONTROLLER'), null)
+})
+
+test('the node itself is allowed everything without a line in the log', () => {
+  const { authorizer, logger } = begin()
+  assert(authorizer.permissionsOf(OWN_SESSION, 'Test').allows('ALTER', 'CLUSTER'))
+  assert.deepEqual(logger.lines, [])
+})
+
+test('the operations on the cluster are told only on request, and only with DESCRIBE on the cluster', async () => {
+  const { of, load } = begin()
+  await load(allow('a', 'ALTER', 'CLUSTER'), allow('b', 'CREATE', 'CLUSTER'))
+  assert.equal(clusterOperations(of('a'), false), NOT_ASKED)
+  assert.equal(clusterOperations(of('a'), true), operationBits('ALTER', 'DESCRIBE'))
+  assert.equal(clusterOperations(of('b'), true), 0)
+})
+
+test('the configs of topics and groups have their own ACLs, and all others have those of the cluster', async () => {
+  const { of, load } = begin()
+  await load(
+    allow('topic', 'DESCRIBE_CONFIGS', 'TOPIC', '1'),
+    allow('group', 'DESCRIBE_CONFIGS', 'GROUP', '1'),
+    allow('cluster', 'DESCRIBE_CONFIGS', 'CLUSTER'),
+  )
+  const denialsOf = (user: string, operation: 'DESCRIBE_CONFIGS' | 'ALTER_CONFIGS' = 'DESCRIBE_CONFIGS') =>
+    [ResourceType.TOPIC, ResourceType.GROUP, ResourceType.BROKER].map(resourceType =>
+      configDenial(of(user), operation, { resourceType, resourceName: '1' }),
+    )
+  const { TOPIC, GROUP, CLUSTER } = DENIALS
+  assert.deepEqual(denialsOf('topic'), [null, GROUP, CLUSTER])
+  assert.deepEqual(denialsOf('group'), [TOPIC, null, CLUSTER])
+  assert.deepEqual(denialsOf('cluster'), [TOPIC, GROUP, null])
+  for (const user of ['topic', 'cluster']) assert.deepEqual(denialsOf(user, 'ALTER_CONFIGS'), [TOPIC, GROUP, CLUSTER])
+})
+
+test('requiring an operation throws the error of the resource type, unless it is allowed', async () => {
+  const { of, load } = begin()
+  await load(allow('a', 'READ', 'GROUP', 'g'))
+  of('a').require('READ', 'GROUP', 'g')
+  assert.throws(() => of('a').require('READ', 'GROUP', 'h'), { code: ErrorCode.GROUP_AUTHORIZATION_FAILED })
+})
+
+test('the address of a session is matched with the ACLs once, until they change', async t => {
+  const { of, load, publisher } = begin()
+  const { mock } = t.mock.method(publisher.image.acls.index, 'subjectsOf')
+  const alice = of('alice')
+  for (const host of ['127.0.0.0/8', '127.0.0.0/16']) {
+    await load(allow('alice', 'READ', 'TOPIC', '*', host))
+    for (const name of ['a', 'b', 'c']) assert(alice.allows('READ', 'TOPIC', name))
+  }
+  assert.equal(mock.callCount(), 2)
+})
+
 test('allowing implies describing, but denying does not', async () => {
   const { of, load } = begin()
   await load(
@@ -138,6 +207,19 @@ test('WRITE on some topic needs an ACL that no denial covers', async () => {
     await load(allow('a', 'WRITE', 'TOPIC', allowed), deny('*', 'ALL', 'TOPIC', denied))
     assert.equal(of('a').allowsSome('WRITE', 'TOPIC'), expected, `${allowed} except ${denied}`)
   }
+})
+
+test('denying the prefix * does not deny all topics', async () => {
+  const { of, load } = begin()
+  await load(allow('a', 'WRITE', 'TOPIC', '*'), deny('a', 'WRITE', 'TOPIC', 'h*'), deny('a', 'WRITE', 'TOPIC', '**'))
+  assert(of('a').allowsSome('WRITE', 'TOPIC'))
+})
+
+test('a super user may write to some topic as a super user, even if an ACL allows it too', async () => {
+  const { of, load, logger } = begin()
+  await load(allow('admin', 'WRITE', 'TOPIC', 't'))
+  assert(of('admin').allowsSome('WRITE', 'TOPIC'))
+  assert.equal((logger.lines[0]!.fields as { rule: string }).rule, 'SuperUser')
 })
 
 test('a host applies to its own address family', async () => {
