@@ -61,3 +61,47 @@ test('partitions added in any way are in the order of Java, without duplicates',
     )
   }
 })
+
+test('topics in the same slot are ordered by their first partition, however they were added', () => {
+  // These names have the same hash in Java.
+  const topics = [
+    { name: 'Aa', partitions: [0] },
+    { name: 'BB', partitions: [1] },
+  ]
+  const items = topics.map(({ name, partitions }) => ({ name, partition: partitions[0]! }))
+  const names = (list: readonly TopicPartitions[]) => list.map(({ name }) => name)
+  for (const added of [topics, topics.toReversed()]) {
+    const set = partitionSet(added)
+    assert.deepEqual(names(set.topics), names(grouped(items, true)))
+    assert(!hasPartition(set, 'Aa', 1) && !hasPartition(set, 'BB', 0))
+  }
+})
+
+test('a topic that gets no new partition is not copied', () => {
+  const before = partitionSet([{ name: 't', partitions: [0, 1] }])
+  assert(withPartitions(before, [{ name: 'u', partitions: [0] }]).topics.includes(before.topics[0]!))
+})
+
+test('a search reads only a few of 1,000 topics or partitions', () => {
+  const numbers = Array.from({ length: 1000 }, (_, index) => index)
+  const set = partitionSet([
+    { name: 't', partitions: numbers },
+    ...numbers.map(n => ({ name: `u${n}`, partitions: [0] })),
+  ])
+  let reads = 0
+  const counting = <T extends object>(list: T): T =>
+    new Proxy(list, {
+      get: (target, key) => {
+        if (key !== 'length') reads++
+        return Reflect.get(target, key)
+      },
+    })
+  const topics = counting(set.topics.map(topic => ({ ...topic, partitions: counting(topic.partitions) })))
+  for (const name of ['t', 'v', 'w', 'x']) {
+    for (const partition of [1000, 1500, 2000]) {
+      reads = 0
+      assert(!hasPartition({ ...set, topics }, name, partition))
+      assert(reads < 50, `${reads} reads for ${name}-${partition}`)
+    }
+  }
+})

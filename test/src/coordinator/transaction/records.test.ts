@@ -96,6 +96,17 @@ test('unknown types and versions are ignored, as in Kafka', () => {
   assert.equal(decodeTransactionRecord(hex(KEY), value), null)
 })
 
+test('a negative version is ignored too', () => {
+  assert.equal(decodeTransactionRecord(hex(KEY), hex(`ffff${KAFKA['a new producer'].slice(4)}`)), null)
+})
+
+test('partitions in the record of the state Empty are ignored', () => {
+  const value = hex(KAFKA['an open transaction'])
+  value[16] = 0
+  const { state, partitions } = decodeTransactionRecord(hex(KEY), value)!.metadata!
+  assert.deepEqual([state, partitions], ['Empty', NO_PARTITIONS])
+})
+
 test('damaged records are refused', () => {
   const value = hex(KAFKA['a new producer'])
   assert.throws(() => decodeTransactionRecord(null, value), ProtocolError)

@@ -103,6 +103,9 @@ class TransactionScript {
         this.#submit({ type: 'complete', transactionalId: plain[0]!, decisionOffset: decision.offset })
         break
       }
+      case 'memory':
+        this.#lines.push(`${this.#budget.bytes} bytes`)
+        break
       case 'state':
         this.#state(plain[0] ?? '')
         break
@@ -163,6 +166,7 @@ class TransactionScript {
     let response: TransactionResponse = null
     for (const effect of effects) {
       if (effect.type === 'append') {
+        assert(effect.records.length > 0, 'a batch needs a record')
         for (const record of effect.records) this.#append(record)
       } else if (effect.type === 'response') {
         response = effect.response
@@ -300,13 +304,14 @@ function givenRecord([transactionalId, state, ...partitions]: readonly string[],
  * add ID PRODUCER/EPOCH topic-partition... [client=VERSION]
  * verify ID PRODUCER/EPOCH topic-partition...
  * commit ID PRODUCER/EPOCH [client=VERSION] | abort ID PRODUCER/EPOCH [client=VERSION]
- * complete ID offset=OFFSET | sweep
+ * complete ID offset=OFFSET | sweep [ids=1,2]
  * describe ID | list [states=a,b] [producers=1,2] [duration=MS]
  */
 function commandOf(verb: string, plain: readonly string[], words: Words): TransactionCommand {
   const [transactionalId = '', identity = '', ...partitions] = plain
   const request = { transactionalId, ...identityOf(identity) }
   const transactionVersion = Number(words.get('client') ?? 0)
+  const given = (name: string) => (words.get(name) ?? '').split(',').filter(Boolean)
   switch (verb) {
     case 'init': {
       const expected = words.has('expected') ? identityOf(words.get('expected')!) : null
@@ -324,11 +329,10 @@ function commandOf(verb: string, plain: readonly string[], words: Words): Transa
     case 'complete':
       return { type: 'complete', transactionalId, decisionOffset: Number(words.get('offset')) }
     case 'sweep':
-      return { type: 'sweep', newProducerIds: [] }
+      return { type: 'sweep', newProducerIds: given('ids').map(Number) }
     case 'describe':
       return { type: 'describe', transactionalId }
     case 'list': {
-      const given = (name: string) => (words.get(name) ?? '').split(',').filter(Boolean)
       const states = words.has('states') ? new Set(given('states')) : null
       const producerIds = new Set(given('producers').map(Number))
       return { type: 'list', states, producerIds, durationMs: Number(words.get('duration') ?? -1) }
