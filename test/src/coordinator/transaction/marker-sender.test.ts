@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import type { WriteTxnMarkersRequest } from '#protocol/messages/write-txn-markers.js'
+import { LeaderQueue } from '#src/coordinator/transaction/leader-queue.js'
 import type { MarkerOrder } from '#src/coordinator/transaction/marker-order.js'
 import { createMarkerSender } from '#src/coordinator/transaction/marker-sender.js'
 import type { BrokerClients } from '#src/peers/broker-clients.js'
@@ -21,6 +22,8 @@ class Brokers {
   readonly slow = new Set<number>()
   readonly unreachable = new Set<number>()
   onMarker: (partition: string, marker: WriteTxnMarkersRequest['markers'][number]) => void = () => {}
+  /** Partitions whose results are left out of the responses: `t-0`. */
+  readonly omitted = new Set<string>()
   readonly #waiting: { readonly nodeId: number; readonly respond: () => void }[] = []
 
   readonly clients = {
@@ -55,10 +58,11 @@ class Brokers {
     for (const marker of markers) {
       const topics = marker.topics.map(({ name, partitionIndexes }) => ({
         name,
-        partitions: partitionIndexes.map(partitionIndex => {
+        partitions: partitionIndexes.flatMap(partitionIndex => {
+          if (this.omitted.has(`${name}-${partitionIndex}`)) return []
           const errorCode = this.codes.get(`${nodeId} ${name}-${partitionIndex}`) ?? ErrorCode.NONE
           if (errorCode === ErrorCode.NONE) this.onMarker(`${name}-${partitionIndex}`, marker)
-          return { partitionIndex, errorCode }
+          return [{ partitionIndex, errorCode }]
         }),
       }))
       producers.set(marker.producerId, [...topics, ...(producers.get(marker.producerId) ?? [])])
@@ -94,14 +98,19 @@ function begin() {
   metadata.createTopic('t', [1, 2, 3])
   const brokers = new Brokers()
   const logger = keepingLogger()
-  const sender = createMarkerSender({ clients: brokers.clients, image: () => metadata.image, clock, logger })
+  const image = { reads: 0 }
+  const readImage = () => {
+    image.reads++
+    return metadata.image
+  }
+  const sender = createMarkerSender({ clients: brokers.clients, image: readImage, clock, logger })
   metadata.subscribers.push(sender)
   const send = (producerId: number, partitions: readonly number[], options: Partial<MarkerOrder> = {}) => {
     const outcome: { isWritten: boolean | null } = { isWritten: null }
     void sender.send(order(producerId, partitions, options)).then(isWritten => (outcome.isWritten = isWritten))
     return outcome
   }
-  return { clock, metadata, brokers, logger, sender, send }
+  return { clock, metadata, image, brokers, logger, sender, send }
 }
 
 test('each leader gets one request with its partitions', async () => {
@@ -199,6 +208,137 @@ for (const code of ['UNKNOWN_TOPIC_OR_PARTITION', 'REQUEST_TIMED_OUT', 'CLUSTER_
     assert.equal(outcome.isWritten, true)
   })
 }
+
+test('each partition is judged by its own result, and one without a result is sent again', async () => {
+  const { clock, metadata, brokers, send } = begin()
+  for (const name of ['u', 'v', 'w']) metadata.createTopic(name, [2, 2])
+  brokers.codes.set('2 v-0', ErrorCode.NOT_ENOUGH_REPLICAS)
+  brokers.omitted.add('w-1')
+  const outcome = send(7, [], { topics: ['u', 'v', 'w'].map(name => ({ name, partitions: [0, 1] })) })
+  await clock.advance(10)
+  assert.deepEqual([brokers.requests.slice(1), outcome.isWritten], [['2: 7 v-0 w-1'], null])
+})
+
+test('the results of a topic may be spread over several entries of the response', async () => {
+  const { clock, metadata, brokers, send } = begin()
+  metadata.createTopic('u', [2, 2])
+  const outcomes = [0, 1].map(partition => send(7, [], { topics: [{ name: 'u', partitions: [partition] }] }))
+  await clock.settle()
+  assert.deepEqual(brokers.requests, ['2: 7 u-0, 7 u-1'])
+  assert.deepEqual(outcomes, [{ isWritten: true }, { isWritten: true }])
+})
+
+test('a refusal is logged once for each topic, and the eighth in a row is a warning', async () => {
+  const { clock, metadata, brokers, logger, send } = begin()
+  metadata.createTopic('u', [2, 2, 2])
+  for (const partition of [1, 2]) brokers.codes.set(`2 u-${partition}`, ErrorCode.NOT_ENOUGH_REPLICAS)
+  send(6, [0])
+  send(7, [], { topics: [{ name: 'u', partitions: [0, 1, 2] }] })
+  await clock.advance(1270)
+  const fields = { brokerId: 2, partition: 'u-1', error: 'NOT_ENOUGH_REPLICAS' }
+  assert.deepEqual(
+    logger.lines.map(line => [line.level, line.fields]),
+    [...Array(7).fill(['debug', fields]), ['warn', { ...fields, transactions: 1 }]],
+  )
+  const warnings = () => logger.lines.filter(({ level }) => level === 'warn').length
+  await clock.advance(59_999)
+  assert.equal(warnings(), 1)
+  await clock.advance(1)
+  assert.equal(warnings(), 2)
+})
+
+test('a broker that does not respond gets growing pauses, which are short again after a response', async () => {
+  const { clock, brokers, send } = begin()
+  for (const producerId of [7, 8]) {
+    brokers.unreachable.add(2)
+    send(producerId, [1])
+    const sentAt: number[] = []
+    for (let ms = 0; ms <= 70; ms += 10) {
+      await clock.advance(ms === 0 ? 0 : 10)
+      if (brokers.takeRequests().length > 0) sentAt.push(ms)
+    }
+    assert.deepEqual(sentAt, [0, 10, 30, 70])
+    brokers.unreachable.clear()
+    await clock.advance(80)
+  }
+})
+
+test('a marker that the former leader refuses goes to the new leader without a pause', async () => {
+  const { clock, metadata, brokers, send } = begin()
+  brokers.slow.add(2)
+  brokers.codes.set('2 t-1', ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  const outcome = send(7, [1])
+  await clock.settle()
+  metadata.elect('t', 1, 3)
+  brokers.respond(2)
+  await clock.settle()
+  assert.deepEqual([brokers.requests, outcome.isWritten], [['2: 7 t-1', '3: 7 t-1'], true])
+})
+
+test('waiting markers are not searched when the metadata changes without moving their leader', async () => {
+  const { clock, metadata, brokers, sender, send, image } = begin()
+  brokers.unreachable.add(2)
+  send(7, [1])
+  await clock.settle()
+  image.reads = 0
+  metadata.createTopic('u', [2])
+  metadata.elect('t', 1, 2)
+  metadata.elect('t', 0, 3)
+  sender.forget(0)
+  metadata.elect('t', 1, 3)
+  assert.equal(image.reads, 0)
+})
+
+test('a late answer about a forgotten order is ignored', async () => {
+  const { clock, brokers, logger, sender, send } = begin()
+  brokers.slow.add(2)
+  brokers.codes.set('2 t-1', ErrorCode.NOT_ENOUGH_REPLICAS)
+  send(7, [1])
+  await clock.settle()
+  sender.forget(0)
+  brokers.respond(2)
+  await clock.settle()
+  assert.deepEqual([logger.lines, clock.timerCount], [[], 0])
+})
+
+test('a forgotten order is not queued again when its leader changes or its request fails', async t => {
+  const { clock, metadata, brokers, sender, send } = begin()
+  brokers.slow.add(2)
+  brokers.unreachable.add(2)
+  send(1, [1])
+  await clock.settle()
+  send(2, [1])
+  brokers.slow.add(1)
+  send(3, [0], { coordinatorPartition: 6 })
+  sender.forget(0)
+  const queued = t.mock.method(LeaderQueue.prototype, 'add')
+  metadata.elect('t', 1, 3)
+  brokers.respond(2)
+  await clock.settle()
+  assert.equal(queued.mock.callCount(), 0)
+})
+
+test('a request that fails after close leaves no timer and no line in the log', async () => {
+  const { clock, brokers, logger, sender, send } = begin()
+  brokers.slow.add(2)
+  brokers.unreachable.add(2)
+  send(7, [1])
+  await clock.settle()
+  sender.close()
+  brokers.respond(2)
+  await clock.settle()
+  assert.deepEqual([logger.lines, clock.timerCount], [[], 0])
+})
+
+test('close cancels the pauses before retries', async () => {
+  const { clock, brokers, sender, send } = begin()
+  brokers.unreachable.add(2)
+  send(7, [1])
+  await clock.settle()
+  assert.equal(clock.timerCount, 1)
+  sender.close()
+  assert.equal(clock.timerCount, 0)
+})
 
 test('a partition without support for transactions needs no marker', async () => {
   const { clock, brokers, send } = begin()

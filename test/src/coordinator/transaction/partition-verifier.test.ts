@@ -67,7 +67,7 @@ function setting(local: Partial<PartitionVerifierOptions['coordinator']> = {}) {
       return names
     }
   }
-  return { clock, calls, verify, logger }
+  return { clock, calls, verifier, verify, logger }
 }
 
 /** A response in which every partition has this error. */
@@ -184,6 +184,37 @@ test('without a coordinator, and after the timeout, the producer has to try agai
   await clock.settle()
   calls[1]!.respond(responseTo(calls[1]!.transactions))
   assert.deepEqual(await next(), all('NONE'))
+})
+
+test('a partition that the response leaves out is not verified', async () => {
+  const { calls, verify } = setting()
+  const result = verify('t2')
+  const [transaction] = calls[0]!.transactions
+  calls[0]!.respond(responseTo([{ ...transaction!, topics: [{ name: 'a', partitions: [1] }] }]))
+  assert.deepEqual(await result(), ['NETWORK_EXCEPTION', 'NETWORK_EXCEPTION', 'NONE'])
+})
+
+test('a request has at most 1,000 transactions', async () => {
+  const { calls, verify, clock } = setting()
+  for (let index = 0; index < 1002; index++) verify(`${index}-2`)
+  for (const index of [0, 1]) {
+    calls[index]!.respond(responseTo([]))
+    await clock.settle()
+  }
+  assert.deepEqual(
+    calls.map(({ transactions }) => transactions.length),
+    [1, 1000, 1],
+  )
+})
+
+test('at most 100,000 verifications wait, and each answer makes room for another', async () => {
+  const { calls, verifier, verify } = setting()
+  const answered = verify('t3')
+  for (let waiting = 1; waiting < 100_000; waiting++) void verifier.verify('t2', PRODUCER, PARTITIONS, false)
+  assert.deepEqual(await verify('t4')(), all('NETWORK_EXCEPTION'))
+  calls[0]!.respond(responseTo(calls[0]!.transactions))
+  assert.deepEqual(await answered(), all('NONE'))
+  assert.equal(await verify('t4')(), null)
 })
 
 test('an unexpected error of the coordinator is logged', async () => {

@@ -144,6 +144,139 @@ test('adding partitions waits for the markers of the previous transaction, but n
   assert.equal(await run(added), ErrorCode.NONE)
 })
 
+/** Producer 1000/0 has an open transaction. Its log commits only within `committed`, or when the test says so. */
+async function setUpOpen() {
+  const parts = setUp()
+  const { coordinator, clock } = parts
+  const log = new MemoryLog(false)
+  const committed = async <T>(response: Promise<T>): Promise<T> => {
+    await clock.settle()
+    log.commit()
+    return parts.run(response)
+  }
+  coordinator.lead(0, log)
+  await committed(coordinator.initProducerId(initRequest()))
+  await committed(coordinator.addPartitions(addRequest))
+  return { ...parts, log, committed }
+}
+
+/** The response if it has arrived, and otherwise 'pending'. */
+function arrived<T>(response: Promise<T>): Promise<T | 'pending'> {
+  return Promise.race([response, 'pending' as const])
+}
+
+const CONCURRENT = { errorCode: ErrorCode.CONCURRENT_TRANSACTIONS, producerId: -1, producerEpoch: -1 }
+
+test('a new producer waits for the abort of the open transaction only if it asks to', async () => {
+  const { coordinator, markers, clock, committed } = await setUpOpen()
+  const hasty = coordinator.initProducerId(initRequest())
+  await committed(Promise.resolve())
+  assert.deepEqual(await arrived(hasty), CONCURRENT)
+  const patient = coordinator.initProducerId({ ...initRequest(), waitsForPrevious: true })
+  await clock.advance(999)
+  assert.equal(await arrived(patient), 'pending')
+  markers.write()
+  await committed(Promise.resolve())
+  assert.deepEqual(await committed(patient), { errorCode: ErrorCode.NONE, producerId: 1000, producerEpoch: 2 })
+})
+
+test('a producer that would wait gets one epoch if there is nothing to wait for', async () => {
+  const { coordinator, run } = setUp()
+  coordinator.lead(0, new MemoryLog())
+  const response = await run(coordinator.initProducerId({ ...initRequest(), waitsForPrevious: true }))
+  assert.deepEqual(response, { errorCode: ErrorCode.NONE, producerId: 1000, producerEpoch: 0 })
+})
+
+test('requests that have waited in vain for the end of the previous transaction write nothing', async () => {
+  const { coordinator, markers, clock, log, committed } = await setUpOpen()
+  await committed(coordinator.end(commitRequest))
+  const added = coordinator.addPartitions({ ...addRequest, producerEpoch: 1 })
+  const initialized = coordinator.initProducerId({ ...initRequest(), waitsForPrevious: true })
+  await clock.settle()
+  markers.write()
+  await clock.settle()
+  const { endOffset } = log
+  await clock.advance(1000)
+  assert.deepEqual([await arrived(added), await arrived(initialized)], [CONCURRENT.errorCode, CONCURRENT])
+  assert.equal(log.endOffset, endOffset)
+})
+
+test('a request in a batch does not wait for the previous transaction', async () => {
+  const { coordinator, clock, committed } = await setUpOpen()
+  await committed(coordinator.end(commitRequest))
+  const added = coordinator.addPartitions({ ...addRequest, producerEpoch: 1, isBatched: true })
+  await clock.settle()
+  assert.equal(await arrived(added), ErrorCode.CONCURRENT_TRANSACTIONS)
+})
+
+test('partitions are verified by their coordinator, and every request needs a transactional id', async () => {
+  const { coordinator, run } = await setUpOpen()
+  const verified = async (transactionalId: string) => {
+    const topics = [{ name: 't', partitions: [1, 2] }]
+    const [topic] = await run(coordinator.verifyPartitions({ ...producer, transactionalId, topics }))
+    return topic!.partitions.map(({ partitionIndex, errorCode }) => `${partitionIndex} ${errorName(errorCode)}`).sort()
+  }
+  assert.deepEqual(await verified('x'), ['1 NONE', '2 TRANSACTION_ABORTABLE'])
+  assert.deepEqual(await verified(''), ['1 INVALID_REQUEST', '2 INVALID_REQUEST'])
+  const codes = [
+    await run(coordinator.addPartitions({ ...addRequest, transactionalId: '' })),
+    (await run(coordinator.end({ ...commitRequest, transactionalId: '' }))).errorCode,
+    (await run(coordinator.describe([''])))[0]!.errorCode,
+  ]
+  assert.deepEqual(codes.map(errorName), Array(3).fill('INVALID_REQUEST'))
+  coordinator.resign(0)
+  assert.deepEqual(await verified('x'), ['1 NOT_COORDINATOR', '2 NOT_COORDINATOR'])
+})
+
+test('after a failed request, its decision is carried out before the next regular check', async () => {
+  const { coordinator, markers, clock, log } = await setUpOpen()
+  const ended = coordinator.end(commitRequest)
+  await clock.advance(5000)
+  assert.equal((await ended).errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  log.commit()
+  await clock.advance(100)
+  assert.equal(markers.orders.length, 1)
+})
+
+for (const hasResigned of [false, true]) {
+  test(`a broker that leads again ${hasResigned ? 'after' : 'without'} resigning sends pending markers soon`, async () => {
+    const { coordinator, markers, clock, log, committed } = await setUpOpen()
+    await committed(coordinator.end(commitRequest))
+    markers.write(false)
+    await clock.advance(1000)
+    if (hasResigned) coordinator.resign(0)
+    coordinator.lead(0, log.copy())
+    await clock.advance(100)
+    assert.equal(markers.orders.length, 2)
+    await clock.advance(20_000)
+    assert.equal(markers.orders.length, 2, 'markers that are being written are not sent a second time')
+  })
+}
+
+test('a closed coordinator keeps no timer and no memory', async () => {
+  const { coordinator, clock, log, options } = await setUpOpen()
+  coordinator.lead(0, log)
+  await clock.advance(1000)
+  assert(options.budget.bytes > 0)
+  coordinator.close()
+  await clock.settle()
+  assert.deepEqual([clock.timers, options.budget.bytes], [0, 0])
+})
+
+test('timed-out transactions are aborted on demand, which ends when their markers are written', async () => {
+  const { coordinator, markers, clock, run, stateOf } = setUp()
+  coordinator.lead(0, new MemoryLog())
+  await run(coordinator.initProducerId({ ...initRequest(), transactionTimeoutMs: 1000 }))
+  await run(coordinator.addPartitions(addRequest))
+  await clock.advance(1001)
+  const aborted = coordinator.abortTimedOut()
+  await clock.settle()
+  assert.deepEqual([await arrived(aborted), await stateOf('x')], ['pending', 'PrepareAbort'])
+  markers.write()
+  await clock.settle()
+  assert.deepEqual([await arrived(aborted), await stateOf('x')], [undefined, 'CompleteAbort'])
+})
+
 test('a decision whose response timed out is carried out when it is committed', async () => {
   const { coordinator, markers, clock, run, stateOf } = setUp()
   const log = new MemoryLog(false)
@@ -303,6 +436,7 @@ test('InitProducerId checks the request', async () => {
   assert.equal(await errorOf({ transactionalId: '' }), 'INVALID_REQUEST')
   assert.equal(await errorOf({ transactionTimeoutMs: 0 }), 'INVALID_TRANSACTION_TIMEOUT')
   assert.equal(await errorOf({ transactionTimeoutMs: 900_001 }), 'INVALID_TRANSACTION_TIMEOUT')
+  for (const ms of [1, 900_000]) assert.equal(await errorOf({ transactionalId: 'y', transactionTimeoutMs: ms }), 'NONE')
   assert.equal(await errorOf({ enable2Pc: true }), 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED')
   assert.equal(await errorOf({ keepPreparedTransaction: true }), 'UNSUPPORTED_VERSION')
   const twoPhase = createTransactionCoordinator({ ...options, config: { ...CONFIG, isTwoPhaseCommitEnabled: true } })
@@ -333,4 +467,21 @@ test('transactions are listed from all partitions, by state and pattern', async 
   assert.deepEqual(await listed({ states: ['Empty'] }), ['NONE', 'orders-1', 'orders-2', 'payments-1'])
   const { unknownStateFilters, transactions } = await run(coordinator.list({ ...ALL, states: ['Dead', 'Asleep'] }))
   assert.deepEqual([unknownStateFilters, transactions], [['Asleep'], []])
+})
+
+test('transactions are not listed while a partition is loading, because some would be missing', async () => {
+  const { coordinator, log, run } = await setUpOpen()
+  coordinator.lead(1, log.copy())
+  const expected = { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, unknownStateFilters: [], transactions: [] }
+  assert.deepEqual(await run(coordinator.list(ALL)), expected)
+})
+
+test('a long list is complete although matching it takes several turns of the event loop', async t => {
+  const { coordinator, clock, run } = setUp()
+  coordinator.lead(0, new MemoryLog())
+  for (const transactionalId of ['a', 'b', 'c']) await run(coordinator.initProducerId(initRequest(transactionalId)))
+  let now = 0
+  t.mock.method(clock, 'now', () => (now += 10))
+  const listed = coordinator.list(ALL).then(({ transactions }) => transactions.length)
+  assert.equal(await run(listed), 3)
 })
