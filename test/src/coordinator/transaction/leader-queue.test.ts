@@ -94,3 +94,15 @@ test('ending a pause wakes the sender, but only if the queue was paused', () => 
   queue.endPause()
   assert.equal(calls.ready, 1)
 })
+
+test('a new part wakes the sender, but is held back while the queue is busy or paused', async () => {
+  const { clock, calls, queue, part } = begin()
+  queue.add(part())
+  queue.isBusy = true
+  assert.deepEqual([calls.ready, queue.takeRequest().length], [1, 0])
+  queue.isBusy = false
+  queue.pause(clock.now())
+  assert.equal(queue.takeRequest().length, 0)
+  await clock.advance(10)
+  assert.deepEqual([calls.ready, queue.takeRequest().length], [2, 1])
+})

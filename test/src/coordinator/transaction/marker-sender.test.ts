@@ -146,6 +146,15 @@ test('orders of the same moment are sent together, without waiting for the event
   assert.ok(outcomes.every(({ isWritten }) => isWritten))
 })
 
+test('many orders of the same moment cause one pass over the queues', async t => {
+  const { clock, brokers, send } = begin()
+  brokers.slow.add(2)
+  const passes = t.mock.method(LeaderQueue.prototype, 'takeRequest')
+  for (const producerId of [1, 2, 3]) send(producerId, [1])
+  await clock.settle()
+  assert.equal(passes.mock.callCount(), 1)
+})
+
 test('orders that arrive during a request form the next one, and other brokers do not wait', async () => {
   const { clock, brokers, send } = begin()
   brokers.slow.add(2)
