@@ -101,11 +101,3 @@ async function startNode(kind: keyof typeof KINDS, command: string[], options: B
   })
   return { bootstrap, name, logFile: program.logFile, stop }
 }
-
-/** In a short run, the optimizing compiler and the concurrent collector cost more CPU time than they save. */
-const JAVA_OPTIONS = '-Xmx1G -XX:+UseSerialGC -XX:TieredStopAtLevel=1'
-
-/** Ends the nodes that the script started in a folder. Resolves when they are gone, so the folder can be removed. */
-async function stopKafka(folder: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
-  await runOrThrow('bash', [oracleScript, 'stop', '--dir', folder, '--signal', signal], { timeoutMs: STOP_MS_MAX })
-}

@@ -7,6 +7,8 @@ import type { Step } from './steps.js'
 
 /** Of a longer output, only the end is shown. It has the list of the failed checks. */
 const OUTPUT_LINES_SHOWN = 300
+/** What Node's test runner prints for a test that has passed. */
+const PASSED_TEST = /^ *# Subtest: .*\n|^ *ok \d+ .*\n *---\n(.*\n)+? *\.\.\.\n/gm
 
 export interface RunSettings {
   readonly cores: number
@@ -86,7 +88,7 @@ export class Run {
       journal.add(step.command, { seconds, summary, version })
       return
     }
-    const shown = output.trimEnd().split('\n').slice(-OUTPUT_LINES_SHOWN)
+    const shown = output.replace(PASSED_TEST, '').trimEnd().split('\n').slice(-OUTPUT_LINES_SHOWN)
     print(`${shown.map(line => `  | ${line}`).join('\n')}\n  whole output: ${logFile}\n  repeat it: ${step.command}`)
     if (step.load === 'first') this.#waiting = []
   }
