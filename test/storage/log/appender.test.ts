@@ -1,9 +1,26 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
-import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import { buildControlBatch, buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { LogErrorCode } from '#storage/log/log-error.js'
+import { checkLog } from '../check.js'
 import { append, batchOf, marker, names, put, restarted, rig, startMs, values } from '../support.js'
+import {
+  basesOf,
+  batchOfSize,
+  epochsOf,
+  fileOf,
+  follow,
+  gather,
+  inTransaction,
+  legacyMessage,
+  offline,
+  reopened,
+  segmentsOf,
+  settled,
+  takeOffline,
+  watched,
+} from './support.js'
 
 function refuses(code: LogErrorCode, run: () => unknown): void {
   assert.throws(run, { name: 'LogError', code })
@@ -329,4 +346,206 @@ test('after a clean restart the last five batches of each producer are recognise
     refuses('OUT_OF_ORDER_SEQUENCE_NUMBER', () => append(log, of(id, 4)))
     assert.equal(append(log, of(id, 16)).isDuplicate, false)
   }
+})
+
+const INT32_MAX = 2 ** 31 - 1
+
+function markerOf(type: 'ABORT' | 'COMMIT', producerId: number): Buffer {
+  return buildEndTransactionMarker({ type, producerId, producerEpoch: 0, coordinatorEpoch: 0, timestamp: startMs })
+}
+
+test('a batch may be as large as max.message.bytes and segment.bytes, and larger if it is unlimited', () => {
+  const { log } = rig({ maxMessageBytes: 200, segmentBytes: 300 })
+  append(log, batchOfSize(200))
+  refuses('MESSAGE_TOO_LARGE', () => append(log, batchOfSize(201)))
+  append(log, batchOfSize(300), { isUnlimited: true })
+  refuses('RECORD_LIST_TOO_LARGE', () => append(log, batchOfSize(301), { isUnlimited: true }))
+  assert.equal(log.size, 500)
+})
+
+test('an offline directory takes no batch, and does not write those that were gathered', async () => {
+  const { log, device } = await segmentsOf([0])
+  gather(log)
+  takeOffline(log)
+  assert.throws(() => gather(log), offline)
+  assert.throws(() => log.writeGathered(), offline)
+  assert.deepEqual([log.logEndOffset, device.takeChanges()], [1, []])
+})
+
+test('an empty append is a bug', () => {
+  assert.throws(() => append(rig().log, Buffer.alloc(0)), /Empty append to events-0/)
+})
+
+test('gathered batches are written when there are 1,024 of them, or 64 MiB', context => {
+  for (const [buffer, count] of [
+    [batchOf(), 1024],
+    [batchOfSize(2 ** 20), 64],
+  ] as const) {
+    const { log } = rig()
+    context.mock.method(log.state.active.file, 'append', () => {})
+    for (let index = 0; index < count; index++) gather(log, buffer)
+    assert.equal(log.logEndOffset, 0)
+    gather(log, buffer)
+    assert.deepEqual([log.logEndOffset, log.gatheredBytes], [count, buffer.length])
+  }
+})
+
+test('a refused batch leaves the gathered ones alone', () => {
+  const { log } = rig({ maxMessageBytes: 200 })
+  gather(log)
+  refuses('MESSAGE_TOO_LARGE', () => gather(log, batchOfSize(300)))
+  log.writeGathered()
+  assert.equal(log.logEndOffset, 1)
+})
+
+test('an unexpected error takes back the gathered batches with their epochs, producers and index entries', async () => {
+  const { log, device } = await segmentsOf([0], { indexIntervalBytes: 0 })
+  put(log, ['1'], inTransaction(1))
+  device.takeChanges()
+  gather(log, batchOf({ ...inTransaction(2), values: ['x', 'y', 'z'] }), { leaderEpoch: 2 })
+  gather(log, markerOf('ABORT', 1), { leaderEpoch: 2, origin: 'coordinator' })
+  assert.throws(() => gather(log, batchOf().subarray(0, -1)), /ends within a batch/)
+  assert.deepEqual([log.gatheredBytes, log.failure, epochsOf(log), device.takeChanges()], [0, null, '0@0', []])
+  assert.deepEqual(
+    log.activeProducers().map(({ producerId }) => producerId),
+    [1],
+  )
+
+  put(log, ['2'], {}, 2)
+  assert.deepEqual([values(log), epochsOf(log), log.abortedTransactions(0, 9)], [['0', '1', '2'], '0@0 2@2', []])
+  checkLog(log)
+})
+
+test('nothing is appended to a file that somebody else has changed', async () => {
+  const { log } = await segmentsOf([0])
+  log.state.active.file.append([Buffer.from('foreign')])
+  assert.throws(() => put(log, ['a']), /does not have the expected size/)
+  assert.equal(log.logEndOffset, 1)
+})
+
+test('a marker whose index entry cannot be written is removed from the file again', async () => {
+  const { log, device, disk } = await segmentsOf([0])
+  put(log, ['a'], inTransaction(1))
+  device.fail(/write .*txnindex/)
+  assert.throws(() => marker(log, 'ABORT', 1), offline)
+  assert.deepEqual([log.logEndOffset, disk.fileSize(fileOf(0, '.log'))], [2, log.size])
+})
+
+test('a roll writes the gathered batches first, and blocks only for a truncation that is not synced', async () => {
+  const { log, device } = await segmentsOf([0])
+  gather(log)
+  log.roll(startMs)
+  assert.deepEqual([basesOf(log), device.blockingSyncs], [[0, 2], 0])
+  put(log, ['a'])
+  put(log, ['b'])
+  log.truncateTo(3)
+  device.takeChanges()
+  log.roll(startMs)
+  assert.equal(device.takeChanges()[0], 'sync 2.log')
+})
+
+test('the first roll or append after a clean start makes the next stop seal and sync the log', async () => {
+  const rolled = await reopened(await segmentsOf([0]))
+  rolled.log.roll(startMs)
+  await settled()
+  assert.deepEqual([rolled.log.state.isModified, rolled.device.takeChanges().at(-1)], [true, 'sync folder'])
+
+  const { log, disk } = await reopened(await segmentsOf([0]))
+  put(log, ['a'])
+  await log.close()
+  assert.ok(disk.exists(fileOf(2, '.snapshot')))
+})
+
+test('only a client can send a duplicate', () => {
+  const { log } = rig()
+  const send = (origin: 'client' | 'coordinator') => append(log, batchOf(inTransaction(1)), { origin }).isDuplicate
+  assert.deepEqual([send('client'), send('client'), send('coordinator')], [false, true, false])
+})
+
+test('a leader fills the last relative offset of a segment, and then rolls', () => {
+  const { log } = rig()
+  follow(log, { baseOffset: INT32_MAX - 2 })
+  put(log, ['a', 'b'])
+  assert.deepEqual(basesOf(log), [0])
+  put(log, ['c'])
+  assert.deepEqual(basesOf(log), [0, INT32_MAX + 1])
+})
+
+test('a follower leaves a gap between segments only if a segment at the log end could not hold the batch', () => {
+  for (const [baseOffset, second] of [
+    [11 + INT32_MAX, 11],
+    [12 + INT32_MAX, 12 + INT32_MAX],
+  ] as const) {
+    const { log } = rig()
+    follow(log, { baseOffset: 10 })
+    follow(log, { baseOffset })
+    assert.deepEqual(basesOf(log), [0, second])
+  }
+})
+
+test('a follower refuses a batch that ends before it begins, and names the offsets of the whole fetch', () => {
+  const { log } = rig()
+  const backwards = batchOf({ baseOffset: 4 })
+  backwards.writeInt32BE(-1, 23)
+  const error = { code: 'UNEXPECTED_APPEND_OFFSET', firstOffset: 2, lastOffset: 7 }
+  assert.throws(() => follow(log, { baseOffset: 2 }, backwards, { baseOffset: 7 }), error)
+  assert.equal(log.logEndOffset, 0)
+})
+
+test('a fetch without a usable batch changes nothing', async () => {
+  const { log, device } = await segmentsOf([0], { flushMs: 5 })
+  const info = follow(log, { baseOffset: 7, partitionLeaderEpoch: 100 })
+  assert.deepEqual([info.baseOffset, log.nextFlushDueMs, device.takeChanges()], [1, Infinity, []])
+})
+
+test('a transaction marker needs its coordinator epoch, on a follower too, but other control records do not', () => {
+  const header = { producerId: 1, producerEpoch: 0, isTransactional: true, partitionLeaderEpoch: 0 }
+  const control = (type: 'ABORT' | 'COMMIT' | 'LEADER_CHANGE', options = header) =>
+    buildControlBatch([{ type, value: Buffer.alloc(2) }], startMs, options)
+  const { log } = rig()
+  for (const type of ['ABORT', 'COMMIT'] as const) {
+    refuses('INVALID_RECORD', () => append(log, control(type), { origin: 'coordinator' }))
+    refuses('INVALID_RECORD', () => follow(log, control(type)))
+  }
+  follow(log, control('LEADER_CHANGE', { ...header, producerId: -1, isTransactional: false }))
+  assert.deepEqual([log.logEndOffset, log.activeProducers()], [1, []])
+})
+
+test('a message of an old format has no producer, and ends the known leader epochs', () => {
+  const { log } = rig()
+  follow(log, { partitionLeaderEpoch: 3 }, legacyMessage(1))
+  assert.deepEqual([log.logEndOffset, epochsOf(log), log.activeProducers()], [2, '', []])
+})
+
+test('an append says whether its write is queued, which the first gathered batch decides', async () => {
+  assert.equal(append(rig().log, batchOf()).isQueued, false)
+  const { log } = watched({}, 'adaptive')
+  put(log, ['a'])
+  await settled()
+  assert.equal(append(log, batchOf()).isQueued, false)
+
+  log.io.device = 'doubtful'
+  assert.equal(gather(log).isQueued, true)
+  log.io.device = 'fast'
+  assert.equal(gather(log, batchOf(inTransaction(1))).isQueued, true)
+  assert.equal(gather(log, batchOf(inTransaction(1))).isQueued, false, 'a duplicate writes nothing')
+})
+
+test('a segment is rolled when only its offset index is full', () => {
+  const { log } = rig({ indexIntervalBytes: 0, segmentIndexBytes: 36 })
+  for (let index = 0; index < 6; index++) put(log, ['x'])
+  assert.deepEqual(basesOf(log), [0, 5])
+})
+
+test('a max.compaction.lag.ms of 0 does not limit the age of a segment', () => {
+  const { log } = rig({ maxCompactionLagMs: 0, cleanupPolicy: { delete: false, compact: true } })
+  for (const timestamp of [5000, 6000]) put(log, ['a'], { timestamp })
+  assert.equal(log.segmentCount, 1)
+})
+
+test('the jitter differs from segment to segment', () => {
+  const { log } = rig({ segmentMs: 100, segmentJitterMs: 90 })
+  for (let timestamp = 0; log.segmentCount < 5; timestamp++) put(log, ['a'], { timestamp })
+  const lengths = basesOf(log).flatMap((base, index, all) => (index === 0 ? [] : base - all[index - 1]!))
+  assert.ok(new Set(lengths).size > 1 && lengths.every(length => length > 10 && length <= 101), String(lengths))
 })

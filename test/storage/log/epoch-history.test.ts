@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { EpochEntry } from '#storage/log/epoch-history.js'
 import { EpochHistory } from '#storage/log/epoch-history.js'
 
 test('an epoch begins once; what contradicts a new one goes', () => {
@@ -72,4 +73,58 @@ test('histories are cut at both ends', () => {
   assert.equal(history.isDirty, false)
   history.clear()
   assert.deepEqual([history.latestEpoch, history.count, history.isDirty], [-1, 0, true])
+})
+
+const parse = (text: string) =>
+  text.split(' ').map((entry): EpochEntry => [Number.parseInt(entry, 10), Number(entry.split('@')[1])])
+
+test('a history is dirty if an epoch or a start offset differs from the file', () => {
+  for (const [stored, isDirty] of [
+    ['2@10 4@30', false],
+    ['2@10 3@30', true],
+    ['2@10 4@31', true],
+    ['2@10', true],
+  ] as const) {
+    const history = new EpochHistory(parse('2@10 4@30'))
+    history.markStored(parse(stored))
+    assert.equal(history.isDirty, isDirty, stored)
+  }
+})
+
+test('assigning the latest epoch at its own start changes nothing', () => {
+  assert.equal(new EpochHistory(parse('2@10')).assign(2, 10), false)
+})
+
+test('the start of a history moves to any offset in it', () => {
+  for (const [start, expected] of [
+    [9, '2@10 4@30'],
+    [10, '2@10 4@30'],
+    [11, '2@11 4@30'],
+    [30, '4@30'],
+    [31, '4@31'],
+  ] as const) {
+    const history = new EpochHistory(parse('2@10 4@30'))
+    history.truncateStart(start)
+    assert.deepEqual(history.entries(), parse(expected))
+  }
+})
+
+test('earlier epochs are added in front, unless they contradict the known ones', () => {
+  for (const [earlier, expected] of [
+    ['1@0 2@5', '1@0 2@5 4@10 6@30'],
+    ['1@0 4@5', '1@0 4@5 6@30'],
+    ['1@0 4@5 5@5', '1@0 4@5 6@30'],
+    ['3@0 2@10', '3@0 4@10 6@30'],
+    ['3@0 2@20', '3@0 4@10 6@30'],
+  ] as const) {
+    const history = new EpochHistory(parse('4@10 6@30'))
+    history.prepend(parse(earlier))
+    assert.deepEqual(history.entries(), parse(expected), earlier)
+  }
+})
+
+test('a restored history has exactly the saved entries', () => {
+  const history = new EpochHistory(parse('4@10 6@30'))
+  history.restore(parse('1@0 5@20'))
+  assert.deepEqual(history.entries(), parse('1@0 5@20'))
 })

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { LogFileRange } from '#storage/log/log-range.js'
 import { readLocation } from '#storage/log/reader.js'
 import { put, rig, startMs } from '../support.js'
+import { offline, segmentsOf } from './support.js'
 
 function located(options: Parameters<typeof rig>[0] = {}) {
   const { log, directory } = rig(options)
@@ -31,4 +32,44 @@ test('a range of a deleted segment is read until its file is removed, and the di
   await directory.removals.removeDue(startMs + 1000)
   await assert.rejects(range.read(0, 1), /deleted while it was read/)
   assert.equal(log.failure, null)
+})
+
+test('a range is sent and read from the page cache at the right position, if the file can do that', () => {
+  const { log, range: whole, bytes } = located()
+  assert.deepEqual([whole.send(9, 0), whole.readCached(0, 1)], [0, null])
+  const { file } = log.state.active
+  let cachedBytes = Infinity
+  const sent: number[][] = []
+  file.sendCached = (...call) => sent.push(call)
+  file.readCached = (target, at, length, position) => file.readInto(target, at, Math.min(length, cachedBytes), position)
+  const location = readLocation()
+  log.locate(1, 1000, 2, true, location)
+  const [range, half] = [new LogFileRange(log, location), bytes.length / 2]
+
+  assert.deepEqual([range.send(9, 5), sent], [1, [[9, half + 5, half - 5]]])
+  assert.deepEqual(range.readCached(5, 20), bytes.subarray(half + 5, half + 25))
+  cachedBytes = 19
+  assert.equal(range.readCached(5, 20), null)
+})
+
+test('a range of a deleted segment does not open its file to send or read cached bytes', async () => {
+  const { log, device } = await segmentsOf([0, 0])
+  const location = readLocation()
+  log.locate(0, 1000, 2, true, location)
+  const range = new LogFileRange(log, location)
+  log.deleteOldSegments(Infinity, 1)
+  const before = device.openFiles
+  assert.deepEqual([range.send(9, 0), range.readCached(0, 1), device.openFiles], [0, null, before])
+})
+
+test('a range fails if its log is closed before or during a read, or if the file is too short', async () => {
+  const { log, device } = await segmentsOf([0])
+  const location = readLocation()
+  log.locate(0, 1000, 1, true, location)
+  const range = new LogFileRange(log, location)
+  await assert.rejects(range.read(1, range.length), offline)
+  device.before(/read/, () => log.release())
+  await assert.rejects(range.read(0, 1), { code: 'OFFSET_OUT_OF_RANGE' })
+  await assert.rejects(range.read(0, 1), { code: 'OFFSET_OUT_OF_RANGE' })
+  assert.deepEqual(device.openFiles, [])
 })

@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
+import { ColdRead } from '#storage/directory-io.js'
+import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log/log-error.js'
+import type { ReadLocation } from '#storage/log/log-types.js'
 import { readLocation } from '#storage/log/reader.js'
 import { append, batchOf, put, records, restarted, rig, startMs } from '../support.js'
+import type { Watched } from './support.js'
+import { batchOfSize, diskError, follow, offline, reopened, segmentsOf, takeOffline, watched } from './support.js'
 
 /** Offsets that the batches of a read cover, and whether the last one is cut. */
 function covered(buffer: Buffer | undefined): { first: number; last: number; isCut: boolean } | null {
@@ -216,4 +221,171 @@ test('a remembered batch is located without reading the file, until the segment 
   // The log finds its latest batches in memory, so the first one must not be among them.
   for (let index = 0; index < 20; index++) put(log, ['e'])
   assert.equal(log.read(3, 1000, 6, true)!.firstBatchOffset, 0)
+})
+
+function locate(log: PartitionLog, offset: number, maxBytes = 1000): ReadLocation {
+  const location = readLocation()
+  assert.ok(log.locate(offset, maxBytes, Infinity, true, location))
+  return location
+}
+
+/** A log that another process wrote. Each batch has 1 KiB and two offsets, and each but the first an index entry. */
+function written(batches: number): Promise<Watched> {
+  const old = watched({ indexIntervalBytes: 0 })
+  for (let index = 0; index < batches; index++) append(old.log, batchOfSize(1024, { lastOffset: 1 }))
+  return reopened(old)
+}
+
+test('nothing is located at the limit, even in an offline directory, but below it that is an error', async () => {
+  const { log } = await segmentsOf([0, 0])
+  const location = locate(log, 0)
+  assert.deepEqual([log.locate(1, 1000, 1, true, location), location.segment, location.length], [false, null, 0])
+  takeOffline(log)
+  assert.equal(log.read(1, 1000, 1, true), null)
+  assert.throws(() => log.read(0, 1000, 1, true), offline)
+})
+
+test('a rough location covers the batch and some slack, and reads only the index', async () => {
+  const roughly = (log: PartitionLog, offset: number) => {
+    const location = { ...readLocation(), isRecent: true }
+    log.locateRoughly(offset, 100, location)
+    return [location.position / 1024, location.length, location.isRecent]
+  }
+  const small = await written(32)
+  assert.deepEqual([roughly(small.log, 41), small.device.takeReads()], [[0, 32 * 1024, false], []])
+
+  const { log, device } = await written(40)
+  assert.deepEqual(roughly(log, 5), [2, 100 + 32 * 1024, false])
+  assert.deepEqual(roughly(log, 60), [29, 11 * 1024, false])
+  assert.ok(!device.takeReads().includes('0.log'))
+  locate(log, 60, 1)
+  assert.deepEqual(roughly(log, 60), [30, 10 * 1024, false], 'a batch that was located is known exactly')
+})
+
+test('a batch is remembered if the read ends before the segment does', async () => {
+  const { log, device } = await written(4)
+  const isRemembered = (offset: number, maxBytes: number) => {
+    const first = locate(log, offset, maxBytes)
+    device.takeReads()
+    assert.deepEqual(locate(log, offset, maxBytes), first)
+    return device.takeReads().length === 0
+  }
+  assert.deepEqual([isRemembered(2, 3072), isRemembered(2, 3071)], [false, true])
+  assert.equal(locate(log, 1).position, 0)
+})
+
+test('a batch is remembered only from a whole header, and only for its own segment', async () => {
+  const { log, device } = await written(2)
+  const bytes = log.read(2, 5000, 4, true)!.buffer
+  const location = locate(log, 2, 5000)
+  for (const [header, isRemembered] of [
+    [bytes.subarray(0, 60), false],
+    [Buffer.alloc(61), false],
+    [bytes.subarray(0, 61), true],
+  ] as const) {
+    log.rememberBatch(location, header)
+    device.takeReads()
+    assert.deepEqual([locate(log, 2, 5000), device.takeReads().length === 0], [location, isRemembered])
+    assert.equal(locate(log, 0, 5000).length, 2048)
+  }
+  log.truncateFullyAndStartAt(2)
+  for (let index = 0; index < 20; index++) put(log, ['a'])
+  assert.equal(locate(log, 2, 5000).position, 0)
+})
+
+test('the end of a read is not searched for if the limit is at or after the end of its segment', async () => {
+  const old = await segmentsOf([0, 0])
+  put(old.log, ['a'])
+  const { log, device } = await reopened(old)
+  for (const [offset, limit] of [
+    [0, 1],
+    [0, 2],
+    [1, 3],
+  ] as const) {
+    locate(log, offset, 1)
+    device.takeReads()
+    assert.deepEqual([log.locate(offset, 1, limit, true, readLocation()), device.takeReads()], [true, []])
+  }
+})
+
+test('a limit in a gap at the end of a segment ends the read there, and hides the next segment', async () => {
+  const old = watched()
+  follow(old.log, { baseOffset: 0 }, { baseOffset: 1, lastOffset: 5 })
+  old.log.truncateTo(5)
+  assert.equal(old.log.read(1, 1000, 5, true), null)
+  old.log.roll(startMs)
+  follow(old.log, { baseOffset: 5 }, { baseOffset: 6 })
+  const { log, device } = await reopened(old)
+  assert.deepEqual(covered(log.read(0, 1000, 3, true)?.buffer), { first: 0, last: 0, isCut: false })
+  assert.deepEqual([log.read(1, 1000, 5, true), device.takeReads()], [null, ['0.log']])
+  assert.deepEqual(covered(log.read(1, 1000, 6, true)?.buffer), { first: 5, last: 5, isCut: false })
+})
+
+test('a limit inside a closed segment ends the read there', async () => {
+  const { log } = await written(3)
+  log.roll(startMs)
+  put(log, ['a'])
+  assert.equal(log.read(0, 5000, 4, true)?.buffer.length, 2048)
+})
+
+test('the system decides whether a slice is cached, and a slice is cold if asking would block', async () => {
+  const { log } = await segmentsOf([0])
+  const { file } = log.state.active
+  file.isCached = () => false
+  assert.equal(locate(log, 0).isRecent, false)
+  file.isCached = () => assert.fail(new ColdRead(file.path, async () => {}))
+  assert.equal(locate(log, 0).isRecent, false)
+  file.isCached = () => assert.fail(diskError('EIO'))
+  assert.throws(() => locate(log, 0), offline)
+})
+
+test('a slice that was truncated before or during a read is out of range, and is not read again', async () => {
+  const { log, device } = await segmentsOf([0])
+  const [location, target] = [locate(log, 0), Buffer.alloc(1000)]
+  const reading = log.readIntoAsync(location, target, 0)
+  log.truncateTo(0)
+  put(log, ['other'])
+  const outdated = { code: 'OFFSET_OUT_OF_RANGE' }
+  await assert.rejects(reading, outdated)
+  device.takeReads()
+  assert.throws(() => log.readInto(location, target, 0), outdated)
+  await assert.rejects(log.readIntoAsync(location, target, 0), outdated)
+  assert.deepEqual(device.takeReads(), [])
+})
+
+test('a prefetch succeeds only if the file supports it', async () => {
+  const { log } = await segmentsOf([0])
+  const location = locate(log, 0)
+  assert.equal(await log.prefetch(location), false)
+  log.state.active.file.prefetch = async (position, length) => position === 0 && length === location.length
+  assert.equal(await log.prefetch(location), true)
+})
+
+test('a read leaves no descriptor of a deleted segment open, and closes none of another', async () => {
+  const { log, device } = await segmentsOf([0, 0])
+  const locations = [locate(log, 0), locate(log, 1)]
+  log.deleteOldSegments(Infinity, 1)
+  for (const location of locations) await log.readIntoAsync(location, Buffer.alloc(1000), 0)
+  assert.deepEqual(
+    device.openFiles.filter(name => name.includes('.log')),
+    ['1.log'],
+  )
+})
+
+test('a missing file is out of range if its segment was deleted or its log closed, and else a disk failure', async () => {
+  const changes = {
+    nothing: () => {},
+    closed: (log: PartitionLog) => log.release(),
+    deleted: (log: PartitionLog) => log.deleteOldSegments(Infinity, 1),
+  }
+  for (const [what, change] of Object.entries(changes)) {
+    for (const code of ['ENOENT', 'EIO']) {
+      const { log, device } = await segmentsOf([0, 0])
+      const location = locate(log, 0)
+      change(log)
+      device.fail(/read/, diskError(code))
+      const expected = code === 'ENOENT' && what !== 'nothing' ? { code: 'OFFSET_OUT_OF_RANGE' } : offline
+      assert.throws(() => log.readInto(location, Buffer.alloc(1000), 0), expected, `${what} ${code}`)
+    }
+  }
 })

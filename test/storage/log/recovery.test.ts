@@ -1,10 +1,26 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import * as batch from '#protocol/records/batch.js'
+import { buildControlBatch, buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { checkLog } from '../check.js'
 import { append, batchOf, marker, names, put, type Rig, records, rig, startMs, values } from '../support.js'
+import type { Watched } from './support.js'
+import {
+  basesOf,
+  batchOfSize,
+  epochsOf,
+  fileOf,
+  filesIn,
+  inTransaction,
+  legacyMessage,
+  loadFolder,
+  segmentFiles,
+  watched,
+  withFiles,
+} from './support.js'
 
 const config: Partial<LogConfig> = { segmentBytes: 500, indexIntervalBytes: 100 }
 const folder = '/data/events-0'
@@ -272,4 +288,258 @@ test('an epoch whose first batches were compacted away still begins where it beg
     killed.replaceFile(`${folder}/leader-epoch-checkpoint`, Buffer.from(`0\n1\n${told}\n`))
     assert.deepEqual(rig(compact, killed).log.state.epochs.entries().at(-1), [1, start], told)
   }
+})
+
+const compacted = { cleanupPolicy: { delete: false, compact: true } }
+const MIB = 2 ** 20
+const FAR = 2 ** 32
+
+function damaged(baseOffset: number): Buffer {
+  return batchOfSize(200, { baseOffset }).fill(1, 150, 151)
+}
+
+function inEpoch(baseOffset: number, partitionLeaderEpoch: number): Buffer {
+  return batchOf({ baseOffset, partitionLeaderEpoch })
+}
+
+function abortAt(baseOffset: number): Buffer {
+  const producer = { producerId: 1, producerEpoch: 0, coordinatorEpoch: 0 }
+  return buildEndTransactionMarker({ type: 'ABORT', ...producer, baseOffset, timestamp: startMs })
+}
+
+test('recovery reports only if it has checked, cut or repaired something', () => {
+  const empty = loadFolder(withFiles(segmentFiles(0)))
+  assert.deepEqual(
+    [empty.recovery, empty.log.state.isModified, empty.log.state.epochFile.isLoaded],
+    [null, false, false],
+  )
+  const checked = loadFolder(withFiles({ ...segmentFiles(0, 0), ...segmentFiles(1, 1, 2), ...segmentFiles(3) }))
+  const { scannedSegments, scannedBytes, logEndOffset } = checked.recovery!
+  assert.deepEqual([scannedSegments, scannedBytes, logEndOffset, checked.log.state.isModified], [2, 600, 3, true])
+  assert.equal(loadFolder(withFiles(segmentFiles(0, damaged(0)))).recovery?.truncated?.bytes, 200)
+  assert.equal(loadFolder(withFiles({ '0.log.swap': '' })).recovery?.notes.length, 1)
+})
+
+test('recovery begins with the segment that ends at the recovery point, and the next sync covers all it checked', async () => {
+  const files = { ...segmentFiles(0, 0), ...segmentFiles(1, 1), ...segmentFiles(2, 2) }
+  const { log, recovery, device, disk } = loadFolder(withFiles(files), { recoveryPoint: 2 })
+  const timeIndexBytes = [1, 2].map(offset => disk.fileSize(fileOf(offset, '.timeindex')))
+  assert.deepEqual([recovery?.scannedSegments, timeIndexBytes], [2, [12, 0]])
+  device.takeChanges()
+  await log.sync()
+  assert.deepEqual(
+    device
+      .takeChanges()
+      .filter(change => /^sync \d/.test(change))
+      .sort(),
+    ['sync 1.index', 'sync 1.log', 'sync 1.timeindex', 'sync 2.log'],
+  )
+})
+
+test('recovery begins at the last index entry below the recovery point that matches its batch', async () => {
+  for (const [what, edit, scannedBatches] of [
+    ['intact', (_: Buffer) => {}, 5],
+    ['a position inside a batch', (index: Buffer) => index.writeInt32BE(1010, 36), 6],
+    ['the position of another batch', (index: Buffer) => index.writeInt32BE(1200, 36), 6],
+    ['no entries', (index: Buffer) => index.fill(0), 10],
+  ] as const) {
+    const made = watched({ indexIntervalBytes: 0 })
+    for (const time of [1, 9, 2, 3, 4, 5, 6, 7, 8, 8]) append(made.log, batchOfSize(200, { timestamp: time }))
+    await made.log.close()
+    const index = made.disk.readFile(fileOf(0, '.index'))
+    edit(index)
+    made.disk.writeFile(fileOf(0, '.index'), index)
+    made.disk.writeFile(fileOf(0, '.timeindex'), Buffer.alloc(what === 'intact' ? 0 : 12, 0x7f))
+    const { log, recovery } = loadFolder(made, { recoveryPoint: 6 })
+    assert.deepEqual([recovery?.scannedBytes, log.logEndOffset], [200 * scannedBatches, 10], what)
+    checkLog(log)
+  }
+})
+
+test('the indexes of a later segment are rebuilt, whatever they hold', () => {
+  const wrong = { '1.index': Buffer.alloc(8, 1), '1.timeindex': Buffer.alloc(12, 1) }
+  const { log, restored } = loadFolder(withFiles({ ...segmentFiles(0, 0), ...segmentFiles(1, 1, 2), ...wrong }))
+  checkLog(log)
+  assert.deepEqual(restored, [])
+})
+
+test('batches are checked across the ends of the reads, and other work runs after each 4 MiB', () => {
+  const sizes = [MIB - 30, 200, MIB - 300, 200, MIB + 1000, MIB - 1070, 200]
+  const batches = sizes.map((bytes, baseOffset) => batchOfSize(bytes, { baseOffset }))
+  const { recovery, yields } = loadFolder(withFiles(segmentFiles(0, ...batches)))
+  assert.deepEqual(
+    [recovery?.logEndOffset, recovery?.scannedBytes, recovery?.truncated, yields],
+    [7, 4 * MIB + 200, null, 1],
+  )
+})
+
+test('each kind of damage ends the log, with its reason', () => {
+  const backwards = batchOf({ baseOffset: 1 })
+  backwards.writeInt32BE(-1, 23)
+  batch.stampCrc(backwards, 0)
+  const producer = { baseOffset: 1, producerId: 1, producerEpoch: 0, isTransactional: true }
+  for (const [tail, reason] of [
+    [backwards, 'a batch has offsets 1 to 0, expected 1'],
+    [batchOf({ baseOffset: 2 ** 31 }), 'offset 2147483648 is too far from the base offset of the segment'],
+    [buildControlBatch([{ type: 'ABORT', value: Buffer.alloc(2) }], 0, producer), 'Found an end transaction marker'],
+    [Buffer.alloc(100).fill(1, 61), 'the last 100 bytes begin with zeros'],
+    [Buffer.alloc(100).fill(1, 60), 'no complete batch in the last 100 bytes'],
+  ] as const) {
+    const { log, recovery } = loadFolder(withFiles(segmentFiles(0, 0, tail)))
+    assert.deepEqual([log.logEndOffset, log.size], [1, 200])
+    assert.ok(recovery?.truncated?.reason.startsWith(`at byte 200: ${reason}`), recovery?.truncated?.reason)
+  }
+})
+
+/** A segment of one batch and `tail`, whose file claims to have `size` bytes. Those beyond the tail read as `fill`. */
+function withClaimedSize(tail: Buffer, size: number, fill = 0): Watched {
+  const made = withFiles(segmentFiles(0, 0, tail))
+  const { disk } = made
+  const [fileSize, open] = [disk.fileSize.bind(disk), disk.open.bind(disk)]
+  disk.fileSize = path => (path === fileOf(0, '.log') ? size : fileSize(path))
+  disk.open = (path, options) => {
+    const file = open(path, options)
+    const read = file.read.bind(file)
+    file.read = (position, length) => (position > file.size ? Buffer.alloc(1, fill) : read(position, length))
+    return file
+  }
+  return made
+}
+
+test('a file that is shorter than its size, and a batch above 256 MiB, are damage', () => {
+  const short = loadFolder(withClaimedSize(Buffer.alloc(60), 1000))
+  assert.equal(short.recovery?.truncated?.reason, 'at byte 200: the file ends after 60 of 800 bytes')
+  const huge = batchOf({ baseOffset: 1 })
+  huge.writeInt32BE(256 * MIB, 8)
+  assert.match(loadFolder(withClaimedSize(huge, 300 * MIB)).recovery!.truncated!.reason, /no complete batch/)
+})
+
+test('a tail that is too long to search is set aside, unless it ends in zeros', () => {
+  for (const [tailBytes, fill, count] of [
+    [64 * MIB, 1, 0],
+    [64 * MIB + 1, 0, 0],
+    [64 * MIB + 1, 1, 1],
+  ] as const) {
+    const { directory } = loadFolder(withClaimedSize(damaged(1), 200 + tailBytes, fill))
+    assert.equal(directory.setAside.entries.length, count)
+  }
+})
+
+test('damage before intact batches is set aside, or refused if the log was synced as a whole', () => {
+  const withoutRecords = batchOf({ baseOffset: 2, lastOffset: 2, values: [] })
+  const cases: [string, Record<string, Buffer | string>, boolean][] = [
+    ['nothing', segmentFiles(0, 0, damaged(1)), true],
+    ['a damaged batch', segmentFiles(0, 0, damaged(1), damaged(2)), true],
+    ['a cut batch', segmentFiles(0, 0, damaged(1), batchOf({ baseOffset: 2 }).subarray(0, -1)), true],
+    ['an older batch', segmentFiles(0, 0, damaged(1), 0), true],
+    ['an old message', segmentFiles(0, 0, damaged(1), legacyMessage(2)), true],
+    ['the next batch', segmentFiles(0, 0, damaged(1), 1, damaged(2)), false],
+    ['a batch without records', segmentFiles(0, 0, damaged(1), withoutRecords), false],
+    ['a segment', { ...segmentFiles(0, 0, damaged(1)), ...segmentFiles(2, 2) }, false],
+  ]
+  for (const [what, files, isEnd] of cases) {
+    const { log, directory } = loadFolder(withFiles(files))
+    assert.deepEqual([log.logEndOffset, directory.setAside.entries.length], [1, isEnd ? 0 : 1], what)
+    const whole = withFiles(files)
+    if (isEnd) assert.equal(loadFolder(whole, { isWhole: true }).log.logEndOffset, 1, what)
+    else {
+      assert.throws(() => loadFolder(whole, { isWhole: true }), /damaged at byte 200 .* later batches are intact/, what)
+      assert.deepEqual(whole.disk.readFile(fileOf(0, '.log')), files['0.log'])
+    }
+  }
+})
+
+test('a damaged end is set aside if it was below the recovery point', () => {
+  for (const recoveryPoint of [1, 2]) {
+    const { directory, log } = loadFolder(withFiles(segmentFiles(0, 0, damaged(1))), { recoveryPoint })
+    assert.deepEqual([directory.setAside.entries.length, log.recoveryPoint], [recoveryPoint - 1, 1])
+  }
+})
+
+test('a cut lowers the cleaner checkpoint, and syncs the folder only if it removes segments', () => {
+  const made = withFiles({
+    ...segmentFiles(0, 0, damaged(1)),
+    ...segmentFiles(2, 2),
+    '1.snapshot': '',
+    '2.snapshot': '',
+  })
+  made.directory.checkpointCleanerOffset(made.log, 2)
+  const { log, recovery, disk } = loadFolder(made)
+  assert.deepEqual([recovery?.truncated?.bytes, log.state.cleanedOffset], [400, 1])
+  assert.deepEqual(filesIn(disk), ['0.index', '0.log', '0.timeindex', '1.snapshot'])
+  assert.ok(made.device.takeChanges().includes('sync folder'))
+  assert.ok(
+    !loadFolder(withFiles(segmentFiles(0, 0, damaged(1))))
+      .device.takeChanges()
+      .includes('sync folder'),
+  )
+})
+
+test('segments may have a gap up to the cleaner checkpoint, but may never overlap', () => {
+  for (const [cleanedOffset, logEndOffset] of [
+    [4, 1],
+    [5, 6],
+  ] as const) {
+    const made = withFiles({ ...segmentFiles(0, 0), ...segmentFiles(5, 5) })
+    made.directory.checkpointCleanerOffset(made.log, cleanedOffset)
+    assert.equal(loadFolder(made).log.logEndOffset, logEndOffset)
+  }
+  const { log } = loadFolder(withFiles({ ...segmentFiles(0, 0, 1), ...segmentFiles(1, 1, 2) }, compacted))
+  assert.deepEqual([basesOf(log), log.logEndOffset], [[0], 2])
+})
+
+test('an empty segment after a jump goes, unless the log is known to have reached it', () => {
+  const files = { ...segmentFiles(0, 0), ...segmentFiles(FAR), 'leader-epoch-checkpoint': `0\n2\n0 0\n1 ${FAR}\n` }
+  const undone = loadFolder(withFiles(files)).log
+  assert.deepEqual([basesOf(undone), undone.logEndOffset, epochsOf(undone)], [[0], 1, '0@0'])
+
+  const cleaned = withFiles(files)
+  cleaned.directory.checkpointCleanerOffset(cleaned.log, FAR)
+  const reached = [
+    loadFolder(cleaned),
+    loadFolder(withFiles(files), { recoveryPoint: FAR }),
+    loadFolder(withFiles({ ...segmentFiles(FAR - 2 ** 31, FAR - 1), ...segmentFiles(FAR) })),
+    loadFolder(withFiles({ ...segmentFiles(FAR - 9, FAR - 9), ...segmentFiles(FAR) }, compacted)),
+  ]
+  for (const { log } of reached) assert.equal(log.logEndOffset, FAR)
+})
+
+test('a jump from an empty segment is undone with the epoch that began at it', () => {
+  const files = { ...segmentFiles(0), ...segmentFiles(FAR), 'leader-epoch-checkpoint': '0\n1\n1 0\n' }
+  const { log } = loadFolder(withFiles(files))
+  assert.deepEqual([log.logEndOffset, epochsOf(log)], [0, ''])
+})
+
+test('recovered epochs are those of the batches from the log start on, and never go back', () => {
+  const batches = [inEpoch(0, 1), inEpoch(1, 3), inEpoch(2, 3), inEpoch(3, 2)]
+  const files = { ...segmentFiles(0, ...batches), 'leader-epoch-checkpoint': '0\n2\n1 0\n8 1\n' }
+  assert.equal(epochsOf(loadFolder(withFiles(files), { logStartOffset: 2 }).log), '3@2')
+})
+
+test('an epoch keeps its known start in a later segment too', () => {
+  const files = {
+    ...segmentFiles(0, 0),
+    ...segmentFiles(1, inEpoch(3, 1)),
+    'leader-epoch-checkpoint': '0\n2\n0 0\n1 2\n',
+  }
+  assert.equal(epochsOf(loadFolder(withFiles(files, compacted)).log), '0@0 1@2')
+})
+
+test('recovery loads the producers only at a marker, and then keeps them', () => {
+  const open = batchOf({ ...inTransaction(1), baseOffset: 0 })
+  const plain = loadFolder(withFiles(segmentFiles(0, open, legacyMessage(1)))).log
+  assert.deepEqual([plain.logEndOffset, plain.state.areProducersLoaded], [2, false])
+  assert.equal(plain.state.abortedCheckpoint.hasAborted, false)
+
+  const later = batchOf({ ...inTransaction(2), baseOffset: 2 })
+  const { log, disk } = loadFolder(withFiles(segmentFiles(0, open, abortAt(1), later, 3, legacyMessage(4))))
+  assert.equal(log.state.areProducersLoaded, true)
+  assert.deepEqual([log.activeProducers().map(({ producerId }) => producerId), log.lastStableOffset(5)], [[1, 2], 2])
+  assert.ok(filesIn(disk).includes('txnindex-checkpoint'))
+})
+
+test('a disk error while an abort is indexed is not mistaken for damage', () => {
+  const made = withFiles(segmentFiles(0, batchOf(inTransaction(1)), abortAt(1)))
+  made.device.fail(/write .*txnindex/)
+  assert.throws(() => loadFolder(made), { code: 'EIO' })
 })

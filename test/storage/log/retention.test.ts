@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { LogConfig } from '#storage/log/log-config.js'
+import { planRetention } from '#storage/log/retention.js'
+import { repairSnapshots } from '#storage/log/segment-copy.js'
 import { checkLog } from '../check.js'
-import { batchOf, names, put, type Rig, rig, startMs, values } from '../support.js'
+import { batchOf, configOf, marker, names, put, type Rig, rig, startMs, topicId, values } from '../support.js'
+import { tiered } from '../tiered-support.js'
+import { basesOf, fileOf, inTransaction, offline, reopened, segmentsOf, takeOffline, watched } from './support.js'
 
 const size = batchOf({ values: ['x'] }).length
 
@@ -119,4 +123,138 @@ test('epochs begin where the log begins', () => {
     [2, 2],
     [3, 3],
   ])
+})
+
+const allLocal = tiered({ localRetentionBytes: 0 })
+
+test('a plan lists the runs of segments with their reasons, and rolls only if all segments go', () => {
+  const { log } = five({ retentionBytes: 3 * size, retentionMs: 0 })
+  log.advanceStart(1)
+  const sweeps = [
+    { reason: 'log start offset', count: 1 },
+    { reason: 'retention.bytes', count: 1 },
+  ]
+  assert.deepEqual(planRetention(log.state, startMs, 5), { sweeps, count: 2, rolls: false, needsSync: false })
+  assert.deepEqual(planRetention(log.state, startMs + 4001, 5), {
+    sweeps: [...sweeps, { reason: 'retention.ms', count: 3 }],
+    count: 5,
+    rolls: true,
+    needsSync: false,
+  })
+})
+
+test('retention deletes nothing without cleanup.policy=delete, or with an unlimited retention.ms', async () => {
+  for (const config of [{ cleanupPolicy: { delete: false, compact: true } }, { retentionMs: Infinity }]) {
+    const { log, device } = await reopened(await segmentsOf([0, 0], config))
+    assert.deepEqual([log.deleteOldSegments(startMs + 1e12, 2), device.takeReads()], [[], []])
+  }
+})
+
+test('the only segment goes if it is old, but an empty active segment stays', async () => {
+  const { log } = await segmentsOf([0], { retentionMs: 0 })
+  assert.equal(log.deleteOldSegments(startMs + 1, 1).length, 1)
+  put(log, ['a'])
+  log.roll(startMs)
+  const plan = planRetention(log.state, startMs + 1, 2)
+  assert.deepEqual([plan.count, plan.rolls], [1, false])
+  takeOffline(log)
+  assert.throws(() => log.deleteOldSegments(startMs, 2), offline)
+})
+
+test('retention does not look at an empty log', () => {
+  const { log } = rig()
+  takeOffline(log)
+  assert.deepEqual(log.deleteOldSegments(startMs, 0), [])
+})
+
+test('timestamps in the future keep a segment that is not tiered', async () => {
+  const { log, disk } = rig({ retentionMs: 10 })
+  disk.nowMs = 0
+  put(log, ['a'])
+  assert.deepEqual(log.deleteOldSegments(startMs - 1, 1), [])
+})
+
+test('a tiered segment is as old as its records, unless they are from the future', async () => {
+  const { log, disk } = await segmentsOf([0, 0], tiered({ localRetentionMs: 10 }))
+  log.highestRemoteOffset = 0
+  disk.setModifiedTime(fileOf(0, '.log'), 0)
+  const counts = [-1, 0, 10, 11].map(ms => planRetention(log.state, startMs + ms, 2).count)
+  assert.deepEqual(counts, [1, 0, 0, 1])
+})
+
+test('retention loads and stores the epochs only if it deletes segments that are uploaded', async () => {
+  for (const [config, highestRemoteOffset, isUsed] of [
+    [{ retentionBytes: 0 }, -1, false],
+    [allLocal, -1, false],
+    [allLocal, 0, true],
+  ] as const) {
+    const { log } = await reopened(await segmentsOf([0, 1], config))
+    log.highestRemoteOffset = highestRemoteOffset
+    await repairSnapshots(log.state)
+    planRetention(log.state, startMs, 1)
+    assert.equal(log.state.epochFile.isLoaded, isUsed)
+    log.assignEpoch(2)
+    log.deleteOldSegments(startMs, 1)
+    assert.equal(log.state.epochFile.isDurable, isUsed)
+  }
+})
+
+test('local retention only renames files if the epochs are durable and the log start stays', async () => {
+  const { log, device } = await segmentsOf([0, 1], allLocal)
+  log.highestRemoteOffset = 0
+  log.deleteOldSegments(startMs, 1)
+  const renames = ['log', 'index', 'timeindex'].map(kind => `rename to 0.${kind}.deleted`)
+  assert.deepEqual([device.takeChanges(), device.openFiles.filter(name => name.startsWith('0'))], [renames, []])
+  await log.sync()
+  assert.deepEqual(device.takeChanges(), ['sync folder'])
+})
+
+test('a roll for the upload of the active segment does not store the epochs', async () => {
+  const { log, device } = await segmentsOf([0], allLocal)
+  log.assignEpoch(1)
+  log.deleteOldSegments(startMs, 1)
+  assert.deepEqual([basesOf(log), device.blockingSyncs], [[0, 1], 0])
+})
+
+test('a tiered log checkpoints its start before it deletes the segments below it, and no other log does', async () => {
+  for (const [config, isFuture, isCheckpointed] of [
+    [tiered(), false, true],
+    [tiered(), true, false],
+    [{}, false, false],
+  ] as const) {
+    const { directory, device } = watched()
+    const options = { topic: 'other', partition: 0, topicId, config: configOf(config), nowMs: startMs, isFuture }
+    const log = directory.create(options)
+    put(log, ['a'])
+    log.roll(startMs)
+    log.advanceStart(1)
+    log.deleteOldSegments(startMs, 1)
+    const steps = device.takeChanges().filter(change => /^replace log-start|\.log\.deleted/.test(change))
+    assert.deepEqual(
+      steps.map(step => step.split(' ')[0]),
+      isCheckpointed ? ['replace', 'rename'] : ['rename'],
+    )
+  }
+})
+
+test('deleting segments never lowers the log start', async () => {
+  const { log } = await segmentsOf([0, 0])
+  put(log, ['a'])
+  log.advanceStart(2)
+  assert.deepEqual([log.deleteOldSegments(startMs, 3).length, log.logStartOffset], [1, 2])
+})
+
+test('a new log start loads neither epochs nor producers, but is written at the next stop', async () => {
+  const { log, device } = await reopened(await segmentsOf([0, 1]))
+  log.advanceStart(1)
+  assert.deepEqual([device.takeReads(), log.state.isModified], [[], true])
+})
+
+test('a transaction that ended below the log start no longer holds back the stable offset', () => {
+  const { log } = rig()
+  put(log, ['a'], inTransaction(1))
+  marker(log, 'COMMIT', 1)
+  assert.equal(log.state.producers.firstUnstableOffset(1), 0)
+  log.advanceStart(2)
+  assert.equal(log.state.producers.firstUnstableOffset(1), Infinity)
 })

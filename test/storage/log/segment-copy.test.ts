@@ -5,12 +5,14 @@ import { openLogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { offsetName } from '#storage/file-names.js'
 import type { PartitionLog } from '#storage/log/log.js'
+import { repairSnapshots } from '#storage/log/segment-copy.js'
 import type { SegmentCopy } from '#storage/log/tiering-types.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { SlowDisk, whyNoSlowDisk } from '../../support/slow/disk.js'
-import { configOf, load, marker, put, type Rig, rig, startMs, topicId } from '../support.js'
+import { append, configOf, load, marker, put, type Rig, rig, startMs, topicId } from '../support.js'
 import { tiered } from '../tiered-support.js'
+import { batchOfSize, diskError, filesIn, follow, offline, reopened, segmentsOf, settled, watched } from './support.js'
 
 const config = tiered({ localRetentionBytes: 0 }, { indexIntervalBytes: 1 })
 const pathOf = (offset: number, suffix: string): string => `/data/events-0/${offsetName(offset)}.${suffix}`
@@ -149,4 +151,135 @@ test('a copy leaves the page cache as it was', { skip: whyNoSlowDisk() ?? false 
     fresh = await copied(offset)
   }
   assert.ok(fresh >= 1 && cold < 0.25, `${fresh} of the fresh segment and ${cold} of the cold one are cached`)
+})
+
+const outdated = { code: 'OFFSET_OUT_OF_RANGE' }
+
+test('a closed log lists no segments, and opens no file for that', async () => {
+  const { log, device } = await segmentsOf([0, 0])
+  log.release()
+  assert.deepEqual([log.closedSegments(0), device.openFiles], [[], []])
+})
+
+test('snapshots are repaired only at the ends of uploaded segments, and only if they may be damaged', async () => {
+  const { log, disk, device } = await reopened(await segmentsOf([0, 0, 0, 0], tiered()), 'inline', disk => {
+    for (const offset of [1, 2, 3]) disk.remove(pathOf(offset, 'snapshot'))
+  })
+  log.highestRemoteOffset = 1
+  await repairSnapshots(log.state)
+  assert.deepEqual(
+    filesIn(disk).filter(name => name.endsWith('snapshot')),
+    ['1.snapshot', '2.snapshot', '4.snapshot'],
+  )
+  device.takeReads()
+  await repairSnapshots(log.state)
+  assert.deepEqual(device.takeReads(), [])
+})
+
+test('a read of a copy fails beyond the end of the file, after a disk error and in an offline directory', async () => {
+  const { log, device } = await segmentsOf([0, 0])
+  const copy = await log.copyOf(0)
+  await assert.rejects(copy.read(1, Buffer.alloc(copy.size)), { code: 'CORRUPT_MESSAGE' })
+  device.fail(/read/)
+  await assert.rejects(copy.read(0, Buffer.alloc(1)), offline)
+  await assert.rejects(copy.read(0, Buffer.alloc(1)), offline)
+})
+
+test('a copy reads nothing of a closed log, and fails if the log is closed during a read', async () => {
+  for (const isFailing of [false, true]) {
+    const { log, device } = await segmentsOf([0, 0])
+    const copy = await log.copyOf(0)
+    device.before(/read/, () => {
+      log.release()
+      if (isFailing) throw diskError('EBADF')
+    })
+    await assert.rejects(copy.read(0, Buffer.alloc(1)), outdated)
+    await assert.rejects(copy.read(0, Buffer.alloc(1)), outdated)
+    assert.deepEqual([device.openFiles, log.failure], [[], null])
+  }
+})
+
+test('a copy fails if its segment has become active again, or has grown and been rolled again', async () => {
+  for (const isRolled of [false, true]) {
+    const { log } = rig()
+    follow(log, { baseOffset: 0 }, { baseOffset: 9 })
+    log.truncateTo(5)
+    log.roll(startMs)
+    const copy = await log.copyOf(0)
+    log.truncateTo(3)
+    if (isRolled) {
+      put(log, ['a'])
+      log.roll(startMs)
+    }
+    await assert.rejects(copy.read(0, Buffer.alloc(1)), outdated)
+  }
+})
+
+test('a copy fails if its segment was truncated and filled to the same size', async () => {
+  const { log } = await segmentsOf([0, 0])
+  const copy = await log.copyOf(0)
+  log.truncateTo(0)
+  put(log, ['x'])
+  log.roll(startMs)
+  await assert.rejects(copy.read(0, Buffer.alloc(1)), outdated)
+})
+
+test('the beginning of a log with one segment can be read while that segment grows', async () => {
+  const { log } = await segmentsOf([3])
+  const reading = log.localBeginning()
+  put(log, ['a'], {}, 3)
+  assert.deepEqual((await reading).epochs, [[3, 0]])
+})
+
+test('a copy evicts what it reads only if the segment was synced and cold', async () => {
+  for (const [isSynced, isCached, isEvicted] of [
+    [true, false, true],
+    [true, true, false],
+    [false, false, false],
+  ] as const) {
+    const { log, device } = watched()
+    if (!isSynced) device.hold('0.log')
+    put(log, ['a'])
+    log.roll(startMs)
+    await settled()
+    const dropped: number[][] = []
+    const { file } = log.state.segments[0]!
+    file.isCached = () => isCached
+    file.dropCached = (...range) => dropped.push(range)
+    await (await log.copyOf(0)).read(10, Buffer.alloc(20))
+    assert.deepEqual(dropped, isEvicted ? [[0, 30]] : [])
+  }
+})
+
+test('an entry in the middle of an index that is out of order or out of range is found before the upload', async () => {
+  // The segment has six batches of 200 bytes. Both indexes have entries for the offsets 1 to 5.
+  for (const [suffix, at, value] of [
+    ['index', 8, 1],
+    ['index', 32, 6],
+    ['index', 12, 200],
+    ['index', 36, 1200],
+    ['timeindex', 16, 101],
+    ['timeindex', 20, 1],
+    ['index', 8, 2],
+  ] as const) {
+    const old = watched({ indexIntervalBytes: 0 })
+    for (let time = 100; time < 106; time++) append(old.log, batchOfSize(200, { timestamp: time }))
+    old.log.roll(startMs)
+    let isChanged = false
+    const { log, restored } = await reopened(old, 'inline', disk => {
+      const content = disk.readFile(pathOf(0, suffix))
+      isChanged = content.readInt32BE(at) !== value
+      content.writeInt32BE(value, at)
+      disk.writeFile(pathOf(0, suffix), content)
+    })
+    const { offsetIndex } = (await log.copyOf(0)).indexes
+    assert.deepEqual([restored.length, offsetIndex.length], isChanged ? [1, 0] : [0, 40], `${suffix} ${at} ${value}`)
+  }
+})
+
+test('an empty time index is rebuilt before the upload', async () => {
+  const { log, restored } = rig()
+  put(log, ['a'], { timestamp: -1 })
+  log.roll(startMs)
+  assert.deepEqual([(await log.copyOf(0)).indexes.timeIndex.length, restored.length], [0, 1])
 })

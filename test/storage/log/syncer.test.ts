@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
-import { put, rig, startMs, values } from '../support.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { HeldThreads } from '../queue/support.js'
+import { append, batchOf, marker, put, rig, startMs, topicId, values } from '../support.js'
+import { fileOf, inTransaction, isPending, offline, segmentsOf, settled, takeOffline, watched } from './support.js'
 
 function syncs(trace: readonly string[]): number {
   return trace.filter(name => name === 'sync /data/events-0/00000000000000000000.log').length
@@ -146,4 +149,200 @@ test('a sync writes nothing into the folder of a log that is deleted at any poin
     const changes = disk.trace.slice(before).filter(call => call.includes('-delete/') && !call.startsWith('sync'))
     assert.deepEqual([changes, directory.offline], [[], null], `after ${steps} steps`)
   }
+})
+
+test('the recovery point waits for each file, then for the names, and then for the epochs', async () => {
+  const files = ['0.log', '0.index', '0.timeindex', '0.txnindex', '2.log', '2.snapshot', 'partition.metadata']
+  const stages = [files, ['folder'], ['/data'], ['leader-epoch-checkpoint.async.tmp']]
+  for (const [stage, held] of stages.entries()) {
+    for (const name of held) {
+      const { log, device } = watched({ indexIntervalBytes: 0 })
+      const release = device.hold(name)
+      put(log, ['a'], inTransaction(1))
+      marker(log, 'ABORT', 1)
+      log.roll(startMs)
+      put(log, ['b'])
+      const syncing = log.sync()
+      assert.deepEqual([await isPending(syncing), log.recoveryPoint < 3], [true, true], name)
+      const changes = device.takeChanges()
+      // The sync after the roll comes first. It does not cover the active segment, so it goes through all stages.
+      const early = name === '2.log' ? [] : (stages[stage + 1] ?? []).filter(later => changes.includes(`sync ${later}`))
+      assert.deepEqual(early, [], name)
+      release()
+      await syncing
+      assert.equal(log.recoveryPoint, 3)
+    }
+  }
+})
+
+test('a sync of a log whose records are durable still covers each kind of small change, and no more', async () => {
+  const onlyTopicId = async ({ state }: PartitionLog) => {
+    state.folder.writeTopicId(topicId)
+    await state.folder.syncNames()
+  }
+  const cases: [(log: PartitionLog) => unknown, string[]][] = [
+    [log => log.state.folder.namesChanged(), ['sync folder']],
+    [log => log.state.folder.folderChanged(), ['sync /data']],
+    [log => log.state.snapshots.markUnsynced(), ['sync 1.snapshot']],
+    [onlyTopicId, ['sync partition.metadata', 'sync folder']],
+  ]
+  for (const [change, expected] of cases) {
+    const { log, device } = await segmentsOf([0, 0])
+    const before = device.openFiles
+    log.assignEpoch(1)
+    await change(log)
+    device.takeChanges()
+    await log.sync()
+    assert.deepEqual([device.takeChanges(), device.openFiles], [expected, before])
+  }
+})
+
+test('a durable log starts no sync, but says if it is closed or its directory offline', async context => {
+  const { log } = await segmentsOf([0])
+  const { mock } = context.mock.method(log.state.active, 'sync')
+  await log.sync()
+  assert.equal(mock.callCount(), 0)
+  log.release()
+  await assert.rejects(log.sync(), { code: 'UNKNOWN_TOPIC_OR_PARTITION' })
+  takeOffline(log)
+  await assert.rejects(log.sync(), offline)
+})
+
+test('a sync waits for a truncation that is being synced, which leaves the recovery point at the log end', async () => {
+  const { log, device } = await segmentsOf([0])
+  put(log, ['a'])
+  await log.sync()
+  const release = device.hold('0.log')
+  log.truncateTo(1)
+  await settled()
+  const syncing = log.sync()
+  assert.deepEqual([await isPending(syncing), log.syncRest()], [true, false])
+  release()
+  await syncing
+
+  put(log, ['b'])
+  log.truncateTo(1)
+  await settled()
+  assert.equal(log.recoveryPoint, 1)
+})
+
+test('a sync waits for writes that are still in the queue', async () => {
+  const { log, disk } = watched({}, 'queued')
+  put(log, ['a'])
+  await log.sync()
+  const threads = new HeldThreads(disk)
+  log.state.epochFile.store()
+  const syncing = log.sync()
+  assert.deepEqual([await isPending(syncing), log.isWritten], [true, false])
+  await threads.release()
+  await syncing
+})
+
+test('a name that changes during the sync of the folder is synced too', async () => {
+  const { log, device } = await segmentsOf([0])
+  log.state.folder.namesChanged()
+  device.before(/syncDirectory folder/, () => log.state.folder.namesChanged())
+  await log.sync()
+  assert.deepEqual(device.takeChanges(), ['sync folder', 'sync folder'])
+})
+
+test('a snapshot that was removed before its sync is no failure', async () => {
+  const { log, disk } = await segmentsOf([0, 0])
+  log.state.snapshots.markUnsynced()
+  disk.remove(fileOf(1, '.snapshot'))
+  await log.sync()
+  assert.equal(log.failure, null)
+})
+
+test('the sync after a roll covers the indexes of the rolled segment, and leaves the active segment alone', async () => {
+  const { log, device } = await segmentsOf([0])
+  const release = device.hold('folder')
+  log.state.folder.namesChanged()
+  const running = log.sync()
+  log.roll(startMs)
+  put(log, ['a'])
+  device.takeChanges()
+  await settled()
+  assert.deepEqual(device.takeChanges(), [], 'one sync runs at a time')
+  release()
+  await running
+  await settled()
+  const files = device.takeChanges().filter(change => change !== 'sync folder')
+  assert.deepEqual([files.sort(), log.recoveryPoint], [['sync 0.index', 'sync 0.timeindex', 'sync 1.snapshot'], 1])
+})
+
+test('a roll does not narrow a pending background sync of the whole log', async () => {
+  const { log } = await segmentsOf([0])
+  put(log, ['a'])
+  const running = log.sync()
+  log.syncInBackground()
+  log.roll(startMs)
+  put(log, ['b'])
+  await running
+  await settled()
+  assert.equal(log.recoveryPoint, 3)
+})
+
+test('a waiting sync fails without I/O if the directory goes offline or the log is closed meanwhile', async () => {
+  for (const [end, expected] of [
+    [takeOffline, offline],
+    [(log: PartitionLog) => log.release(), { code: 'UNKNOWN_TOPIC_OR_PARTITION' }],
+  ] as const) {
+    const { log, device } = await segmentsOf([0])
+    put(log, ['a'])
+    const running = log.sync()
+    put(log, ['b'])
+    const waiting = log.sync()
+    end(log)
+    await Promise.all([running, assert.rejects(waiting, expected)])
+    assert.equal(device.takeChanges().filter(change => change === 'sync 0.log').length, 1)
+  }
+})
+
+test('a failed sync of a log that was closed meanwhile leaves the directory online', async () => {
+  const { log, device } = await segmentsOf([0])
+  put(log, ['a'])
+  device.fail(/sync 0.log/)
+  const syncing = log.sync()
+  log.release()
+  await assert.rejects(syncing, { code: 'UNKNOWN_TOPIC_OR_PARTITION' })
+  assert.equal(log.failure, null)
+})
+
+test('the rest is not synced at once if anything but the batches of the active segment is unsynced', async () => {
+  const changes: Record<string, (log: PartitionLog) => unknown> = {
+    names: log => log.state.folder.namesChanged(),
+    epoch: log => log.assignEpoch(1),
+    'aborted transaction': log => [put(log, ['a'], inTransaction(1)), marker(log, 'ABORT', 1)],
+    'earlier segment': log => (log.state.recoveryPoint = 0),
+  }
+  for (const [what, change] of Object.entries(changes)) {
+    const { log } = await segmentsOf([0, 0])
+    change(log)
+    assert.equal(log.syncRest(), false, what)
+  }
+  const { log, device } = await segmentsOf([0], { flushMs: 5 })
+  log.roll(startMs)
+  await settled()
+  put(log, ['a'])
+  assert.deepEqual([log.syncRest(), device.takeChanges().at(-1), log.nextFlushDueMs], [true, 'sync 1.log', Infinity])
+})
+
+test('flush.ms counts from the first record that a sync has missed, and is announced once for each sync', async () => {
+  const { log, directory } = await segmentsOf([0], { flushMs: 100 })
+  const due: number[] = []
+  directory.watchFlushes(({ nextFlushDueMs }) => due.push(nextFlushDueMs))
+  const appendAt = (...times: number[]) => times.map(nowMs => append(log, batchOf(), { nowMs }))
+  appendAt(1, 2)
+  const syncing = log.sync()
+  appendAt(3, 4)
+  await syncing
+  assert.deepEqual(due, [101, 103])
+
+  // The sync after a roll does not cover the active segment, so the time stays.
+  log.roll(startMs)
+  appendAt(5)
+  await settled()
+  await log.sync()
+  assert.deepEqual([due, log.nextFlushDueMs], [[101, 103, 103], Infinity])
 })

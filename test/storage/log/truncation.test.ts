@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { PartitionLog } from '#storage/log/log.js'
+import { readLocation } from '#storage/log/reader.js'
 import { checkLog } from '../check.js'
 import { append, batchOf, marker, names, put, records, restarted, rig, startMs, values } from '../support.js'
+import { tiered } from '../tiered-support.js'
+import type { Watched } from './support.js'
+import { epochsOf, reopened, segmentsOf, watched } from './support.js'
 
 /** Where the batches begin and end. */
 function shape(log: PartitionLog): number[][] {
@@ -182,4 +186,124 @@ test('the roll of a segment that was cut a while ago does not hold up everything
   put(log, ['c'])
   log.roll(startMs)
   assert.deepEqual(waits, [])
+})
+
+const cause = { kind: 'loss', reason: 'the leader does not have them', timeMs: startMs } as const
+const isOfIndex = (change: string) => /index|\.tmp$/.test(change)
+
+/** The changes that `run` makes before it returns, without those of indexes and temporary files. */
+function changesOf({ log, device }: Watched, run: (log: PartitionLog) => void): string[] {
+  device.takeChanges()
+  run(log)
+  return device.takeChanges().filter(change => !isOfIndex(change))
+}
+
+test('a truncation at the log end changes only epochs without records', async () => {
+  const made = await segmentsOf([0])
+  assert.deepEqual([changesOf(made, log => log.truncateTo(1)), made.log.state.truncations], [[], 0])
+  made.log.assignEpoch(1)
+  assert.deepEqual(
+    changesOf(made, log => log.truncateTo(5)),
+    ['replace leader-epoch-checkpoint'],
+  )
+})
+
+test('a truncation removes the newest segment first, and syncs before it forgets an epoch', async () => {
+  const made = await segmentsOf([0, 1, 1, 1])
+  assert.deepEqual(
+    changesOf(made, log => log.truncateTo(1)),
+    [
+      ...['remove 3.log', 'remove 2.log', 'remove 2.snapshot', 'remove 3.snapshot', 'sync folder'],
+      ...['truncate 1.log', 'sync 1.log', 'replace leader-epoch-checkpoint'],
+    ],
+  )
+})
+
+test('a truncation syncs the folder only if it has removed a segment or a snapshot', async () => {
+  const old = await segmentsOf([0])
+  for (const value of ['a', 'b']) put(old.log, [value])
+  const made = await reopened(old)
+  const truncated = (offset: number) => changesOf(made, log => log.truncateTo(offset))
+  const lowered = ['replace recovery-point-offset-checkpoint', 'sync /data']
+  assert.deepEqual(truncated(2), [...lowered, 'remove 3.snapshot', 'sync folder', 'truncate 0.log'])
+  assert.equal(made.log.state.isModified, true)
+  put(made.log, ['c'])
+  assert.deepEqual(truncated(2), ['truncate 0.log'], 'the checkpoint is not above the offset')
+  put(made.log, ['d'])
+  made.log.roll(startMs)
+  made.log.state.snapshots.remove(() => true)
+  assert.deepEqual(truncated(2), ['remove 3.log', 'sync folder', 'truncate 0.log'])
+  assert.equal(made.log.state.abortedCheckpoint.hasAborted, false)
+})
+
+test('a truncation in a gap after the last batch leaves located slices valid', () => {
+  const { log } = rig()
+  for (const baseOffset of [0, 9]) append(log, batchOf({ baseOffset }), { origin: 'replication' })
+  log.truncateTo(5)
+  const location = readLocation()
+  log.locate(0, 1000, 1, true, location)
+  log.truncateTo(3)
+  assert.deepEqual([log.logEndOffset, log.readInto(location, Buffer.alloc(1000), 0)], [3, log.size])
+})
+
+test('records are set aside only with a cause, from the first offset of the first removed batch', async () => {
+  for (const [offset, why, ranges, change] of [
+    [0, null, [], 'truncate 0.log'],
+    [0, cause, [[0, 3]], 'remove 0.log'],
+    [2, cause, [[1, 3]], 'truncate 0.log'],
+  ] as const) {
+    const made = await segmentsOf([0])
+    put(made.log, ['a', 'b'])
+    assert.ok(changesOf(made, log => log.truncateTo(offset, why)).includes(change), change)
+    assert.deepEqual(
+      made.directory.setAside.entries.map(({ startOffset, endOffset }) => [startOffset, endOffset]),
+      ranges,
+    )
+  }
+})
+
+test('a restart removes the old files, and makes the new state durable before it creates the segment', async () => {
+  const { producerSnapshot } = await rig().log.localBeginning()
+  const made = await segmentsOf([0, 1], tiered())
+  made.directory.checkpoint()
+  const epochs = [
+    [2, 0],
+    [3, 4],
+    [4, 9],
+  ] as const
+  assert.deepEqual(
+    changesOf(made, log => log.restartAt({ offset: 9, logStartOffset: 5, epochs, producerSnapshot })),
+    [
+      ...['remove 1.log', 'remove 0.log', 'remove 1.snapshot', 'sync folder'],
+      ...['replace 9.snapshot', 'sync folder', 'replace leader-epoch-checkpoint', 'sync folder'],
+      ...['create 9.log', 'sync folder'],
+    ],
+  )
+  assert.equal(epochsOf(made.log), '3@5')
+})
+
+test('a full truncation lowers the recovery point first, and writes the epochs only if there were some', async () => {
+  const made = await segmentsOf([0])
+  made.directory.checkpoint()
+  const replaced = ['remove 0.log', 'sync folder', 'create 0.log']
+  assert.deepEqual(
+    changesOf(made, log => log.truncateFullyAndStartAt(0)),
+    [
+      'replace recovery-point-offset-checkpoint',
+      'sync /data',
+      ...replaced,
+      'replace leader-epoch-checkpoint',
+      'sync folder',
+    ],
+  )
+  assert.deepEqual(
+    changesOf(watched(), log => log.truncateFullyAndStartAt(0)),
+    [...replaced, 'sync folder'],
+  )
+})
+
+test('a log that is not tiered has no remote offsets after a full truncation', () => {
+  const { log } = rig()
+  log.truncateFullyAndStartAt(9, 5)
+  assert.equal(log.highestRemoteOffset, -1)
 })
