@@ -549,3 +549,19 @@ test('the jitter differs from segment to segment', () => {
   const lengths = basesOf(log).flatMap((base, index, all) => (index === 0 ? [] : base - all[index - 1]!))
   assert.ok(new Set(lengths).size > 1 && lengths.every(length => length > 10 && length <= 101), String(lengths))
 })
+
+test('a single batch is written from the buffer of the caller, without a view', context => {
+  const { log } = rig()
+  const { mock } = context.mock.method(log.state.active.file, 'appendFrom')
+  const buffer = batchOf()
+  append(log, buffer)
+  assert.equal(mock.calls[0]?.arguments[0], buffer)
+})
+
+test('an empty segment is not rolled for its age, even if a gap precedes the log end', () => {
+  const { log } = rig({ segmentMs: 10 })
+  follow(log, { baseOffset: 9 })
+  log.truncateTo(5)
+  append(log, batchOf(), { nowMs: startMs + 1000 })
+  assert.deepEqual(basesOf(log), [0])
+})

@@ -6,7 +6,19 @@ import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { put, startMs } from '../support.js'
 import { tiered } from '../tiered-support.js'
 import type { Watched } from './support.js'
-import { epochsOf, folder, follow, legacyMessage, offline, reopened, segmentsOf, watched } from './support.js'
+import {
+  epochsOf,
+  folder,
+  follow,
+  legacyMessage,
+  loadFolder,
+  offline,
+  reopened,
+  segmentFiles,
+  segmentsOf,
+  watched,
+  withFiles,
+} from './support.js'
 
 const path = `${folder}/leader-epoch-checkpoint`
 const removeEpochs = (disk: SimDisk) => disk.remove(path)
@@ -66,11 +78,23 @@ test('a disk error while the epochs are read is not mistaken for damage', async 
 })
 
 test('a missing epoch file is a loss only if the log has remote records or batches with an epoch', async () => {
+  const rollAfterGap = (log: PartitionLog) => {
+    follow(log, { baseOffset: 9 })
+    log.truncateTo(5)
+    log.roll(startMs)
+  }
   const cases: [string, (log: PartitionLog) => unknown, boolean][] = [
     ['no records', () => {}, false],
     ['only old messages', log => follow(log, legacyMessage(0)), false],
     ['only deleted records', log => log.advanceStart(put(log, ['a']) + 1), false],
     ['only remote records', log => log.truncateFullyAndStartAt(5, 0), true],
+    [
+      'remote records and an old message',
+      log => [log.truncateFullyAndStartAt(5, 0), follow(log, legacyMessage(5))],
+      true,
+    ],
+    ['only a gap', rollAfterGap, false],
+    ['a batch before a gap', log => [put(log, ['a']), log.roll(startMs), rollAfterGap(log)], true],
     ['a batch of epoch 0', log => put(log, ['a']), true],
     ['a batch before an empty segment', log => [put(log, ['a']), log.roll(startMs)], true],
   ]
@@ -127,4 +151,10 @@ test('a rebuild off the event loop is dropped if the log is closed, truncated or
 test('a rebuild off the event loop does not replace epochs that were loaded meanwhile', async () => {
   const { log, restored } = await rebuiltDuring(log => log.assignEpoch(7))
   assert.deepEqual([epochsOf(log), restored], ['1@0 2@1 3@2 7@3', [path]])
+})
+
+test('recovery notices that the epochs below the checked segments are lost', () => {
+  const files = { ...segmentFiles(0, legacyMessage(0), 1), ...segmentFiles(2, 2), ...segmentFiles(3, 3) }
+  const { log, restored } = loadFolder(withFiles(files), { recoveryPoint: 3 })
+  assert.deepEqual([epochsOf(log), restored], ['0@1', [path]])
 })

@@ -110,7 +110,8 @@ test('a rebuild skips markers that are damaged or unreadable, and messages of an
     legacyMessage(3),
     abortAt(4, 6),
   ]
-  const { log } = loadFolder(withFiles({ '0.log': Buffer.concat(batches) }), clean)
+  const { log, disk } = loadFolder(withFiles({ '0.log': Buffer.concat(batches) }), clean)
+  assert.ok(disk.exists(checkpoint))
   assert.deepEqual(log.abortedTransactions(0, 5), [
     { producerId: 1, firstOffset: 0, lastOffset: 4, lastStableOffset: 5 },
   ])

@@ -96,8 +96,8 @@ test('indexes without a segment are removed, and missing ones are created', () =
   for (const kept of ['0.index', '0.timeindex']) {
     for (const batches of [[], [0]]) {
       const files = { '0.log': segmentFiles(0, ...batches)['0.log']!, [kept]: '', ...orphans }
-      const { disk, recovery } = loadFolder(withFiles(files), clean)
-      assert.deepEqual(filesIn(disk), ['0.index', '0.log', '0.timeindex'])
+      const { disk, recovery, restored } = loadFolder(withFiles(files), clean)
+      assert.deepEqual([filesIn(disk), restored], [['0.index', '0.log', '0.timeindex'], []])
       assert.equal(recovery?.notes.length ?? 0, batches.length, 'only a rebuild from batches is reported')
     }
   }
@@ -116,4 +116,10 @@ test('only the snapshots at base offsets stay, and the newest one if it is in th
     const left = filesIn(disk).flatMap(name => /^(\d+)\.snapshot/.exec(name)?.[1] ?? [])
     assert.equal(left.join(' '), kept)
   }
+})
+
+test('a clean start lists the folder once, and leaves the preallocated indexes of an empty segment alone', context => {
+  const made = withFiles({ ...segmentFiles(0), '0.index': Buffer.alloc(80) })
+  const { mock } = context.mock.method(made.disk, 'list')
+  assert.deepEqual([loadFolder(made, clean).device.takeChanges(), mock.callCount()], [[], 1])
 })

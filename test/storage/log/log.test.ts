@@ -176,6 +176,9 @@ test('an older epoch is not assigned', async () => {
   const { log } = await segmentsOf([1, 3])
   log.assignEpoch(2)
   assert.equal(epochsOf(log), '1@0 3@1')
+  const empty = rig().log
+  empty.assignEpoch(-1)
+  assert.equal(epochsOf(empty), '')
 })
 
 test('epochs of remote segments are added from the log start on, and written only if they are new', async () => {

@@ -543,3 +543,40 @@ test('a disk error while an abort is indexed is not mistaken for damage', () => 
   made.device.fail(/write .*txnindex/)
   assert.throws(() => loadFolder(made), { code: 'EIO' })
 })
+
+test('the offset in a damaged first batch does not move the log end', () => {
+  assert.equal(loadFolder(withFiles(segmentFiles(0, damaged(7)))).log.logEndOffset, 0)
+})
+
+test('messages of an old format get no epoch', () => {
+  assert.equal(epochsOf(loadFolder(withFiles(segmentFiles(0, legacyMessage(0), 1))).log), '0@1')
+})
+
+test('other work runs after exactly 4 MiB, and a small first segment does not make the reads small', () => {
+  const large = [1, 2, 3].map(baseOffset => batchOfSize(MIB, { baseOffset }))
+  const small = Array.from({ length: 255 }, (_, index) => batchOfSize(4096, { baseOffset: 4 + index }))
+  const made = withFiles({ ...segmentFiles(0, batchOfSize(4096)), ...segmentFiles(1, ...large, ...small) })
+  let reads = 0
+  made.device.beforeRead = () => void reads++
+  // One pause is between the two segments, while they are opened.
+  assert.deepEqual([loadFolder(made).yields, reads], [2, 5])
+})
+
+/** A closed log of ten batches of 200 bytes. Both indexes have entries for the offsets 1 to 9. */
+async function indexed(): Promise<Watched> {
+  const made = watched({ indexIntervalBytes: 0 })
+  for (let timestamp = 100; timestamp < 110; timestamp++) append(made.log, batchOfSize(200, { timestamp }))
+  await made.log.close()
+  return made
+}
+
+test('entries of the time index beyond the recovery point are rebuilt, even if the last one is right', async () => {
+  const made = await indexed()
+  made.disk.open(fileOf(0, '.timeindex')).writeAt(6 * 12 + 7, Buffer.from([50]))
+  checkLog(loadFolder(made, { recoveryPoint: 4 }).log)
+})
+
+test('a jump is undone even if a lost segment end follows it', () => {
+  const files = { ...segmentFiles(0, 0), ...segmentFiles(FAR), ...segmentFiles(FAR + 5, FAR + 5) }
+  assert.equal(loadFolder(withFiles(files)).log.logEndOffset, 1)
+})

@@ -244,7 +244,14 @@ test('a copy evicts what it reads only if the segment was synced and cold', asyn
     await settled()
     const dropped: number[][] = []
     const { file } = log.state.segments[0]!
-    file.isCached = () => isCached
+    // The system can only tell once the file is open, and reading its last byte opens it without a read-ahead.
+    let isOpen = false
+    file.readIntoAsync = async (target, at, length, position) => {
+      await settled()
+      isOpen ||= length === 1 && position === file.size - 1
+      return file.readInto(target, at, length, position)
+    }
+    file.isCached = () => (isOpen ? isCached : null)
     file.dropCached = (...range) => dropped.push(range)
     await (await log.copyOf(0)).read(10, Buffer.alloc(20))
     assert.deepEqual(dropped, isEvicted ? [[0, 30]] : [])
@@ -282,4 +289,14 @@ test('an empty time index is rebuilt before the upload', async () => {
   put(log, ['a'], { timestamp: -1 })
   log.roll(startMs)
   assert.deepEqual([(await log.copyOf(0)).indexes.timeIndex.length, restored.length], [0, 1])
+})
+
+test('an empty closed segment is copied without a read of its file, and gets no transaction index', async () => {
+  const { log, disk } = rig()
+  follow(log, { baseOffset: 9 })
+  log.truncateTo(5)
+  log.roll(startMs)
+  await settled()
+  log.state.segments[0]!.file.readIntoAsync = () => assert.fail('the file was read')
+  assert.deepEqual([(await log.copyOf(0)).size, disk.exists(pathOf(0, 'txnindex'))], [0, false])
 })

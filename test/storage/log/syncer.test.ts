@@ -1,10 +1,21 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
+import { deferred } from '#storage/control-flow.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { HeldThreads } from '../queue/support.js'
 import { append, batchOf, marker, put, rig, startMs, topicId, values } from '../support.js'
-import { fileOf, inTransaction, isPending, offline, segmentsOf, settled, takeOffline, watched } from './support.js'
+import {
+  fileOf,
+  inTransaction,
+  isPending,
+  killedAndOpened,
+  offline,
+  segmentsOf,
+  settled,
+  takeOffline,
+  watched,
+} from './support.js'
 
 function syncs(trace: readonly string[]): number {
   return trace.filter(name => name === 'sync /data/events-0/00000000000000000000.log').length
@@ -156,17 +167,19 @@ test('the recovery point waits for each file, then for the names, and then for t
   const stages = [files, ['folder'], ['/data'], ['leader-epoch-checkpoint.async.tmp']]
   for (const [stage, held] of stages.entries()) {
     for (const name of held) {
-      const { log, device } = watched({ indexIntervalBytes: 0 })
+      const old = watched({ indexIntervalBytes: 0 })
+      put(old.log, ['a'], inTransaction(1))
+      marker(old.log, 'ABORT', 1)
+      old.log.roll(startMs)
+      put(old.log, ['b'])
+      await settled()
+      const { log, device } = killedAndOpened(old)
       const release = device.hold(name)
-      put(log, ['a'], inTransaction(1))
-      marker(log, 'ABORT', 1)
-      log.roll(startMs)
-      put(log, ['b'])
+      device.takeChanges()
+
       const syncing = log.sync()
-      assert.deepEqual([await isPending(syncing), log.recoveryPoint < 3], [true, true], name)
-      const changes = device.takeChanges()
-      // The sync after the roll comes first. It does not cover the active segment, so it goes through all stages.
-      const early = name === '2.log' ? [] : (stages[stage + 1] ?? []).filter(later => changes.includes(`sync ${later}`))
+      assert.deepEqual([await isPending(syncing), log.recoveryPoint], [true, 0], name)
+      const early = device.takeChanges().filter(change => stages[stage + 1]?.includes(change.replace('sync ', '')))
       assert.deepEqual(early, [], name)
       release()
       await syncing
@@ -345,4 +358,17 @@ test('flush.ms counts from the first record that a sync has missed, and is annou
   await settled()
   await log.sync()
   assert.deepEqual([due, log.nextFlushDueMs], [[101, 103, 103], Infinity])
+})
+
+test('a sync replaces the background sync that still waits for its turn', async context => {
+  const { log } = await segmentsOf([0])
+  const busy = deferred()
+  for (const _ of [1, 2]) log.state.environment.backgroundSyncs.add({ run: () => busy.promise })
+  put(log, ['a'])
+  log.syncInBackground()
+  await log.sync()
+  const { mock } = context.mock.method(log.io, 'whenWritten')
+  busy.resolve()
+  await settled()
+  assert.equal(mock.callCount(), 0)
 })
