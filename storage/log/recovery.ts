@@ -167,7 +167,10 @@ export class LogRecovery {
     while (position < segment.size) {
       const length = this.#read(segment, position)
       const step = this.#checkChunk(segment, position, length)
-      if (typeof step !== 'number') return step
+      if (typeof step !== 'number') {
+        this.#scannedBytes += step.position - position
+        return step
+      }
       position += step
       this.#scannedBytes += step
       this.#bytesUntilYield -= step

@@ -570,6 +570,14 @@ async function indexed(): Promise<Watched> {
   return made
 }
 
+test('recovery trusts the first index entry too, but not that of a batch that is cut', async () => {
+  assert.equal(loadFolder(await indexed(), { recoveryPoint: 2 }).recovery?.scannedBytes, 1800)
+  const made = await indexed()
+  made.disk.open(fileOf(0, '.log')).truncate(1100)
+  const { recovery } = loadFolder(made, { recoveryPoint: 6 })
+  assert.deepEqual([recovery?.scannedBytes, recovery?.logEndOffset], [200, 5])
+})
+
 test('entries of the time index beyond the recovery point are rebuilt, even if the last one is right', async () => {
   const made = await indexed()
   made.disk.open(fileOf(0, '.timeindex')).writeAt(6 * 12 + 7, Buffer.from([50]))
