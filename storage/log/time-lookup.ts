@@ -80,7 +80,8 @@ async function findRecord(
   for (; position < segment.size; position += size) {
     size = 0
     position = await scanHeaders(segment, position, isBefore, isStale)
-    if (position === -1 || size === 0) return null
+    // Check again after the wait. Reading would reopen the file of a removed segment, and leak its descriptor.
+    if (isStale() || size === 0) return null
     const batch = Buffer.allocUnsafe(size)
     if ((await segment.file.readIntoAsync(batch, 0, size, position)) < size || isStale()) return null
     const found = await findInBatch(batch, query, runJob)

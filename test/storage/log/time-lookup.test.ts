@@ -126,23 +126,31 @@ function descending(): Watched {
 for (const [name, search] of Object.entries(lookups)) {
   test(`a lookup ${name} survives the deletion or the close of its segment at any point`, async () => {
     for (const isClosed of [false, true]) {
-      for (let steps = 0, isDone = false; !isDone; steps++) {
+      for (let steps = 0; ; steps++) {
         const { log, device } = descending()
+        let isDone = false
         const looking = search(log).finally(() => (isDone = true))
         for (let step = 0; step < steps; step++) await null
+        if (isDone) break
         if (isClosed) log.release()
-        else log.deleteOldSegments(Infinity, 1)
+        else log.deleteOldSegments(Infinity, 2)
         device.takeReads()
+
+        // A lookup that has read its batch already may still return the first record.
         const found = (await looking)?.offset
-        assert.ok(found === (isClosed ? undefined : 1) || (found === 0 && steps > 3), `${found} after ${steps} steps`)
-        const touched = [...device.takeReads(), ...device.openFiles]
-        assert.deepEqual(
-          touched.filter(file => file.includes(isClosed ? '.log' : '0.log')),
-          [],
-          `after ${steps} steps`,
+        assert.ok(found === (isClosed ? undefined : 2) || (found === 0 && steps > 3), `${found} after ${steps} steps`)
+        const touched = [...device.takeReads(), ...device.openFiles].filter(file =>
+          (isClosed ? /log/ : /[01].log/).test(file),
         )
+        assert.deepEqual(touched, [], `after ${steps} steps`)
       }
     }
+  })
+
+  test(`a lookup ${name} finds nothing in a batch that the file no longer has in full`, async () => {
+    const { log, device } = descending()
+    device.before(/read 0.log/, () => device.before(/read 0.log/, () => log.state.segments[0]!.file.truncate(62)))
+    assert.notEqual((await search(log))?.offset, 0)
   })
 
   test(`a lookup ${name} finds nothing in a missing file, and fails at other disk errors`, async () => {
