@@ -565,3 +565,9 @@ test('an empty segment is not rolled for its age, even if a gap precedes the log
   append(log, batchOf(), { nowMs: startMs + 1000 })
   assert.deepEqual(basesOf(log), [0])
 })
+
+test('without a segment.ms, an append does not need the first timestamp of the segment', async () => {
+  const { log } = await reopened(await segmentsOf([0], { segmentMs: Infinity }))
+  Object.defineProperty(log.state.active, 'firstTimestamp', { get: () => assert.fail('the first batch was read') })
+  assert.equal(put(log, ['a']), 1)
+})

@@ -45,3 +45,9 @@ test('a sync of the directory covers only the names that had changed when it beg
   await assert.rejects(environment.syncNames(), offline)
   assert.equal(environment.areNamesSynced(second), false)
 })
+
+test('data counts as cached until exactly recentBytesMax newer bytes have been appended', () => {
+  const { environment } = rig().log.state
+  environment.bytesAppended = 10 + environment.recentBytesMax
+  assert.deepEqual([environment.isCached(11), environment.isCached(10)], [true, false])
+})

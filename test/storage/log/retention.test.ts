@@ -258,3 +258,11 @@ test('a transaction that ended below the log start no longer holds back the stab
   log.advanceStart(2)
   assert.equal(log.state.producers.firstUnstableOffset(1), Infinity)
 })
+
+test('unchanged epochs that are not synced are stored before uploaded segments go', async () => {
+  const { log } = await segmentsOf([0, 1], allLocal)
+  log.highestRemoteOffset = 0
+  log.state.epochFile.markUnsynced()
+  log.deleteOldSegments(startMs, 1)
+  assert.equal(log.state.epochFile.isDurable, true)
+})

@@ -300,3 +300,23 @@ test('an empty closed segment is copied without a read of its file, and gets no 
   log.state.segments[0]!.file.readIntoAsync = () => assert.fail('the file was read')
   assert.deepEqual([(await log.copyOf(0)).size, disk.exists(pathOf(0, 'txnindex'))], [0, false])
 })
+
+test('a copy fails if an earlier segment, which its snapshot is rebuilt from, is deleted meanwhile', async () => {
+  const { log, device } = await reopened(await segmentsOf([0, 0, 0]), 'inline', disk => {
+    for (const offset of [1, 2]) disk.remove(pathOf(offset, 'snapshot'))
+  })
+  log.closedSegments(0)
+  device.before(/read 0.log/, () => log.deleteOldSegments(Infinity, 1))
+  await assert.rejects(log.copyOf(1), outdated)
+})
+
+test('an index whose read ends inside an entry is rebuilt before the upload', async context => {
+  for (const kind of ['offsetIndex', 'timeIndex'] as const) {
+    const { log, restored } = await segmentsOf([0, 0])
+    const { file } = log.state.segments[0]![kind]
+    const bytes = kind === 'offsetIndex' ? Buffer.alloc(4) : (await file.readAll()).subarray(0, 8)
+    context.mock.method(file, 'readAll').mock.mockImplementationOnce(async () => bytes)
+    await log.copyOf(0)
+    assert.equal(restored.length, 1, kind)
+  }
+})

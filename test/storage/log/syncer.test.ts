@@ -7,6 +7,7 @@ import { HeldThreads } from '../queue/support.js'
 import { append, batchOf, marker, put, rig, startMs, topicId, values } from '../support.js'
 import {
   fileOf,
+  gather,
   inTransaction,
   isPending,
   killedAndOpened,
@@ -371,4 +372,16 @@ test('a sync replaces the background sync that still waits for its turn', async 
   busy.resolve()
   await settled()
   assert.equal(mock.callCount(), 0)
+})
+
+test('a flush stays due for a batch that was gathered before a sync began, and written during it', async () => {
+  const { log, device } = await segmentsOf([0], { flushMs: 100 })
+  put(log, ['a'])
+  const first = log.sync()
+  put(log, ['b'])
+  const second = log.sync()
+  gather(log)
+  device.before(/sync 0.log/, () => log.writeGathered())
+  await Promise.all([first, second])
+  assert.deepEqual([log.recoveryPoint, log.logEndOffset, log.nextFlushDueMs], [3, 4, startMs + 100])
 })
