@@ -571,3 +571,10 @@ test('without a segment.ms, an append does not need the first timestamp of the s
   Object.defineProperty(log.state.active, 'firstTimestamp', { get: () => assert.fail('the first batch was read') })
   assert.equal(put(log, ['a']), 1)
 })
+
+test('nothing is appended if the producer state cannot be loaded, even by a batch without a producer', async () => {
+  const { log, device } = await reopened(await segmentsOf([0]))
+  device.fail(/read 1.snapshot/)
+  assert.throws(() => put(log, ['a']), offline)
+  assert.deepEqual([log.logEndOffset, device.takeChanges()], [1, []])
+})

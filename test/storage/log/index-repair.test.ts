@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildControlBatch } from '#protocol/records/control.js'
 import { offsetName } from '#storage/file-names.js'
+import { LogState } from '#storage/log/log-state.js'
 import { batchOf, marker, names, put, startMs } from '../support.js'
+import { tiered } from '../tiered-support.js'
 import type { Watched } from './support.js'
 import {
   batchOfSize,
@@ -128,4 +130,25 @@ test('a scan for aborted transactions lets other work run after each 4 MiB', () 
   const large = batchOfSize(2 ** 20)
   const files = { ...segmentFiles(0, large, large, large, large, 4), 'txnindex-checkpoint': '' }
   assert.equal(loadFolder(withFiles(files), clean).yields, 1)
+})
+
+test('the producers are loaded once, and followed through the segments between two suspect ones', async context => {
+  for (const offset of [0, 2]) {
+    const made = await closed()
+    made.disk.remove(fileOf(offset, '.txnindex'))
+    const { mock } = context.mock.method(LogState.prototype, 'loadProducers')
+    loadFolder(made, clean)
+    assert.equal(mock.callCount(), 1)
+    mock.restore()
+  }
+})
+
+test('an entry of a damaged transaction index is not kept because it seems to concern remote records', async () => {
+  const made = watched(tiered())
+  made.log.truncateFullyAndStartAt(10, 0)
+  put(made.log, ['a'], inTransaction(1))
+  marker(made.log, 'ABORT', 1)
+  await made.log.close()
+  made.disk.open(fileOf(10, '.txnindex')).writeAt(17, Buffer.from([2]))
+  assert.equal(loadFolder(made, clean).log.abortedTransactions(0, 12)[0]?.firstOffset, 10)
 })

@@ -266,3 +266,10 @@ test('unchanged epochs that are not synced are stored before uploaded segments g
   log.deleteOldSegments(startMs, 1)
   assert.equal(log.state.epochFile.isDurable, true)
 })
+
+test('deleting the segments below the log start leaves nothing to write at the next stop', async () => {
+  const old = await segmentsOf([0, 0])
+  old.log.advanceStart(1)
+  const { log } = await reopened(old)
+  assert.deepEqual([log.deleteOldSegments(startMs, 2).length, log.state.isModified], [1, false])
+})
