@@ -133,9 +133,10 @@ test('a scan for aborted transactions lets other work run after each 4 MiB', () 
 })
 
 test('the producers are loaded once, and followed through the segments between two suspect ones', async context => {
-  for (const offset of [0, 2]) {
+  for (const removed of [[fileOf(0, '.txnindex')], [4, 6, 8].map(offset => fileOf(offset, '.index'))]) {
     const made = await closed()
-    made.disk.remove(fileOf(offset, '.txnindex'))
+    made.disk.writeFile(fileOf(8, '.log'), batchOf({ baseOffset: 8 }))
+    for (const path of removed) made.disk.remove(path)
     const { mock } = context.mock.method(LogState.prototype, 'loadProducers')
     loadFolder(made, clean)
     assert.equal(mock.callCount(), 1)

@@ -123,3 +123,8 @@ test('a clean start lists the folder once, and leaves the preallocated indexes o
   const { mock } = context.mock.method(made.disk, 'list')
   assert.deepEqual([loadFolder(made, clean).device.takeChanges(), mock.callCount()], [[], 1])
 })
+
+test('a swap without aborted transactions removes the transaction index of the first segment that it replaces', () => {
+  const files = { ...segmentFiles(0, 0), '0.txnindex': 'old', '0.log.swap': segmentFiles(0, 0)['0.log']! }
+  assert.equal(loadFolder(withFiles(files), clean).disk.exists(fileOf(0, '.txnindex')), false)
+})

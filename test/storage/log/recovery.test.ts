@@ -350,8 +350,8 @@ test('recovery begins at the last index entry below the recovery point that matc
     edit(index)
     made.disk.writeFile(fileOf(0, '.index'), index)
     made.disk.writeFile(fileOf(0, '.timeindex'), Buffer.alloc(what === 'intact' ? 0 : 12, 0x7f))
-    const { log, recovery } = loadFolder(made, { recoveryPoint: 6 })
-    assert.deepEqual([recovery?.scannedBytes, log.logEndOffset], [200 * scannedBatches, 10], what)
+    const { log, recovery, restored } = loadFolder(made, { recoveryPoint: 6 })
+    assert.deepEqual([recovery?.scannedBytes, log.logEndOffset, restored], [200 * scannedBatches, 10, []], what)
     checkLog(log)
   }
 })

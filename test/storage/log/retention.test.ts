@@ -6,7 +6,17 @@ import { repairSnapshots } from '#storage/log/segment-copy.js'
 import { checkLog } from '../check.js'
 import { batchOf, configOf, marker, names, put, type Rig, rig, startMs, topicId, values } from '../support.js'
 import { tiered } from '../tiered-support.js'
-import { basesOf, fileOf, inTransaction, offline, reopened, segmentsOf, takeOffline, watched } from './support.js'
+import {
+  basesOf,
+  fileOf,
+  follow,
+  inTransaction,
+  offline,
+  reopened,
+  segmentsOf,
+  takeOffline,
+  watched,
+} from './support.js'
 
 const size = batchOf({ values: ['x'] }).length
 
@@ -272,4 +282,13 @@ test('deleting the segments below the log start leaves nothing to write at the n
   old.log.advanceStart(1)
   const { log } = await reopened(old)
   assert.deepEqual([log.deleteOldSegments(startMs, 2).length, log.state.isModified], [1, false])
+})
+
+test('an empty closed segment does not stop retention', () => {
+  const { log } = rig({ retentionBytes: 0 })
+  follow(log, { baseOffset: 9 })
+  log.truncateTo(5)
+  log.roll(startMs)
+  put(log, ['a'])
+  assert.equal(log.deleteOldSegments(startMs, 6).length, 2)
 })

@@ -127,7 +127,7 @@ for (const [name, search] of Object.entries(lookups)) {
   test(`a lookup ${name} survives the deletion or the close of its segment at any point`, async () => {
     for (const isClosed of [false, true]) {
       for (let steps = 0; ; steps++) {
-        const { log, device } = descending()
+        const { log, device } = await reopened(descending())
         let isDone = false
         const looking = search(log).finally(() => (isDone = true))
         for (let step = 0; step < steps; step++) await null
@@ -163,7 +163,7 @@ for (const [name, search] of Object.entries(lookups)) {
   })
 
   test(`a lookup ${name} does not return a record that is truncated during its read`, async () => {
-    const { log, device } = descending()
+    const { log, device } = await segmentsOf([0])
     device.before(/read 0.log/, () => device.before(/read 0.log/, () => queueMicrotask(() => log.truncateTo(0))))
     assert.equal(await search(log), null)
   })
