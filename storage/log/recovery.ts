@@ -162,8 +162,6 @@ export class LogRecovery {
       state.epochs.truncateEnd(state.logEndOffset)
     }
     this.#scannedSegments++
-    if (this.#buffer.length === 0)
-      this.#buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, Math.max(4096, segment.size)))
     while (position < segment.size) {
       const length = this.#read(segment, position)
       const step = this.#checkChunk(segment, position, length)
