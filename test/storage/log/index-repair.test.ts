@@ -89,6 +89,7 @@ test('a transaction index that a crash may have lost is left to recovery, and ca
   made.disk.remove(fileOf(6, '.txnindex'))
   const { log, recovery, device } = loadFolder(made, { recoveryPoint: 6 })
   assert.deepEqual([recovery?.notes, device.takeReads().includes('0.log')], [[], false])
+  assert.ok(!device.takeChanges().includes('sync txnindex-checkpoint.tmp'), 'the checkpoint is not emptied')
   assert.equal(log.abortedTransactions(0, 8).length, 3)
 })
 

@@ -133,7 +133,10 @@ for (const [name, search] of Object.entries(lookups)) {
         for (let step = 0; step < steps; step++) await null
         if (isDone) break
         if (isClosed) log.release()
-        else log.deleteOldSegments(Infinity, 2)
+        else {
+          log.advanceStart(2)
+          log.deleteOldSegments(0, 2)
+        }
         device.takeReads()
 
         // A lookup that has read its batch already may still return the first record.
