@@ -1,9 +1,10 @@
 /** What is in the package that others install. `npm run compat -- install` installs it into real projects. */
 import assert from 'node:assert/strict'
 import { execFileSync, execSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
+import { testFolder } from './support/test-folder.js'
 
 function packedPaths(): string[] {
   const output = execSync('npm pack --dry-run --json --ignore-scripts', {
@@ -59,12 +60,7 @@ test('the package has the program, the types of the library, options, deployment
   ])
 })
 
-/** A folder in which 'ottla' is the package that was built. */
-function folderOf(context: { after(done: () => void): void }): string {
-  const folder = mkdtempSync(join('dist', 'package-'))
-  context.after(() => rmSync(folder, { recursive: true }))
-  return folder
-}
+const folderOf = (context: TestContext) => testFolder(context, join('dist', 'package-'))
 
 test('the types compile in strict programs of both module systems that have no types of Node.js', context => {
   const folder = folderOf(context)

@@ -5,10 +5,9 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import {
   type AddNodeOptions,
   type ClusterNode,
@@ -22,20 +21,15 @@ import {
 } from '#src/index.js'
 import { freePort } from '../harness/ports.js'
 import { answers } from '../support/spawned-broker.js'
+import { testFolder } from '../support/test-folder.js'
 import { checkContents, writeContents } from './contents.js'
-
-function temporaryDirectory(context: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), 'ottla-test-'))
-  context.after(() => rmSync(path, { recursive: true, force: true }))
-  return path
-}
 
 test('release 0.1.0: startBroker', async context => {
   const lines: string[] = []
   const write = (_fields: object, message: string): void => void lines.push(message)
   const levels = { trace: write, debug: write, info: write, warn: write, error: write, fatal: write }
   const logger: Logger = { ...levels, child: () => logger }
-  const dataDirectory = temporaryDirectory(context)
+  const dataDirectory = testFolder(context)
   const options: StartBrokerOptions = { port: 0, dataDirectory, options: { 'num.partitions': '2' }, logger }
   const broker: EmbeddedBroker = await startBroker(options)
   assert.equal(broker.bootstrapServers, `127.0.0.1:${broker.port}`)
@@ -54,7 +48,7 @@ test('release 0.1.0: startCluster', async context => {
   const options: StartClusterOptions = {
     brokers: 3,
     hasStaticVoters: true,
-    dataDirectory: temporaryDirectory(context),
+    dataDirectory: testFolder(context),
     options: { 'num.partitions': '2' },
     nodeOptions: nodeId => ({ 'broker.rack': `rack-${nodeId}` }),
   }
@@ -85,7 +79,7 @@ function ottla(...args: string[]): string {
 }
 
 test('release 0.1.0: format', context => {
-  const directory = temporaryDirectory(context)
+  const directory = testFolder(context)
   const clusterId = ottla('random-uuid').trim()
   assert.equal(clusterId.length, 22)
   const logDirs = ['--override', `log.dirs=${directory}`]
@@ -97,14 +91,7 @@ test('release 0.1.0: format', context => {
 
 test('release 0.1.0: start and health', async context => {
   const port = await freePort()
-  const place = [
-    '--port',
-    String(port),
-    '--data',
-    temporaryDirectory(context),
-    '--cluster-id',
-    'AAAAAAAAAAAAAAAAAAAAAQ',
-  ]
+  const place = ['--port', String(port), '--data', testFolder(context), '--cluster-id', 'AAAAAAAAAAAAAAAAAAAAAQ']
   const output = ['--log-level', 'info', '--log-format', 'json']
   const broker = spawn(process.execPath, [MAIN, 'start', '--override', 'num.partitions=2', ...place, ...output])
   context.after(() => broker.kill('SIGKILL'))

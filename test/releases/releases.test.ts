@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { commandsFor } from '../src/cli/admin/run.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../support/heartbeat-member.js'
+import { testFolder } from '../support/test-folder.js'
 import { setTransactionVersion, transactionVersionOf } from '../support/transaction-version.js'
 import { readCommitted, TransactionalProducer } from '../support/transactional-producer.js'
 import { until } from '../support/wait.js'
@@ -19,8 +19,7 @@ const folder = resolve('test/releases')
 const releases = readdirSync(folder).flatMap(name => /^(.*)-broker\.tar\.gz$/.exec(name)?.[1] ?? [])
 
 function unpacked(context: TestContext, archive: string): string {
-  const directory = mkdtempSync(join(tmpdir(), 'ottla-test-'))
-  context.after(() => rmSync(directory, { recursive: true, force: true }))
+  const directory = testFolder(context)
   execFileSync('tar', ['-xzf', join(folder, archive), '-C', directory])
   return directory
 }

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { type CertificatesOptions, writeCertificates } from '#src/cli/certificates.js'
+import { testFolder } from '../../support/test-folder.js'
 
 function folder(t: TestContext) {
-  const parent = mkdtempSync(join(tmpdir(), 'ottla-certificates-'))
-  t.after(() => rmSync(parent, { recursive: true }))
+  const parent = testFolder(t)
   const out = join(parent, 'new')
   return {
     out,

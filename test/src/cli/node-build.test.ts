@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs'
+import { truncateSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { identifyNodeBuild } from '#src/cli/node-build.js'
+import { testFolder } from '../../support/test-folder.js'
 
 test('a build is known by the header and size of its executable, and a launcher also by its time', t => {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = testFolder(t)
   const identify = (buildId: string, size: number, seconds: number) => {
     const path = join(folder, 'node')
     writeFileSync(path, buildId.padStart(900))

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, promises, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, promises, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readSchemaFile, type SchemaFile } from '#src/serde/schema-files.js'
+import { testFolder } from '../../support/test-folder.js'
 
 /** Writes the files, and returns a function that reads one of them as a schema. */
 function folderWith(t: TestContext, files: Record<string, string | Buffer | object>) {
-  const root = mkdtempSync(join(tmpdir(), 'ottla-schemas-'))
-  t.after(() => rmSync(root, { recursive: true }))
+  const root = testFolder(t)
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     const isText = typeof content === 'string' || content instanceof Buffer

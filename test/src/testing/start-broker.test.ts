@@ -1,24 +1,18 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import type { BrokerOptions } from '#src/testing/option-texts.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { type StartClusterOptions, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
-
-function temporaryDirectory(context: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), 'ottla-test-'))
-  context.after(() => rmSync(path, { recursive: true, force: true }))
-  return path
-}
+import { testFolder } from '../../support/test-folder.js'
 
 test('a directory without directory.id, as from Kafka before 3.7, gets one', async context => {
-  const dataDirectory = temporaryDirectory(context)
+  const dataDirectory = testFolder(context)
   const path = join(dataDirectory, 'meta.properties')
   const first = await startBroker({ dataDirectory })
   await first.close()
@@ -31,7 +25,7 @@ test('a directory without directory.id, as from Kafka before 3.7, gets one', asy
 })
 
 test('a reserved directory.id is reported at start, because the registration could never succeed', async context => {
-  const dataDirectory = temporaryDirectory(context)
+  const dataDirectory = testFolder(context)
   const path = join(dataDirectory, 'meta.properties')
   await (await startBroker({ dataDirectory })).close()
   const reserved = 'AAAAAAAAAAAAAAAAAAAAAQ'
@@ -40,7 +34,7 @@ test('a reserved directory.id is reported at start, because the registration cou
 })
 
 test('a broker whose meta.properties was lost does not create a new cluster', async context => {
-  const dataDirectory = temporaryDirectory(context)
+  const dataDirectory = testFolder(context)
   await (await startBroker({ dataDirectory })).close()
   rmSync(join(dataDirectory, 'meta.properties'))
   await assert.rejects(startBroker({ dataDirectory }), /contains logs .* but no meta\.properties/)
@@ -133,7 +127,7 @@ test('an unknown host name in max.connections.per.ip.overrides is reported at st
 })
 
 test('no node of a closed cluster can start', async context => {
-  const cluster = await startCluster({ brokers: 1, dataDirectory: temporaryDirectory(context) })
+  const cluster = await startCluster({ brokers: 1, dataDirectory: testFolder(context) })
   await cluster.close()
   await assert.rejects(cluster.addNode(), /the cluster is closed/)
   const [node] = cluster.nodes
@@ -143,7 +137,7 @@ test('no node of a closed cluster can start', async context => {
 })
 
 test('a new cluster is refused in a directory with data but without cluster.json', async context => {
-  const dataDirectory = temporaryDirectory(context)
+  const dataDirectory = testFolder(context)
   await (await startCluster({ brokers: 1, dataDirectory })).close()
   rmSync(join(dataDirectory, 'cluster.json'))
   await assert.rejects(

@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SlowDisk, whyNoSlowDisk } from '../../support/slow/disk.js'
+import { testFolder } from '../../support/test-folder.js'
 
 const skip = process.platform !== 'linux'
 const content = randomBytes(8 << 20)
 
 function writtenIn(t: TestContext, parent: string): string {
-  const folder = mkdtempSync(join(parent, 'ottla-cached-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = testFolder(t, join(parent, 'ottla-cached-'))
   writeFileSync(join(folder, 'file'), content)
   return join(folder, 'file')
 }

@@ -1,16 +1,13 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { testFolder } from '../../support/test-folder.js'
 
 const skip = process.platform === 'win32' && 'Windows has no queues'
 
 test('a stalled directory stops neither other directories nor crypto, even with a pool of four', { skip }, t => {
-  const root = mkdtempSync(join(tmpdir(), 'ottla-calls-'))
-  t.after(() => rmSync(root, { recursive: true, force: true }))
+  const root = testFolder(t)
   const program = fileURLToPath(new URL('stalled-pool.js', import.meta.url))
   const env = { ...process.env, UV_THREADPOOL_SIZE: '4' }
   // The program also shows that idle workers do not keep the process alive: they would end only after the timeout.

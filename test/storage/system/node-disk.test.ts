@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import { testFolder } from '../../support/test-folder.js'
 import { checkLog } from '../check.js'
 import { configOf, load, put, startMs, topicId, values } from '../support.js'
 
-const root = mkdtempSync(join(tmpdir(), 'ottla-disk-'))
-after(() => rmSync(root, { recursive: true, force: true }))
+const root = testFolder({ after })
 
 function folder(name: string): string {
   const path = join(root, name)

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { crcPackageVersions } from '#protocol/records/checksum/crc32c.js'
 import { noteFallback, takeFallbackNotes } from '#protocol/records/native-package.js'
 import { loadFileLocks, lockFile, lockPackageVersions, requireFileLocks } from '#storage/system/node-lock.js'
+import { testFolder } from '../../support/test-folder.js'
 
-const root = mkdtempSync(join(tmpdir(), 'ottla-lock-'))
-after(() => rmSync(root, { recursive: true }))
+const root = testFolder({ after })
 
 /** A `require` that finds the package in this version, and counts how often its native part is loaded. */
 function installed(version: string) {

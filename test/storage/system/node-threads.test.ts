@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import type { NodeFile } from '#storage/system/node-file.js'
+import { testFolder } from '../../support/test-folder.js'
 
-const root = fs.mkdtempSync(join(tmpdir(), 'ottla-threads-'))
-after(() => fs.rmSync(root, { recursive: true, force: true }))
+const root = testFolder({ after })
 
 const bytes = (text: string): Buffer => Buffer.from(text)
 const contentOf = (path: string): string => fs.readFileSync(path, 'utf8')

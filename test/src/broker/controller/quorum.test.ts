@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker } from '#src/testing/start-broker.js'
+import { testFolder } from '../../../support/test-folder.js'
 
 test('internal.metadata.log.segment.bytes sets the size of a segment of the metadata log', async context => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'ottla-quorum-'))
-  context.after(() => rmSync(dataDirectory, { recursive: true, force: true }))
+  const dataDirectory = testFolder(context)
   await using _broker = await startBroker({
     dataDirectory,
     options: { 'internal.metadata.log.segment.bytes': '700' },

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { PassThrough } from 'node:stream'
@@ -11,13 +10,13 @@ import { after, test } from 'node:test'
 import { runTool } from '#src/cli/container/kafka-tools/run-tool.js'
 import { freePort } from '../../../harness/ports.js'
 import { composeCommands, UNUSUAL_VARIABLES } from '../../../support/compose-commands.js'
+import { testFolder } from '../../../support/test-folder.js'
 
 const withBash = { skip: !existsSync('/bin/bash') }
 /** The image is made of the programs and libraries of a Linux system. */
 const withImage = { skip: withBash.skip || !existsSync('/usr/bin/ldd') }
 
-const folder = mkdtempSync(join(tmpdir(), 'ottla-scripts-'))
-after(() => rmSync(folder, { recursive: true, force: true }))
+const folder = testFolder({ after })
 const root = join(folder, 'root')
 if (!withImage.skip) execFileSync('docker/add-programs', [root])
 

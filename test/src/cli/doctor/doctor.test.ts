@@ -1,8 +1,7 @@
 /** The command, its output and its parsers. */
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, test } from 'node:test'
 import { reportJson, reportText } from '#src/cli/doctor/report.js'
@@ -12,13 +11,13 @@ import { type DoctorReport, FINDING_IDS } from '#src/tools/doctor/finding.js'
 import { parseReply } from '#src/tools/doctor/probe.js'
 import { run } from '../../../harness/process.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
+import { testFolder } from '../../../support/test-folder.js'
 import { broker, refusing } from './setups.js'
 
 const page = readFileSync('docs/operate/doctor.md', 'utf8')
 const blocks = (language: string) =>
   [...page.matchAll(new RegExp(`\`{3}${language}\n([^\`]*)`, 'g'))].map(match => match[1]!)
-const cwd = mkdtempSync(join(tmpdir(), 'ottla-doctor-'))
-after(() => rmSync(cwd, { recursive: true }))
+const cwd = testFolder({ after })
 
 function ottla(line: string) {
   return run(process.execPath, [resolve('dist/bundle/main.js'), ...line.trim().split(' ').slice(1)], { cwd })

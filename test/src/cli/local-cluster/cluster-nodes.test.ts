@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -12,14 +12,14 @@ import { replicaKey } from '#src/metadata/voters.js'
 import { memoryShares } from '#src/runtime/node/memory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
+import { testFolder } from '../../../support/test-folder.js'
 import { record } from '../../metadata/examples.js'
 
 const MIB = 1048576
 
 /** A data directory. `prepare` starts no process, and returns the options of the nodes. */
 function directory(context: TestContext) {
-  const data = mkdtempSync(join(tmpdir(), 'ottla nodes é-'))
-  context.after(() => rmSync(data, { recursive: true }))
+  const data = testFolder(context, join(tmpdir(), 'ottla nodes é-'))
   const prepare = (count: number, flags: Partial<NodesFlags> = {}) => {
     const { nodes, lock } = prepareNodes({ nodes: String(count), data, override: {}, ...flags })
     lock.release()

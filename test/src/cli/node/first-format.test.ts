@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { clusterIdOfVoters, formatNewNode } from '#src/cli/node/first-format.js'
 import { loadConfig } from '#src/cli/node/load-config.js'
 import { ClusterMembership } from '#src/cli/node/membership.js'
@@ -10,6 +8,7 @@ import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
+import { testFolder } from '../../../support/test-folder.js'
 
 const files = [1, 2, 3].map(node => `config/broker-${node}.properties`)
 
@@ -17,12 +16,6 @@ function configOf(file: string, override: Readonly<Record<string, string>> = {})
   const loaded = loadConfig(file, { override })
   assert.ok(loaded.ok, loaded.ok ? '' : loaded.lines.join('\n'))
   return loaded
-}
-
-function temporaryDirectory(context: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), 'ottla-test-'))
-  context.after(() => rmSync(path, { recursive: true, force: true }))
-  return path
 }
 
 test('the cluster id depends on the voters, not on their order', () => {
@@ -36,7 +29,7 @@ test('the cluster id depends on the voters, not on their order', () => {
 })
 
 test('a new node is formatted once and keeps its cluster id', context => {
-  const data = temporaryDirectory(context)
+  const data = testFolder(context)
   const { config } = configOf(files[1]!, { 'log.dirs': `${data}/one,${data}/two` })
   const first = formatNewNode(config, 'eS0PFeKVQqyUm5wZqnI2Ug')
   assert.equal(first.clusterIdThere, null)
@@ -50,7 +43,7 @@ test('a new node is formatted once and keeps its cluster id', context => {
 })
 
 test('a controller without controller.quorum.voters is not formatted automatically', context => {
-  const data = temporaryDirectory(context)
+  const data = testFolder(context)
   const override = {
     'log.dirs': data,
     'controller.quorum.voters': '',

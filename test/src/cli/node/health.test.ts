@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
 import { freePort } from '../../../harness/ports.js'
+import { testFolder } from '../../../support/test-folder.js'
 
 type Variables = Readonly<Record<string, string | undefined>>
 
 const main = resolve('dist/bundle/main.js')
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
-const cwd = mkdtempSync(join(tmpdir(), 'ottla-health-'))
-after(() => rmSync(cwd, { recursive: true, force: true }))
+const cwd = testFolder({ after })
 execFileSync(process.execPath, [main, 'certificates', '--out', cwd, '--node', 'node=localhost'])
 writeFileSync(join(cwd, 'jaas.conf'), `KafkaServer { ${PLAIN} username="node" password="one" user_node="one"; };`)
 

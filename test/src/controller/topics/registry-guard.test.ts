@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterConfigs } from '#protocol/messages/alter-configs.js'
@@ -11,6 +8,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
+import { testFolder } from '../../../support/test-folder.js'
 import { webCall } from '../../../support/web-call.js'
 import { commandsFor } from '../../cli/admin/run.js'
 
@@ -52,8 +50,7 @@ test('no request breaks the topic of a registry, whatever its name', async t => 
 })
 
 test('without a registry the topic is like any other, and a registry explains how to repair it', async t => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'ottla-registry-guard-'))
-  t.after(() => rmSync(dataDirectory, { recursive: true, force: true }))
+  const dataDirectory = testFolder(t)
   {
     await using kafka = await startBroker({ dataDirectory, registry: true })
     await webCall(kafka.registryUrl + ORDERS, {}, SCHEMA)

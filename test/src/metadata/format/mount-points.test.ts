@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { loadConfig } from '#src/cli/node/load-config.js'
 import { expectMounted } from '#src/metadata/format/mount-points.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import { testFolder } from '../../../support/test-folder.js'
 
 test('only the top of a file system is a mount point', { skip: process.platform !== 'linux' }, () => {
   const expect = (point: string) => expectMounted(nodeDisk(), [point], `${point}/data`)
@@ -20,8 +20,7 @@ test('a mount point without a log directory is refused', () => {
 })
 
 test('start and format write nothing while a disk of a new node is missing', t => {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-mounts-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = testFolder(t)
   mkdirSync(join(folder, 'two'))
   const options = [`log.dirs=${folder}/one,${folder}/two/data`, `log.dir.mount.points=${folder}/two`]
   const flags = options.flatMap(option => ['--override', option])

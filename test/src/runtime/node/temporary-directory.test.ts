@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
+import { testFolder } from '../../../support/test-folder.js'
 
 const MODULE = './dist/src/runtime/node/temporary-directory.js'
 
@@ -21,21 +21,15 @@ function run(folder: string, program: string): string {
 const CRASH = `console.log(makeTemporaryDirectory().path); process.kill(process.pid, 'SIGKILL')`
 const USE_AND_REMOVE = `await makeTemporaryDirectory().remove()`
 
-function folderOf(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-test-'))
-  context.after(() => rmSync(folder, { recursive: true, force: true }))
-  return folder
-}
-
 test('a directory that a crashed process left behind is deleted by the next process', context => {
-  const folder = folderOf(context)
+  const folder = testFolder(context)
   assert.ok(existsSync(run(folder, CRASH)))
   run(folder, USE_AND_REMOVE)
   assert.deepEqual(readdirSync(folder), [])
 })
 
 test('directories of running processes and those that others made stay', context => {
-  const folder = folderOf(context)
+  const folder = testFolder(context)
   const crashed = join(run(folder, CRASH), '..', 'owner.json')
   const owner = { ...JSON.parse(readFileSync(crashed, 'utf8')), pid: process.pid, startTime: null }
   writeFileSync(crashed, JSON.stringify(owner))
@@ -48,7 +42,7 @@ test('directories of running processes and those that others made stay', context
 test('a process id that was assigned again does not protect a directory', {
   skip: process.platform !== 'linux',
 }, context => {
-  const folder = folderOf(context)
+  const folder = testFolder(context)
   const crashed = join(run(folder, CRASH), '..', 'owner.json')
   writeFileSync(crashed, JSON.stringify({ ...JSON.parse(readFileSync(crashed, 'utf8')), pid: process.pid }))
   run(folder, USE_AND_REMOVE)
@@ -56,7 +50,7 @@ test('a process id that was assigned again does not protect a directory', {
 })
 
 test('a process that exits without removing its directory leaves nothing', context => {
-  const folder = folderOf(context)
+  const folder = testFolder(context)
   assert.equal(run(folder, `makeTemporaryDirectory(); console.log('made')`), 'made')
   assert.deepEqual(readdirSync(folder), [])
 })

@@ -30,6 +30,7 @@ import { scramClient } from '#src/security/sasl/scram/client.js'
 import { freePort } from '../../../harness/ports.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { spawnBroker } from '../../../support/spawned-broker.js'
+import { testFolder } from '../../../support/test-folder.js'
 import { bearer, signingKey } from './oauth/support.js'
 import { PLAIN_MODULE, SCRAM_MODULE, SHA_256 } from './support.js'
 
@@ -97,8 +98,7 @@ test('a client without a login cannot manage tokens at any listener', async t =>
 })
 
 test('controllers log in at each other with the SCRAM users of their logs', async t => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'ottla-scram-'))
-  t.after(() => rmSync(dataDirectory, { recursive: true, force: true }))
+  const dataDirectory = testFolder(t)
   await (await startCluster({ brokers: 2, dataDirectory, users: { alice: 'hunter2' } })).close()
   const jaas = `${SCRAM_MODULE} username=alice password=hunter2;`
   const options = {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
-import { mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { renameSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { test } from 'node:test'
 import { Metadata } from '#protocol/messages/metadata.js'
@@ -16,11 +15,11 @@ import { clientTlsSettings } from '#src/security/tls/client-settings.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
+import { testFolder } from '../../../support/test-folder.js'
 import { authority, connectPeer, FIXTURES, fixture, HOSTS, LIFETIME, settingsWith } from './support.js'
 
 test('a broker with the stores of keytool follows a swapped link, and keeps its connections', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-tls-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = testFolder(t)
   const link = (file: string) => {
     symlinkSync(resolve(FIXTURES, file), join(folder, 'next'))
     renameSync(join(folder, 'next'), join(folder, 'store'))

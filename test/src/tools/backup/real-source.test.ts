@@ -1,7 +1,6 @@
 /** Checks that real brokers lose and remove records as the model of the other tests does. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
@@ -12,6 +11,7 @@ import { Client } from '#src/kafka-client/client.js'
 import { backUp } from '#src/tools/backup/back-up.js'
 import { commitMark } from '#src/tools/backup/mark.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { testFolder } from '../../../support/test-folder.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { DEFAULTS } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
@@ -52,8 +52,7 @@ test('a pipeline that commits and purges its input during a backup loses no even
 })
 
 test('the table of a single node is right after a crash has taken its tail, and compaction the traces', async context => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'ottla-backup-'))
-  context.after(() => rmSync(dataDirectory, { recursive: true, force: true }))
+  const dataDirectory = testFolder(context)
   const config = { 'cleanup.policy': 'compact', 'segment.ms': '600000', 'min.cleanable.dirty.ratio': '0' }
   const topics = { t: { partitions: 1, config } }
   await using kafka = await startCluster({ brokers: 1, clock: 'virtual', dataDirectory, topics })

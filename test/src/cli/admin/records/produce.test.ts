@@ -1,20 +1,19 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { after, test } from 'node:test'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { codecOfFirstBatch } from '../../../../harness/wire.js'
 import { SeededRandom } from '../../../../support/random.js'
+import { testFolder } from '../../../../support/test-folder.js'
 import { registryWith, SCHEMAS } from '../../../serde/files/topics.js'
 import { commandsFor, numbered } from '../run.js'
 
 const { kafka } = await registryWith(SCHEMAS)
 const { run, ok, fails } = commandsFor(kafka)
 const registry = `--registry ${kafka.registryUrl}`
-const folder = mkdtempSync(join(tmpdir(), 'ottla-produce-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = testFolder({ after })
 
 function fileWith(name: string, content: string): string {
   writeFileSync(join(folder, name), content)

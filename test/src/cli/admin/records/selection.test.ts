@@ -1,9 +1,8 @@
 /** `consume` with schemas and filters. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, test } from 'node:test'
@@ -11,6 +10,7 @@ import { startBroker } from '#src/index.js'
 import { loadFormat } from '#src/serde/formats/format.js'
 import { framed } from '#src/serde/framing.js'
 import { numberBytes } from '#src/serde/numbers.js'
+import { testFolder } from '../../../../support/test-folder.js'
 import { commandsFor } from '../run.js'
 
 const kafka = await startBroker({ registry: true })
@@ -101,8 +101,7 @@ test('records are printed and chosen as they are shown', async () => {
 })
 
 test('a schema file replaces the registry, and each topic has its own subjects', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-consume-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = testFolder(t)
   writeFileSync(join(folder, 'p.avsc'), PAYMENT)
   assert.equal(await ok(`consume payments --value-schema ${join(folder, 'p.avsc')} --grep Meier`), `${LARGE}\n`)
   const key = await register('users-key', '"string"')
