@@ -6,21 +6,24 @@ export interface LoggedLine {
   readonly fields: object
 }
 
-/** Collects log lines for the test instead of printing them. */
-export function keepingLogger(): Logger & { readonly lines: LoggedLine[] } {
-  const lines: LoggedLine[] = []
-  const at = (level: LogLevel) => (fields: object, message: string) => {
-    lines.push({ level, message, fields })
-  }
-  const logger = {
-    lines,
+/** A logger that passes all lines to `write`, also those of its children. */
+export function loggerOf(write: (level: LogLevel, fields: object, message: string) => void): Logger {
+  const at = (level: LogLevel) => (fields: object, message: string) => void write(level, fields, message)
+  const logger: Logger = {
     trace: at('trace'),
     debug: at('debug'),
     info: at('info'),
     warn: at('warn'),
     error: at('error'),
     fatal: at('fatal'),
-    child: (): Logger => logger,
+    child: () => logger,
   }
   return logger
+}
+
+/** Collects log lines for the test instead of printing them. */
+export function keepingLogger(): Logger & { readonly lines: LoggedLine[] } {
+  const lines: LoggedLine[] = []
+  const logger = loggerOf((level, fields, message) => lines.push({ level, message, fields }))
+  return Object.assign(logger, { lines })
 }

@@ -9,12 +9,12 @@ import type { ControllerChannel } from '#src/peers/controller-channel.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import type { AnyHandler } from '#src/request/api-table.js'
-import type { Logger, LogLevel } from '#src/runtime/ports.js'
+import type { Logger } from '#src/runtime/ports.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { SimDisk } from './disks/sim-disk.js'
 import { LoopNetwork } from './network/loop-network.js'
-import { keepingLogger } from './quiet-logger.js'
+import { keepingLogger, loggerOf } from './quiet-logger.js'
 import { SeededRandom } from './random.js'
 import { ReplicaBroker } from './replica-broker.js'
 import { VirtualClock } from './virtual-clock.js'
@@ -151,18 +151,7 @@ export class ReplicaCluster {
   /** Log lines with their node and time. */
   #loggerOf(node: number): Logger {
     const { logger, clock } = this
-    const at = (level: LogLevel) => (fields: object, message: string) => {
-      logger[level]({ node, now: clock.now(), ...fields }, message)
-    }
-    return {
-      trace: at('trace'),
-      debug: at('debug'),
-      info: at('info'),
-      warn: at('warn'),
-      error: at('error'),
-      fatal: at('fatal'),
-      child: () => this.#loggerOf(node),
-    }
+    return loggerOf((level, fields, message) => logger[level]({ node, now: clock.now(), ...fields }, message))
   }
 
   /** Writes metadata records, which the brokers apply a little later. */

@@ -11,12 +11,16 @@ const ROUNDS_MAX = 100_000
 
 /** A clock that only advances when the test tells it to. */
 export class VirtualClock implements Clock {
-  #now: Millis = 1000
+  #now: Millis
   #order = 0
   readonly #timers = new Set<Waiting>()
   #soon: (() => void)[] = []
   /** Milliseconds since 1970 at `now()` 0. */
   epochMs = 1_700_000_000_000
+
+  constructor(now: Millis = 1000) {
+    this.#now = now
+  }
 
   now(): Millis {
     return this.#now

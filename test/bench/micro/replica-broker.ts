@@ -12,8 +12,8 @@ import { parseArgs } from 'node:util'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { createNodeRandom } from '#src/runtime/node/random.js'
-import type { Logger } from '#src/runtime/ports.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import { loggerOf } from '../../support/quiet-logger.js'
 import { ReplicaBroker } from '../../support/replica-broker.js'
 
 const { values } = parseArgs({
@@ -29,17 +29,9 @@ const { values } = parseArgs({
 })
 
 const dir = values.dir ?? mkdtempSync(join(tmpdir(), 'ottla-micro-'))
-const print = (fields: object, message: string): void => console.error(message, fields)
-const quiet = (): void => {}
-const logger: Logger = {
-  trace: quiet,
-  debug: quiet,
-  info: print,
-  warn: print,
-  error: print,
-  fatal: print,
-  child: () => logger,
-}
+const logger = loggerOf((level, fields, message) => {
+  if (level !== 'trace' && level !== 'debug') console.error(message, fields)
+})
 const broker = new ReplicaBroker({
   clock: createNodeClock(),
   random: createNodeRandom(),

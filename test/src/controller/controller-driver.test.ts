@@ -328,7 +328,7 @@ test('closing rejects all requests and cancels the timer', async () => {
   const waiting = ask(create('t'), { timeoutMs: 1000 })
   driver.close()
   await settled()
-  assert.deepEqual([waiting.error, clock.timers], [41, 0])
+  assert.deepEqual([waiting.error, clock.timerCount], [41, 0])
   assert.equal(await driverError(ask(read)), 41)
 })
 
@@ -396,7 +396,7 @@ test('requests of brokers that wait for a commit fail when leadership is lost', 
   world.log.lead(3)
   await settled()
   assert.deepEqual([made.error, beat.error, ids.error], [41, 41, 41])
-  assert.equal(world.clock.timers, 0)
+  assert.equal(world.clock.timerCount, 0)
 })
 
 test('uncommitted records of a lost epoch have no effect, and producer ids are never given out twice', async () => {
@@ -422,7 +422,7 @@ test('after a stall of this process, broker sessions are extended', async () => 
   const epoch = await joined(world)
   const isFenced = () => world.publisher.image.cluster.broker(2)!.fenced
   await world.clock.advance(2000)
-  world.clock.standStill(20_000)
+  world.clock.jump(20_000)
   await world.clock.advance(0)
   assert.equal(isFenced(), false)
   world.ask(heartbeat(2, epoch))
@@ -453,7 +453,7 @@ test('after the extension, a broker without heartbeats is fenced', async () => {
   const world = await active()
   await joined(world)
   const isFenced = () => world.publisher.image.cluster.broker(2)!.fenced
-  world.clock.standStill(20_000)
+  world.clock.jump(20_000)
   await world.clock.advance(1124)
   assert.equal(isFenced(), false)
   await world.clock.advance(1)

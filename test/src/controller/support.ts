@@ -1,6 +1,5 @@
 /** Test support for the controller: a manual clock, a metadata log in memory, and a controller without a log. */
 import type { BrokerConfig } from '#src/config/broker-config.js'
-import { brokerConfigFrom } from '#src/config/start.js'
 import type { Command, CommandResult, ControllerIdentity } from '#src/controller/command.js'
 import { Controller } from '#src/controller/controller.js'
 import { processHeartbeat } from '#src/controller/nodes/broker-heartbeat.js'
@@ -20,56 +19,25 @@ import type { MetadataRecord } from '#src/metadata/record.js'
 import { decodeFrame, encodeFrame } from '#src/metadata/record-frame.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
-import type { Clock, Millis, Random, Timer } from '#src/runtime/ports.js'
+import type { Millis, Random } from '#src/runtime/ports.js'
 import { SeededRandom } from '../../support/random.js'
+import { VirtualClock } from '../../support/virtual-clock.js'
+import { RECORDED_PROPERTIES, started } from '../config/recorded.js'
 
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk'
 
-/** A clock that advances only on request. */
-export class TestClock implements Clock {
-  #now: Millis = 0
-  #timers: { readonly at: Millis; readonly wake: () => void }[] = []
-
-  now(): Millis {
-    return this.#now
+/** Starts at 0. `soon` tasks wait for `advance`, and the commits of MemoryMetadataLog get their turns. */
+export class TestClock extends VirtualClock {
+  constructor() {
+    super(0)
   }
 
-  wallTime(): Millis {
-    return 1_700_000_000_000 + this.#now
+  override soon(wake: () => void): void {
+    this.at(this.now(), wake)
   }
 
-  at(deadline: Millis, wake: () => void): Timer {
-    const timer = { at: deadline, wake }
-    this.#timers.push(timer)
-    return { cancel: () => void (this.#timers = this.#timers.filter(other => other !== timer)) }
-  }
-
-  soon(wake: () => void): void {
-    this.at(this.#now, wake)
-  }
-
-  get timers(): number {
-    return this.#timers.length
-  }
-
-  /** Advances the time without running timers, so they fire late. */
-  standStill(ms: Millis): void {
-    this.#now += ms
-  }
-
-  /** Advances the time from one deadline to the next. */
-  async advance(ms: Millis): Promise<void> {
-    const end = this.#now + ms
-    await settled()
-    for (;;) {
-      const [next] = this.#timers.toSorted((a, b) => a.at - b.at)
-      if (next === undefined || next.at > end) break
-      this.#now = Math.max(this.#now, next.at)
-      this.#timers = this.#timers.filter(timer => timer !== next)
-      next.wake()
-      await settled()
-    }
-    this.#now = end
+  override settle(): Promise<void> {
+    return settled()
   }
 }
 
@@ -80,24 +48,8 @@ export async function settled(): Promise<void> {
 
 /** The options of node 1, which is broker and controller. */
 export function nodeConfig(options: Readonly<Record<string, string>> = {}): BrokerConfig {
-  const start = brokerConfigFrom({
-    properties: new Map(
-      Object.entries({
-        'process.roles': 'broker,controller',
-        'node.id': '1',
-        'controller.quorum.voters': '1@localhost:9093',
-        listeners: 'PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093',
-        'advertised.listeners': 'PLAINTEXT://localhost:9092',
-        'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
-        'controller.listener.names': 'CONTROLLER',
-        'log.dirs': '/data',
-        'metadata.max.idle.interval.ms': '0',
-        ...options,
-      }),
-    ),
-  })
-  if (!start.ok) throw new Error(start.lines.join('\n'))
-  return start.config
+  const { 'inter.broker.listener.name': _, ...recorded } = RECORDED_PROPERTIES
+  return started({ ...recorded, 'log.dirs': '/data', 'metadata.max.idle.interval.ms': '0', ...options })
 }
 
 /** The bootstrap records of a metadata.version. */

@@ -204,7 +204,7 @@ test('a response that waits too long for its commit fails, and the state stays',
   log.commit()
   await clock.settle()
   assert.equal(read.outcome, 'a')
-  assert.equal(clock.timers, 0)
+  assert.equal(clock.timerCount, 0)
 })
 
 test('when an append fails, waiting commands fail, and the state is reloaded from the log', async () => {
@@ -493,7 +493,7 @@ test('when leadership is lost, waiting commands fail; when it returns, the log i
     [parked, put, late].map(each => each.outcome),
     Array(3).fill('NOT_COORDINATOR'),
   )
-  assert.equal(clock.timers, 0, 'no timer is left')
+  assert.equal(clock.timerCount, 0, 'no timer is left')
   assert(machines[0]!.isClosed)
   log.commit()
   runtime.lead(0, log)
@@ -539,7 +539,7 @@ test('the machine gets a tick at its deadline', async () => {
   assert.deepEqual([soon.outcome, late.outcome], ['waited until 150', 'waiting'])
   await clock.advance(350)
   assert.equal(late.outcome, 'waited until 500')
-  assert.equal(clock.timers, 0)
+  assert.equal(clock.timerCount, 0)
 })
 
 test('the number of waiting commands is limited', async () => {
@@ -602,6 +602,6 @@ test('a shard that is closed by its own failing write responds once, and stays c
       command === null ? runtime.writeMarker(0, MARKER).then(() => 'written') : runtime.submit(0, command),
     )
     await clock.advance(1000)
-    assert.deepEqual([written.outcome, machines.length, clock.timers], ['NOT_COORDINATOR', 1, 0])
+    assert.deepEqual([written.outcome, machines.length, clock.timerCount], ['NOT_COORDINATOR', 1, 0])
   }
 })

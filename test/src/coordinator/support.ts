@@ -2,65 +2,14 @@
 import { ApiError, type ErrorCode } from '#protocol/errors.js'
 import { lastOffset, lastOffsetDelta, sizeInBytes, stamp } from '#protocol/records/batch.js'
 import type { AppendedTransaction, ShardLog } from '#src/coordinator/shard-log.js'
-import type { Clock, Logger, LogLevel, Millis, Random, Timer } from '#src/runtime/ports.js'
+import type { Logger, LogLevel, Random } from '#src/runtime/ports.js'
+import { loggerOf } from '../../support/quiet-logger.js'
+import { VirtualClock as SharedClock } from '../../support/virtual-clock.js'
 
-export class VirtualClock implements Clock {
-  #now: Millis = 0
-  readonly #wallStart: Millis
-  #soon: (() => void)[] = []
-  #timers: { readonly at: Millis; readonly wake: () => void; readonly order: number }[] = []
-  #order = 0
-
-  constructor(wallStart: Millis = 1_700_000_000_000) {
-    this.#wallStart = wallStart
-  }
-
-  now(): Millis {
-    return this.#now
-  }
-
-  wallTime(): Millis {
-    return this.#wallStart + this.#now
-  }
-
-  at(deadline: Millis, wake: () => void): Timer {
-    const timer = { at: deadline, wake, order: this.#order++ }
-    this.#timers.push(timer)
-    return { cancel: () => void (this.#timers = this.#timers.filter(other => other !== timer)) }
-  }
-
-  soon(wake: () => void): void {
-    this.#soon.push(wake)
-  }
-
-  get timers(): number {
-    return this.#timers.length
-  }
-
-  /** Lets everything happen that does not wait for time. */
-  async settle(): Promise<void> {
-    for (let quiet = 0; quiet < 3; ) {
-      const due = this.#soon.splice(0)
-      for (const wake of due) wake()
-      quiet = due.length > 0 ? 0 : quiet + 1
-      await new Promise(resolve => setImmediate(resolve))
-    }
-  }
-
-  /** Moves time on, from one deadline to the next. */
-  async advance(ms: Millis): Promise<void> {
-    const end = this.#now + ms
-    await this.settle()
-    for (;;) {
-      const next = this.#timers.toSorted((a, b) => a.at - b.at || a.order - b.order)[0]
-      if (next === undefined || next.at > end) break
-      this.#now = Math.max(this.#now, next.at)
-      this.#timers = this.#timers.filter(timer => timer !== next)
-      next.wake()
-      await this.settle()
-    }
-    this.#now = end
-    await this.settle()
+/** Starts at 0, so that the times in records are round. */
+export class VirtualClock extends SharedClock {
+  constructor() {
+    super(0)
   }
 }
 
@@ -171,14 +120,5 @@ export interface LogLine {
 
 /** Keeps what was logged. */
 export function memoryLogger(lines: LogLine[] = []): Logger {
-  const at = (level: LogLevel) => (_fields: object, message: string) => void lines.push({ level, message })
-  return {
-    trace: at('trace'),
-    debug: at('debug'),
-    info: at('info'),
-    warn: at('warn'),
-    error: at('error'),
-    fatal: at('fatal'),
-    child: () => memoryLogger(lines),
-  }
+  return loggerOf((level, _fields, message) => lines.push({ level, message }))
 }

@@ -31,7 +31,7 @@ test('the request is repeated after NOT_CONTROLLER, and waits until the topic is
   assert.equal(publisher.waiterCount, 1)
   const records = [{ type: 'TopicRecord', version: 0, value: { name: 't', topicId: 'aaaaaaaaaaaaaaaaaaaaaA' } }]
   publisher.onCommitted({ records, lastOffset: 0, epoch: 1 } as never)
-  assert.deepEqual([(await response).topics[0]!.errorCode, clock.timers], [ErrorCode.NONE, 0])
+  assert.deepEqual([(await response).topics[0]!.errorCode, clock.timerCount], [ErrorCode.NONE, 0])
 })
 
 test('the wait ends at the timeout or when the node stops, and leaves nothing behind', async () => {
@@ -42,7 +42,7 @@ test('the wait ends at the timeout or when the node stops, and leaves nothing be
   await stopped.clock.advance(1)
   stopped.publisher.close()
   await assert.rejects(stopped.response, { code: ErrorCode.BROKER_NOT_AVAILABLE })
-  assert.deepEqual([late.publisher.waiterCount, stopped.clock.timers], [0, 0])
+  assert.deepEqual([late.publisher.waiterCount, stopped.clock.timerCount], [0, 0])
 })
 
 test('a single node logs once which replication factor keeps it from creating a topic', async t => {

@@ -21,7 +21,7 @@ function largeCluster(): ModelCluster {
 function slowDown({ clock }: ModelCluster, onTurn: () => void): void {
   const [now, at] = [clock.now.bind(clock), clock.at.bind(clock)]
   clock.now = () => {
-    clock.standStill(1)
+    clock.jump(1)
     return now()
   }
   clock.at = (deadline, wake) => {

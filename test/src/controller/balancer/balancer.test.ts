@@ -174,7 +174,7 @@ test('a new controller counts the time that a node is gone from its own start, a
   await cluster.pass(8)
   cluster.changeController()
   await cluster.pass(8)
-  cluster.clock.standStill(100 * CHECK_MS)
+  cluster.clock.jump(100 * CHECK_MS)
   await cluster.pass(8)
   assert.deepEqual(cluster.said(/moves/), [])
   await cluster.pass(20)
@@ -291,7 +291,7 @@ for (const changesController of [false, true]) {
     if (changesController) cluster.changeController()
     await cluster.pass(2)
     assert.deepEqual([cluster.counts, cluster.throttles], [[8, 8, 8, 0], usersThrottles])
-    assert.deepEqual([storedStateText(cluster.controller.image), cluster.clock.timers], [null, 0])
+    assert.deepEqual([storedStateText(cluster.controller.image), cluster.clock.timerCount], [null, 0])
   })
 }
 

@@ -482,7 +482,7 @@ test('closing the coordinator leaves no timers and no waiting requests', async (
   await clock.settle()
   groups.close()
   assert.equal((await joined).errorCode, ErrorCode.NOT_COORDINATOR)
-  assert.equal(clock.timers, 0)
+  assert.equal(clock.timerCount, 0)
 })
 
 test('a commit that exceeds a batch does not create all of its records', async () => {

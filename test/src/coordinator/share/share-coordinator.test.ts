@@ -139,7 +139,7 @@ test('the state of a deleted topic is removed, also if the coordinator missed th
   await clock.advance(COLD_MS)
   assert.deepEqual([kindsOf(log), budget.bytes], ['snapshot snapshot tombstone tombstone', 0])
   coordinator.close()
-  assert.deepEqual([await errorOf(client.readSummary(A)), clock.timers], ['NOT_COORDINATOR', 0])
+  assert.deepEqual([await errorOf(client.readSummary(A)), clock.timerCount], ['NOT_COORDINATOR', 0])
 })
 
 test('at the limits of memory and batch size, state cannot grow, but can shrink', async () => {

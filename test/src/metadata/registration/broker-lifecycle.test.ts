@@ -216,7 +216,7 @@ test('a controlled shutdown sends heartbeats until the controller has completed 
   await clock.advance(39)
   assert.equal(controller.letsGo.length, 1)
   await clock.advance(1)
-  assert.deepEqual([released, lifecycle.state, clock.timers], [true, 'stopped', 0])
+  assert.deepEqual([released, lifecycle.state, clock.timerCount], [true, 'stopped', 0])
 })
 
 test('the controlled shutdown of a broker that was unregistered ends at once', async () => {
@@ -226,7 +226,7 @@ test('the controlled shutdown of a broker that was unregistered ends at once', a
   controller.failure = ErrorCode.STALE_BROKER_EPOCH
   void lifecycle.stop(30_000)
   await clock.advance(1)
-  assert.deepEqual([lifecycle.state, clock.timers], ['stopped', 0])
+  assert.deepEqual([lifecycle.state, clock.timerCount], ['stopped', 0])
 })
 
 test('a controlled shutdown ends after its timeout, even without a response', async () => {
@@ -241,7 +241,7 @@ test('a controlled shutdown ends after its timeout, even without a response', as
     await clock.advance(4999)
     assert.equal(released, undefined)
     await clock.advance(1)
-    assert.deepEqual([released, clock.timers], [false, 0])
+    assert.deepEqual([released, clock.timerCount], [false, 0])
   }
 })
 
@@ -256,7 +256,7 @@ test('closing leaves no timer behind', async () => {
   lifecycle.start()
   await lifecycle.setReady()
   lifecycle.close()
-  assert.equal(clock.timers, 0)
+  assert.equal(clock.timerCount, 0)
 })
 
 test('each reason for a failure is logged once until the next success, rejected heartbeats as warnings', async () => {
