@@ -2,10 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { DescribeGroups } from '#protocol/messages/describe-groups.js'
-import { JoinGroup } from '#protocol/messages/join-group.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
 import { describeGroups } from '#src/handlers/describe-groups.js'
-import { joinGroup } from '#src/handlers/join-group.js'
 import { syncGroup } from '#src/handlers/sync-group.js'
 import { MemoryLog } from '../coordinator/support.js'
 import { GroupWorld } from './group-support.js'
@@ -24,15 +22,7 @@ test('an unknown group is Dead: without an error before version 6, with one sinc
 test('members have subscription and assignment once the group is stable', async () => {
   const world = new GroupWorld()
   const protocols = [{ name: 'range', metadata: Buffer.from('said') }]
-  const request = {
-    groupId: 'g',
-    sessionTimeoutMs: 10_000,
-    rebalanceTimeoutMs: 9000,
-    memberId: '',
-    protocolType: 'consumer',
-    protocols,
-  }
-  const { memberId } = await world.ask(JoinGroup, joinGroup, 5, { ...request, groupInstanceId: 'i' })
+  const memberId = await world.join({ protocols, groupInstanceId: 'i' })
   const before = (await world.ask(DescribeGroups, describeGroups, 5, { groups: ['g'] })).groups[0]!
   assert.deepEqual(
     [before.groupState, before.protocolType, before.protocolData],

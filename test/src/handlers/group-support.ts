@@ -2,10 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { encodeMessage, requestCodec, responseCodec } from '#protocol/codec.js'
+import { JoinGroup } from '#protocol/messages/join-group.js'
 import { Reader } from '#protocol/reader.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { createGroupCoordinator, type GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
+import { joinGroup } from '#src/handlers/join-group.js'
 import type { TopicLookup } from '#src/handlers/support/committed-partitions.js'
 import type { Handler } from '#src/request/handler.js'
 import type { RequestContext } from '#src/request/request-context.js'
@@ -21,6 +23,15 @@ const TOPICS: TopicLookup = {
   topicIdOf: name => ({ t: TOPIC_ID, u: OTHER_ID })[name],
   topicNameOf: topicId => ({ [TOPIC_ID]: 't', [OTHER_ID]: 'u' })[topicId],
   hasPartition: (name, partition) => ['t', 'u'].includes(name) && partition >= 0 && partition < 2,
+}
+
+export const JOIN_REQUEST = {
+  groupId: 'g',
+  sessionTimeoutMs: 10_000,
+  rebalanceTimeoutMs: 9000,
+  memberId: '',
+  protocolType: 'consumer',
+  protocols: [{ name: 'range', metadata: Buffer.from('m') }],
 }
 
 export class GroupWorld {
@@ -53,6 +64,12 @@ export class GroupWorld {
       logger: memoryLogger(),
     })
     if (isLed) for (const partition of [0, 1]) this.groups.lead(partition, new MemoryLog())
+  }
+
+  /** Joins group g, and returns the member id. A static member needs version 5. */
+  async join(changes: Partial<typeof JOIN_REQUEST> & { groupInstanceId?: string } = {}): Promise<string> {
+    const version = 'groupInstanceId' in changes ? 5 : 0
+    return (await this.ask(JoinGroup, joinGroup, version, { ...JOIN_REQUEST, ...changes })).memberId
   }
 
   /** Sends an encoded request and runs everything that is due. The response may come later. */

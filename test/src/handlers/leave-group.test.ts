@@ -1,30 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
-import { JoinGroup } from '#protocol/messages/join-group.js'
 import { LeaveGroup } from '#protocol/messages/leave-group.js'
-import { joinGroup } from '#src/handlers/join-group.js'
 import { leaveGroup } from '#src/handlers/leave-group.js'
 import { GroupWorld } from './group-support.js'
-
-async function joined(world: GroupWorld, instance: object = {}): Promise<string> {
-  const protocols = [{ name: 'range', metadata: Buffer.from('m') }]
-  const request = {
-    groupId: 'g',
-    sessionTimeoutMs: 10_000,
-    rebalanceTimeoutMs: 9000,
-    memberId: '',
-    protocolType: 'consumer',
-    protocols,
-  }
-  return (await world.ask(JoinGroup, joinGroup, 'groupInstanceId' in instance ? 5 : 0, { ...request, ...instance }))
-    .memberId
-}
 
 test('before version 3 one member leaves, and the response has its error', async () => {
   const world = new GroupWorld()
   for (const version of [0, 1, 2]) {
-    const memberId = await joined(world)
+    const memberId = await world.join()
     assert.equal((await world.ask(LeaveGroup, leaveGroup, version, { groupId: 'g', memberId })).errorCode, 0)
     const again = await world.ask(LeaveGroup, leaveGroup, version, { groupId: 'g', memberId })
     assert.equal(errorName(again.errorCode), 'UNKNOWN_MEMBER_ID')
@@ -36,7 +20,7 @@ test('before version 3 one member leaves, and the response has its error', async
 test('since version 3 several members leave, each with its own error', async () => {
   for (const version of [3, 4, 5]) {
     const world = new GroupWorld()
-    const memberId = await joined(world, { groupInstanceId: 'i' })
+    const memberId = await world.join({ groupInstanceId: 'i' })
     const reason = version >= 5 ? { reason: 'enough' } : {}
     const answer = await world.ask(LeaveGroup, leaveGroup, version, {
       groupId: 'g',

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { JoinGroup } from '#protocol/messages/join-group.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
-import { joinGroup } from '#src/handlers/join-group.js'
 import { listGroups } from '#src/handlers/list-groups.js'
 import { offsetCommit } from '#src/handlers/offset-commit.js'
 import { GroupWorld } from './group-support.js'
@@ -16,16 +14,7 @@ async function world(): Promise<GroupWorld> {
     memberId: '',
     topics: [{ name: 't', partitions }],
   })
-  const protocols = [{ name: 'range', metadata: Buffer.from('m') }]
-  const request = {
-    groupId: 'g',
-    sessionTimeoutMs: 10_000,
-    rebalanceTimeoutMs: 9000,
-    memberId: '',
-    protocolType: 'consumer',
-    protocols,
-  }
-  await made.ask(JoinGroup, joinGroup, 0, request)
+  await made.join()
   return made
 }
 

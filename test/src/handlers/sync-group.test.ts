@@ -1,29 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
-import { JoinGroup } from '#protocol/messages/join-group.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
-import { joinGroup } from '#src/handlers/join-group.js'
 import { syncGroup } from '#src/handlers/sync-group.js'
 import { GroupWorld } from './group-support.js'
-
-async function joined(world: GroupWorld): Promise<string> {
-  const protocols = [{ name: 'range', metadata: Buffer.from('m') }]
-  const request = {
-    groupId: 'g',
-    sessionTimeoutMs: 10_000,
-    rebalanceTimeoutMs: 9000,
-    memberId: '',
-    protocolType: 'consumer',
-    protocols,
-  }
-  return (await world.ask(JoinGroup, joinGroup, 0, request)).memberId
-}
 
 test('a member receives its assignment, and the protocol since version 5', async () => {
   for (const version of [0, 3, 4, 5]) {
     const world = new GroupWorld()
-    const memberId = await joined(world)
+    const memberId = await world.join()
     const assignments = [{ memberId, assignment: Buffer.from('mine') }]
     const request = { groupId: 'g', generationId: 1, memberId, assignments }
     const protocol = { protocolType: 'consumer', protocolName: 'range' }
@@ -35,7 +20,7 @@ test('a member receives its assignment, and the protocol since version 5', async
 
 test('since version 5 the protocol is required and must match', async () => {
   const world = new GroupWorld()
-  const memberId = await joined(world)
+  const memberId = await world.join()
   const request = { groupId: 'g', generationId: 1, memberId, assignments: [] }
   for (const protocol of [
     {},
