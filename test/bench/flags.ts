@@ -1,4 +1,14 @@
-import { describeFlags, type Flags, type FlagValues, parseFlags, toggle } from '../harness/flags.js'
+import assert from 'node:assert/strict'
+import {
+  describeFlags,
+  type Flag,
+  type Flags,
+  type FlagValues,
+  number,
+  parseFlags,
+  text,
+  toggle,
+} from '../harness/flags.js'
 
 /** Returns the flags of a benchmark and its help text. With `--help`, it prints that text and exits. */
 export function readFlags<Declared extends Flags>(
@@ -14,4 +24,28 @@ export function readFlags<Declared extends Flags>(
     process.exit(0)
   }
   return { values: values as FlagValues<Declared>, usage }
+}
+
+/** A number above zero. */
+export function positive(help: string, fallback: number): Flag<number> {
+  const flag = number(help, fallback)
+  const read = (given: readonly string[]) => flag.read(given) || assert.fail('expected a number above 0')
+  return { ...flag, read }
+}
+
+/** The flags that several benchmarks have. */
+export const ONLY = text('WORD,...', 'only rows whose name contains one of the words', '')
+export const EXCEPT = text('WORD,...', 'leave out the rows whose name contains one of the words', '')
+export const SKIP_KAFKA = toggle('only measure Ottla')
+export const roundsFlag = (fallback: number) => positive('the number of rounds', fallback)
+
+/** The flags of benchmarks in which warm brokers take turns. */
+export function turnFlags(seconds: number, warm: number) {
+  return {
+    rounds: roundsFlag(3),
+    seconds: positive('the length of a measurement', seconds),
+    warm: number("seconds of load before the rounds, for Kafka's compiler; Ottla gets less", warm),
+    only: ONLY,
+    'skip-kafka': SKIP_KAFKA,
+  }
 }

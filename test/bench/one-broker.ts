@@ -1,9 +1,10 @@
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
+import { number, toggle } from '../harness/flags.js'
 import { alternate, byName, describeTiming, type Timing, turns, warmUp } from './alternate.js'
 import { discard, floorOf, type Kind, kafka, ottla, type Running, removeDirectory, start } from './brokers.js'
 import { CATCH_UP_WORKS } from './catch-up.js'
 import { EVENT_WORKS } from './events.js'
+import { EXCEPT, readFlags, turnFlags } from './flags.js'
 import { describeRounds } from './page.js'
 import { createPartitions, untilServed } from './partitions.js'
 import {
@@ -18,19 +19,17 @@ import {
 } from './table.js'
 import { isSelected, RUN_IN_SECONDS, WORKS, type Work } from './works.js'
 
-/*
- * npm run bench -- [--rounds 3] [--seconds 6] [--warm 60] [--run-in 3] [--only NAME,...] [--except NAME,...]
- *                  [--skip-kafka] [--floor] [--alone]
- *
- * Compares a broker of Ottla with one of Apache Kafka. Both are warm, and each work runs on one after the other.
- *
- * --warm    seconds of load before the rounds, shared by all works; Ottla gets a quarter
- * --run-in  seconds of the same work before each measurement; see works.ts
- * --only    rows whose name contains one of the words: the works of TABLES, `start` and `10,000 partitions`
- * --except  leaves out the rows whose name contains one of the words
- * --floor   also measures the C program in floor.c, which can only produce and fetch
- * --alone   runs one broker at a time: each round starts it, warms it up and stops it
- */
+const ABOUT = `Compares a broker of Ottla with one of Apache Kafka. Both are warm, and each work runs on one after
+the other. All works share --warm. The rows are the works of TABLES, "start" and "10,000 partitions".`
+
+const FLAGS = {
+  ...turnFlags(6, 60),
+  'run-in': number('seconds of the same work before each measurement; see works.ts', RUN_IN_SECONDS),
+  except: EXCEPT,
+  floor: toggle('also measure the C program in floor.c, which can only produce and fetch'),
+  alone: toggle('run one broker at a time: each round starts it, warms it up and stops it'),
+}
+
 const TABLES = { 'one-broker': WORKS, events: EVENT_WORKS, 'catch-up': CATCH_UP_WORKS }
 const SETTLE_MS = 3000
 const TOPICS = 1000
@@ -46,28 +45,15 @@ interface Setting extends Timing {
 }
 
 export async function brokerBench(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      rounds: { type: 'string', default: '3' },
-      seconds: { type: 'string', default: '6' },
-      warm: { type: 'string', default: '60' },
-      'run-in': { type: 'string', default: String(RUN_IN_SECONDS) },
-      except: { type: 'string', default: '' },
-      only: { type: 'string', default: '' },
-      'skip-kafka': { type: 'boolean', default: false },
-      floor: { type: 'boolean', default: false },
-      alone: { type: 'boolean', default: false },
-    },
-  })
+  const { values } = readFlags('', ABOUT, FLAGS, args)
   const folder = temporaryFolder()
   try {
     const floor = values.floor ? [floorOf(compileFloor(folder))] : []
     const setting: Setting = {
-      rounds: Number(values.rounds),
-      seconds: Number(values.seconds),
-      warmSeconds: Number(values.warm),
-      runInSeconds: Number(values['run-in']),
+      rounds: values.rounds,
+      seconds: values.seconds,
+      warmSeconds: values.warm,
+      runInSeconds: values['run-in'],
       kinds: [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...floor],
       folder,
       load: compileLoad(folder),

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { pbkdf2Sync, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import { AlterClientQuotas } from '#protocol/messages/alter-client-quotas.js'
 import { AlterUserScramCredentials } from '#protocol/messages/alter-user-scram-credentials.js'
 import { CreateAcls } from '#protocol/messages/create-acls.js'
@@ -9,21 +8,22 @@ import { writeCertificates } from '#src/cli/certificates.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { number } from '../harness/flags.js'
 import { alternate, describeTiming, type Timing, warmUp } from './alternate.js'
 import { discard, type Kind, kafka, LOG_OPTIONS, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from './brokers.js'
+import { readFlags, turnFlags } from './flags.js'
 import { describeRounds, publish } from './page.js'
 import { compileSecureLoad, formatTable, publishRows, type Row, temporaryFolder } from './table.js'
 import { type Figure, fill, type Measurable, perCpu, rate, requestsPerCpuSecond, type Work } from './works.js'
 
-/*
- * npm run bench -- security [--rounds 3] [--seconds 2] [--warm 20] [--run-in 3] [--only NAME,...] [--skip-kafka]
- *
- * Compares TLS and SCRAM with Apache Kafka, and then Ottla with and without ACLs and quotas. The brokers take turns.
- *
- * --warm    seconds of each work before the rounds, for Kafka's compiler; Ottla gets a quarter
- * --run-in  seconds of producing before each measurement of it; see works.ts
- * --only    rows whose name contains one of the words
- */
+const ABOUT = `Compares TLS and SCRAM with Apache Kafka, and then Ottla with and without ACLs and quotas.
+The brokers take turns. --warm applies to each work.`
+
+const FLAGS = {
+  ...turnFlags(2, 20),
+  'run-in': number('seconds of the same work before each measurement; see works.ts', 3),
+}
+
 const USER = 'bench'
 const ACL_RULES = 10_000
 const FILL_MIB = 160
@@ -69,24 +69,14 @@ interface Setting extends Timing {
 }
 
 export async function securityBench(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      rounds: { type: 'string', default: '3' },
-      seconds: { type: 'string', default: '2' },
-      warm: { type: 'string', default: '20' },
-      'run-in': { type: 'string', default: '3' },
-      only: { type: 'string', default: '' },
-      'skip-kafka': { type: 'boolean', default: false },
-    },
-  })
+  const { values } = readFlags('security', ABOUT, FLAGS, args)
   const isWanted = ({ name }: { name: string }) => values.only.split(',').some(word => name.includes(word))
   const folder = temporaryFolder()
   const setting: Setting = {
-    rounds: Number(values.rounds),
-    seconds: Number(values.seconds),
-    warmSeconds: Number(values.warm),
-    runInSeconds: Number(values['run-in']),
+    rounds: values.rounds,
+    seconds: values.seconds,
+    warmSeconds: values.warm,
+    runInSeconds: values['run-in'],
     folder,
     load: compileSecureLoad(folder),
   }

@@ -1,17 +1,15 @@
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import { alternate, byName, describeTiming, type Timing, warmUp } from './alternate.js'
 import { discard, kafka, ottla, type Running, start } from './brokers.js'
+import { readFlags, turnFlags } from './flags.js'
 import { createPartitions, untilServed } from './partitions.js'
 import { compileLoad, publishRows, temporaryFolder } from './table.js'
 import { type Figure, p50, p99, perCpu, rate, runLoad, type Work } from './works.js'
 
-/*
- * npm run bench -- transactions [--rounds 3] [--seconds 6] [--warm 30] [--only NAME,...] [--skip-kafka]
- *
- * Compares a broker of Ottla with one of Apache Kafka. Producers use the protocol of transaction.version 2. CPU time is
- * counted from the moment when all producers have their ids.
- */
+const ABOUT = `Compares a broker of Ottla with one of Apache Kafka. Producers use the protocol of transaction.version 2.
+CPU time is counted from the moment when all producers have their ids.`
+
+const FLAGS = turnFlags(6, 30)
 
 /** The topics of createPartitions. Records to read are in the second one. */
 const TOPIC = 'partitions-0'
@@ -68,23 +66,14 @@ const WORKS: readonly Work[] = [
 ]
 
 export async function transactionBench(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      rounds: { type: 'string', default: '3' },
-      seconds: { type: 'string', default: '6' },
-      warm: { type: 'string', default: '30' },
-      only: { type: 'string', default: '' },
-      'skip-kafka': { type: 'boolean', default: false },
-    },
-  })
+  const { values } = readFlags('transactions', ABOUT, FLAGS, args)
   const works = WORKS.filter(({ name }) => values.only.split(',').some(word => name.includes(word)))
   const folder = temporaryFolder()
   const timing: Timing = {
     load: compileLoad(folder),
-    rounds: Number(values.rounds),
-    seconds: Number(values.seconds),
-    warmSeconds: Number(values.warm),
+    rounds: values.rounds,
+    seconds: values.seconds,
+    warmSeconds: values.warm,
     runInSeconds: RUN_IN_SECONDS,
   }
   const brokers: Running[] = []

@@ -1,25 +1,29 @@
-import { parseArgs } from 'node:util'
+import { number, text, toggle } from '../../harness/flags.js'
 import { ioModeOf } from '../../support/disks/io-modes.js'
 import { removeDirectory } from '../brokers.js'
 import { CATCH_UP_WORKS } from '../catch-up.js'
 import { EVENT_WORKS, GENERATED_WORKS } from '../events.js'
+import { EXCEPT, ONLY, readFlags } from '../flags.js'
 import { compileLoad, temporaryFolder } from '../table.js'
 import { isSelected, WORKS } from '../works.js'
 import { findOrBuild } from './build.js'
 import { brokerGroup, clusterGroup, type Group, type Setting, startGroup } from './groups.js'
 import { Results } from './results.js'
 
-/*
- * npm run bench -- --against REV [--rounds 5] [--seconds 1.5] [--minutes 18] [--only NAME,...] [--except NAME,...]
- *
- * Builds the commit REV and compares it with the build in the working directory. Every round starts new processes of
- * both and measures each row four times: one version, the other one twice, and the first one again. Rows near the limit
- * get more rounds until the minutes are over. --only selects rows whose name contains one of the words, and
- * --except leaves them out. REV may also be a folder that is already built.
- *
- * --quick      the main rows of one broker, without Java. All rounds of a row use the same processes.
- * --modes A,B  also measures one broker of this version with these values of log.dir.io.mode, in the same rounds
- */
+const ABOUT = `Builds the commit REV and compares it with the build in the working directory. Every round starts new
+processes of both and measures each row four times: one version, the other one twice, and the first one again.`
+
+const FLAGS = {
+  against: text('REV', 'a commit, or a folder that is already built', 'HEAD'),
+  rounds: number('the least number of rounds'),
+  seconds: number('the length of a measurement'),
+  minutes: number('rows near the limit get more rounds until these minutes are over'),
+  quick: toggle('the main rows of one broker, without Java; all rounds of a row use the same processes'),
+  modes: text('A,B', 'also measure one broker of this version with these values of log.dir.io.mode'),
+  only: ONLY,
+  except: EXCEPT,
+}
+
 const LEGEND = `
 ratio: the median of all rounds; above 1, this version is better.
 range: contains the true median with a probability of at least 90 %. If it contains 1, the difference may be noise.
@@ -55,29 +59,17 @@ interface Chosen {
 }
 
 export async function compareWithCommit(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      against: { type: 'string' },
-      rounds: { type: 'string' },
-      seconds: { type: 'string' },
-      minutes: { type: 'string' },
-      quick: { type: 'boolean', default: false },
-      modes: { type: 'string' },
-      except: { type: 'string', default: '' },
-      only: { type: 'string', default: '' },
-    },
-  })
+  const { values } = readFlags('--against REV', ABOUT, FLAGS, args)
   const pace = values.quick ? QUICK : FULL
-  const rounds = Number(values.rounds ?? pace.rounds)
-  const seconds = Number(values.seconds ?? pace.seconds)
-  const deadline = Number(values.minutes ?? pace.minutes) * 60_000
+  const rounds = values.rounds ?? pace.rounds
+  const seconds = values.seconds ?? pace.seconds
+  const deadline = (values.minutes ?? pace.minutes) * 60_000
   if (!(rounds >= 1 && seconds > 0 && deadline >= 0))
     throw new Error('--rounds, --seconds and --minutes need positive numbers')
   const modes = [...new Set(values.modes?.split(',').map(ioModeOf))]
   const folder = temporaryFolder()
   try {
-    const earlier = findOrBuild(values.against ?? 'HEAD', folder)
+    const earlier = findOrBuild(values.against, folder)
     const results = new Results()
     const setting: Setting = {
       ...pace,

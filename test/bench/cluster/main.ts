@@ -1,7 +1,8 @@
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
+import { number, toggle } from '../../harness/flags.js'
 import { alternate, byName, describeTiming, type Timing, warmUp } from '../alternate.js'
 import { discard, removeDirectory } from '../brokers.js'
+import { readFlags, turnFlags } from '../flags.js'
 import { describeRounds } from '../page.js'
 import {
   compileFloor,
@@ -20,16 +21,18 @@ import { untilAll } from './partition-probe.js'
 import { partitionRows } from './partitions.js'
 import { activeController, createTopic, GapProducer } from './producer.js'
 
-/*
- * npm run bench -- cluster [--rounds 3] [--seconds 6] [--warm 60] [--only produce,latency,start,gap,partitions]
- *   [--partitions 10000] [--skip-kafka] [--skip-ottla] [--floor] [--alone]
- *
- * Compares three nodes of Ottla with three of Apache Kafka. Each node is broker and controller. Topics have three
- * replicas and min.insync.replicas=2, and producers use acks=all.
- *
- * --floor   also measures the C program in floor.c, which can only produce
- * --alone   runs one cluster at a time: each round starts it, warms it up and stops it
- */
+const ABOUT = `Compares three nodes of Ottla with three of Apache Kafka. Each node is broker and controller. Topics
+have three replicas and min.insync.replicas=2, and producers use acks=all.
+Words for --only: produce, latency, start, gap, partitions.`
+
+const FLAGS = {
+  ...turnFlags(6, 60),
+  partitions: number('the number of partitions for the rows about them', 10_000),
+  'skip-ottla': toggle('only measure Kafka'),
+  floor: toggle('also measure the C program in floor.c, which can only produce'),
+  alone: toggle('run one cluster at a time: each round starts it, warms it up and stops it'),
+}
+
 const NAMES: readonly Name[] = ['Ottla', 'Kafka']
 const SETTLE_MS = 3000
 const IN_SYNC_MS_MAX = 60_000
@@ -69,30 +72,17 @@ export const CLUSTER_WORKS: readonly Work[] = [
 ]
 
 export async function clusterBench(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      rounds: { type: 'string', default: '3' },
-      seconds: { type: 'string', default: '6' },
-      warm: { type: 'string', default: '60' },
-      only: { type: 'string', default: '' },
-      partitions: { type: 'string', default: '10000' },
-      'skip-kafka': { type: 'boolean', default: false },
-      'skip-ottla': { type: 'boolean', default: false },
-      floor: { type: 'boolean', default: false },
-      alone: { type: 'boolean', default: false },
-    },
-  })
+  const { values } = readFlags('cluster', ABOUT, FLAGS, args)
   const only = values.only === '' ? [] : values.only.split(',')
   const folder = temporaryFolder()
   const options: Options = {
     load: compileLoad(folder),
     runInSeconds: RUN_IN_SECONDS,
-    rounds: Number(values.rounds),
-    seconds: Number(values.seconds),
-    warmSeconds: Number(values.warm),
+    rounds: values.rounds,
+    seconds: values.seconds,
+    warmSeconds: values.warm,
     names: NAMES.filter(name => !values[`skip-${name === 'Kafka' ? 'kafka' : 'ottla'}`]),
-    partitions: Number(values.partitions),
+    partitions: values.partitions,
     hasFloor: values.floor,
     isAlone: values.alone,
     isWanted: name =>

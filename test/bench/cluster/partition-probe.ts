@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
@@ -19,7 +20,6 @@ const POLL_MS = 20
 const PROGRESS_MS = 5000
 
 const clock = createNodeClock()
-const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
 /** A partition in the metadata of a node. */
 export interface PartitionState {

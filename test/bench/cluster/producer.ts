@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
@@ -28,8 +29,6 @@ export function connect(port: number, requestTimeoutMs = REQUEST_MS_MAX): Promis
     requestTimeoutMs,
   })
 }
-
-const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
 /**
  * Creates a topic with three replicas. Tries again until the cluster is ready. `layout` is the number of partitions, or

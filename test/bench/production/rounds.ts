@@ -24,11 +24,6 @@ export async function measureInTurn<Subject extends { readonly name: string }>(
   return readings.map(([name, unit]) => row(work, { name, unit }, figures.of(name)))
 }
 
-export function parsePositive(flag: string, text: string): number {
-  if (Number(text) > 0) return Number(text)
-  throw new Error(`--${flag} must be a positive number, not "${text}"`)
-}
-
 /** Throws unless the temporary folder has room for `mib` MiB. */
 export function requireFreeSpace(mib: number): void {
   const { bavail, bsize } = statfsSync(tmpdir())

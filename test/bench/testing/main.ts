@@ -1,16 +1,15 @@
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import { kafkajsPackages } from '../../compat/suites/kafkajs.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { kafka, kafkaClasspath, start } from '../brokers.js'
+import { readFlags, roundsFlag, SKIP_KAFKA } from '../flags.js'
 import { describeRounds } from '../page.js'
 import { Figures, publishRows, row, temporaryFolder } from '../table.js'
 
-/*
- * npm run bench -- testing [--rounds N] [--only-ottla]: measures what tests wait for, on an embedded Ottla and on Apache
- * Kafka in turn.
- */
+const ABOUT = `Measures what tests wait for, on an embedded Ottla and on Apache Kafka in turn.`
+
+const FLAGS = { rounds: roundsFlag(3), 'only-ottla': SKIP_KAFKA }
 
 /** The runs of Ottla are short, so each round has several. */
 const OTTLA_RUNS_PER_ROUND = 2
@@ -31,11 +30,8 @@ const ROWS: Readonly<Record<string, string>> = {
 type Times = Record<string, number>
 
 export async function testingBench(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: { rounds: { type: 'string', default: '3' }, 'only-ottla': { type: 'boolean', default: false } },
-  })
-  const rounds = Number(values.rounds)
+  const { values } = readFlags('testing', ABOUT, FLAGS, args)
+  const rounds = values.rounds
   if (!Number.isInteger(rounds) || rounds < 1) throw new Error('--rounds must be a positive integer')
   const figures = new Figures()
   const add = (name: string, times: Times) => {

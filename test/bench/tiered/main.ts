@@ -1,4 +1,5 @@
-import { parseArgs } from 'node:util'
+import { number, text } from '../../harness/flags.js'
+import { EXCEPT, ONLY, readFlags, roundsFlag, SKIP_KAFKA } from '../flags.js'
 import { compileLoad, temporaryFolder } from '../table.js'
 import { isSelected } from '../works.js'
 import { folderReads } from './folder-reads.js'
@@ -6,31 +7,28 @@ import { produceLatency } from './produce-latency.js'
 import { s3Reads } from './s3-reads.js'
 import type { TieredBench } from './tiered-broker.js'
 
-/*
- * npm run bench -- tiered [--only folder,s3,produce] [--rounds 5] [--mib 768] [--skip-kafka] [--server minio]
- *
- * The topic that is read is larger than the cache and is read from its start, so no round gains from the one before.
- */
+const ABOUT = `Measures remote reads, and producers beside them. Words for --only: folder, s3, produce.
+The topic that is read is larger than the cache and is read from its start, so no round gains from the one before.`
+
+const FLAGS = {
+  only: ONLY,
+  except: EXCEPT,
+  rounds: roundsFlag(5),
+  mib: number('the size of the topic that is read', 768),
+  server: text('NAME', 'the S3 server', 'minio'),
+  'skip-kafka': SKIP_KAFKA,
+}
+
 const PARTS = { folder: folderReads, s3: s3Reads, produce: produceLatency }
 
 export async function tieredBench(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      only: { type: 'string', default: '' },
-      except: { type: 'string', default: '' },
-      rounds: { type: 'string', default: '5' },
-      mib: { type: 'string', default: '768' },
-      server: { type: 'string', default: 'minio' },
-      'skip-kafka': { type: 'boolean', default: false },
-    },
-  })
+  const { values } = readFlags('tiered', ABOUT, FLAGS, args)
   const folder = temporaryFolder()
   const bench: TieredBench = {
     folder,
     load: compileLoad(folder),
-    rounds: Number(values.rounds),
-    mib: Number(values.mib),
+    rounds: values.rounds,
+    mib: values.mib,
     server: values.server,
     hasKafka: !values['skip-kafka'],
   }

@@ -1,20 +1,23 @@
-import { parseArgs } from 'node:util'
 import { ottla } from '../brokers.js'
+import { ONLY, positive, readFlags, roundsFlag } from '../flags.js'
 import { describeRounds, publish } from '../page.js'
-import { measureInTurn, parsePositive, type Readings, requireFreeSpace } from '../production/rounds.js'
+import { measureInTurn, type Readings, requireFreeSpace } from '../production/rounds.js'
 import { compileLoad, formatTable, printRows, type Row, temporaryFolder } from '../table.js'
 import { isSelected } from '../works.js'
 import { FilledNode } from './filled-node.js'
 
-/*
- * npm run bench -- volume [--small 3] [--large 30] [--partitions 4] [--rounds 5] [--mib 256] [--only WORD,...] [--write]
- *
- * Compares a node that has little data with one that has much. The nodes take turns.
- *
- * --small, --large  the GiB on each node
- * --mib             how much a round of producing writes
- * --only            works whose name contains one of the words: restart, kill, seek, tail, produce
- */
+const ABOUT = `Compares a node that has little data with one that has much. The nodes take turns.
+Words for --only: restart, kill, seek, tail, produce.`
+
+const FLAGS = {
+  small: positive('the GiB on the small node', 3),
+  large: positive('the GiB on the large node', 30),
+  partitions: positive('the number of partitions', 4),
+  rounds: roundsFlag(5),
+  mib: positive('how much a round of producing writes', 256),
+  only: ONLY,
+}
+
 const FIRST_CRASH = 'restart after kill -9 at the end of the fill (one run)'
 const UNSYNCED_MIB = 32
 const SPARE_MIB = 2048
@@ -38,20 +41,8 @@ function listWorks(producedMib: number): Record<string, (node: FilledNode) => Pr
 }
 
 export async function volumeBench(args: readonly string[]): Promise<void> {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      small: { type: 'string', default: '3' },
-      large: { type: 'string', default: '30' },
-      partitions: { type: 'string', default: '4' },
-      rounds: { type: 'string', default: '5' },
-      mib: { type: 'string', default: '256' },
-      only: { type: 'string', default: '' },
-    },
-  })
-  const [small, large] = [parsePositive('small', values.small), parsePositive('large', values.large)]
-  const [rounds, mib] = [parsePositive('rounds', values.rounds), parsePositive('mib', values.mib)]
-  const partitions = parsePositive('partitions', values.partitions)
+  const { values } = readFlags('volume', ABOUT, FLAGS, args)
+  const { small, large, rounds, mib, partitions } = values
   if (small >= large) throw new Error('--small must be less than --large')
   const isWanted = (work: string) => isSelected(work, { only: values.only, except: '' })
   const works = Object.entries(listWorks(mib)).filter(([name]) => isWanted(name))
