@@ -4,7 +4,7 @@ import { execFileSync, execSync } from 'node:child_process'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { testFolder } from './support/test-folder.js'
+import { scratchFolder } from './support/scratch-folder.js'
 
 function packedPaths(): string[] {
   const output = execSync('npm pack --dry-run --json --ignore-scripts', {
@@ -60,7 +60,7 @@ test('the package has the program, the types of the library, options, deployment
   ])
 })
 
-const folderOf = (context: TestContext) => testFolder(context, join('dist', 'package-'))
+const folderOf = (context: TestContext) => scratchFolder(context, join('dist', 'package-'))
 
 test('the types compile in strict programs of both module systems that have no types of Node.js', context => {
   const folder = folderOf(context)

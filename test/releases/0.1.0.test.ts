@@ -20,8 +20,8 @@ import {
   startCluster,
 } from '#src/index.js'
 import { freePort } from '../harness/ports.js'
+import { scratchFolder } from '../support/scratch-folder.js'
 import { answers } from '../support/spawned-broker.js'
-import { testFolder } from '../support/test-folder.js'
 import { checkContents, writeContents } from './contents.js'
 
 test('release 0.1.0: startBroker', async context => {
@@ -29,7 +29,7 @@ test('release 0.1.0: startBroker', async context => {
   const write = (_fields: object, message: string): void => void lines.push(message)
   const levels = { trace: write, debug: write, info: write, warn: write, error: write, fatal: write }
   const logger: Logger = { ...levels, child: () => logger }
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   const options: StartBrokerOptions = { port: 0, dataDirectory, options: { 'num.partitions': '2' }, logger }
   const broker: EmbeddedBroker = await startBroker(options)
   assert.equal(broker.bootstrapServers, `127.0.0.1:${broker.port}`)
@@ -48,7 +48,7 @@ test('release 0.1.0: startCluster', async context => {
   const options: StartClusterOptions = {
     brokers: 3,
     hasStaticVoters: true,
-    dataDirectory: testFolder(context),
+    dataDirectory: scratchFolder(context),
     options: { 'num.partitions': '2' },
     nodeOptions: nodeId => ({ 'broker.rack': `rack-${nodeId}` }),
   }
@@ -79,7 +79,7 @@ function ottla(...args: string[]): string {
 }
 
 test('release 0.1.0: format', context => {
-  const directory = testFolder(context)
+  const directory = scratchFolder(context)
   const clusterId = ottla('random-uuid').trim()
   assert.equal(clusterId.length, 22)
   const logDirs = ['--override', `log.dirs=${directory}`]
@@ -91,7 +91,7 @@ test('release 0.1.0: format', context => {
 
 test('release 0.1.0: start and health', async context => {
   const port = await freePort()
-  const place = ['--port', String(port), '--data', testFolder(context), '--cluster-id', 'AAAAAAAAAAAAAAAAAAAAAQ']
+  const place = ['--port', String(port), '--data', scratchFolder(context), '--cluster-id', 'AAAAAAAAAAAAAAAAAAAAAQ']
   const output = ['--log-level', 'info', '--log-format', 'json']
   const broker = spawn(process.execPath, [MAIN, 'start', '--override', 'num.partitions=2', ...place, ...output])
   context.after(() => broker.kill('SIGKILL'))

@@ -9,7 +9,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { commandsFor } from '../src/cli/admin/run.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../support/heartbeat-member.js'
-import { testFolder } from '../support/test-folder.js'
+import { scratchFolder } from '../support/scratch-folder.js'
 import { setTransactionVersion, transactionVersionOf } from '../support/transaction-version.js'
 import { readCommitted, TransactionalProducer } from '../support/transactional-producer.js'
 import { until } from '../support/wait.js'
@@ -19,7 +19,7 @@ const folder = resolve('test/releases')
 const releases = readdirSync(folder).flatMap(name => /^(.*)-broker\.tar\.gz$/.exec(name)?.[1] ?? [])
 
 function unpacked(context: TestContext, archive: string): string {
-  const directory = testFolder(context)
+  const directory = scratchFolder(context)
   execFileSync('tar', ['-xzf', join(folder, archive), '-C', directory])
   return directory
 }

@@ -5,7 +5,7 @@ import { writeNodeOptions } from '#src/cli/container/pod/node-options.js'
 import type { PodPlacement } from '#src/cli/container/pod/placement.js'
 import { Pod, type PodSettings } from '#src/cli/container/pod/settings.js'
 import { loadConfig } from '#src/cli/node/load-config.js'
-import { testFolder } from './test-folder.js'
+import { scratchFolder } from './scratch-folder.js'
 
 export const NOWHERE: PodPlacement = { rack: null, external: null }
 
@@ -41,7 +41,7 @@ export function mount(pod: Pod, files: Readonly<Record<string, string>>): void {
 
 /** A pod in a temporary folder, with passwords and two volumes. */
 export function temporaryPod(context: Pick<TestContext, 'after'>, settings: Partial<PodSettings> = {}): Pod {
-  const folder = testFolder(context)
+  const folder = scratchFolder(context)
   const pod = new Pod(join(folder, 'mounts'), folder)
   const logDirs = ['data', 'data-1'].map(volume => join(folder, volume, 'log'))
   mount(pod, {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { projectIn } from '../../install/package.js'
-import { testFolder } from '../../support/test-folder.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 import { examplesOf } from './examples.js'
 import { exampleSteps } from './run-examples.js'
 
 test('examples fail if they throw, end early, are not loaded or have an unknown language', async t => {
-  const folder = testFolder(t)
+  const folder = scratchFolder(t)
   const blocks: readonly (readonly [string, RegExp])[] = [
     ['sh\nnode used.cjs', /^passed$/],
     ['sh\nfalse\ntrue', /status 1/],

@@ -4,10 +4,10 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { type CertificatesOptions, writeCertificates } from '#src/cli/certificates.js'
-import { testFolder } from '../../support/test-folder.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 
 function folder(t: TestContext) {
-  const parent = testFolder(t)
+  const parent = scratchFolder(t)
   const out = join(parent, 'new')
   return {
     out,

@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, test } from 'node:test'
+import { scratchFolder } from '../../support/scratch-folder.js'
 
 const bundle = resolve('dist/bundle')
-const folder = mkdtempSync(join(tmpdir(), 'ottla-'))
+const folder = scratchFolder({ after })
 cpSync(bundle, folder, { recursive: true })
-
-after(() => rmSync(folder, { recursive: true }))
 
 /** Runs the step of the build on the folder, in a process for which `preload` comes first. */
 function makeCache(preload: string) {

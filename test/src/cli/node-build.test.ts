@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { identifyNodeBuild } from '#src/cli/node-build.js'
-import { testFolder } from '../../support/test-folder.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 
 test('a build is known by the header and size of its executable, and a launcher also by its time', t => {
-  const folder = testFolder(t)
+  const folder = scratchFolder(t)
   const identify = (buildId: string, size: number, seconds: number) => {
     const path = join(folder, 'node')
     writeFileSync(path, buildId.padStart(900))

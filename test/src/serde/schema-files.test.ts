@@ -1,19 +1,14 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, promises, writeFileSync } from 'node:fs'
+import { promises } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readSchemaFile, type SchemaFile } from '#src/serde/schema-files.js'
-import { testFolder } from '../../support/test-folder.js'
+import { folderWith } from '../../support/scratch-folder.js'
 
 /** Writes the files, and returns a function that reads one of them as a schema. */
-function folderWith(t: TestContext, files: Record<string, string | Buffer | object>) {
-  const root = testFolder(t)
-  for (const [path, content] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, path)), { recursive: true })
-    const isText = typeof content === 'string' || content instanceof Buffer
-    writeFileSync(join(root, path), isText ? content : JSON.stringify(content))
-  }
+function schemasIn(t: TestContext, files: Record<string, string | Buffer | object>) {
+  const root = folderWith(t, files)
   return (path: string, ...importPaths: string[]) =>
     readSchemaFile(join(root, path), { importPaths: importPaths.map(folder => join(root, folder)) })
 }
@@ -32,7 +27,7 @@ const record = (name: string, fields: Record<string, unknown>) => ({
 })
 
 test('imports are found next to the file, under the root of its package and on the import paths', async t => {
-  const read = folderWith(t, {
+  const read = schemasIn(t, {
     'src/acme/shop/order.proto': proto(`package acme.shop; import "line.proto"; import "acme/common/id.proto";
       import "google/protobuf/timestamp.proto"; import "confluent/meta.proto"; import weak "gone.proto";
       import "confluent/types/decimal.proto"; import "confluent/type/variant.proto";
@@ -53,7 +48,7 @@ test('imports are found next to the file, under the root of its package and on t
 })
 
 test('an import that begins with a folder above the file is found without a matching package', async t => {
-  const read = folderWith(t, {
+  const read = schemasIn(t, {
     'shop/v1/order.proto': proto('package com.acme; import "shop/id.proto"; message Order { Id id = 1; }'),
     'shop/id.proto': proto('message Id {}'),
   })
@@ -61,7 +56,7 @@ test('an import that begins with a folder above the file is found without a matc
 })
 
 test('Avro types come from the files nearby and from the import paths', async t => {
-  const read = folderWith(t, {
+  const read = schemasIn(t, {
     'shop/order.avsc': record('shop.Order', { to: ['null', 'Address'], price: 'money.Price', in: 'money.Currency' }),
     'shop/parts/address.avsc': record('shop.Address', { land: { type: 'array', items: 'geo.Land' } }),
     'shop/unrelated.avsc': '{ broken',
@@ -88,7 +83,7 @@ test('Avro types come from the files nearby and from the import paths', async t 
 })
 
 test('a JSON schema refers to files by their path or their $id, and files may refer to each other', async t => {
-  const read = folderWith(t, {
+  const read = schemasIn(t, {
     'order.json': {
       properties: { to: { $ref: 'parts/address.json' }, const: { $ref: 'https://shop.test/id#/$defs/id' } },
     },
@@ -116,12 +111,12 @@ test('encodings and line endings do not change a schema', async t => {
     little: Buffer.from(`\ufeff${text}`, 'utf16le'),
     big: Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
   }
-  const read = folderWith(t, forms)
+  const read = schemasIn(t, forms)
   for (const name of Object.keys(forms)) assert.equal((await read(name)).text, text, name)
 })
 
 test('the content of a .json file tells Avro from JSON Schema', async t => {
-  const read = folderWith(t, { 'a.json': record('A', {}), 'b.json': '"long"', 'c.json': { type: 'object' } })
+  const read = schemasIn(t, { 'a.json': record('A', {}), 'b.json': '"long"', 'c.json': { type: 'object' } })
   const files = await Promise.all(['a.json', 'b.json', 'c.json'].map(name => read(name)))
   assert.deepEqual(
     files.map(({ type }) => type),
@@ -130,7 +125,7 @@ test('the content of a .json file tells Avro from JSON Schema', async t => {
 })
 
 test('an error names the file that is at fault, and the cause', async t => {
-  const read = folderWith(t, {
+  const read = schemasIn(t, {
     'syntax.proto': proto('import "broken.proto";'),
     'broken.proto': proto('message {'),
     'a.proto': proto('import "b.proto";'),
@@ -171,7 +166,7 @@ test('an error names the file that is at fault, and the cause', async t => {
 })
 
 test('a search that finds nothing names the folders and files that it could not read', async t => {
-  const read = folderWith(t, {
+  const read = schemasIn(t, {
     'order.avsc': record('Order', { money: 'Money' }),
     'cart.avsc': record('Cart', { line: 'Line' }),
     'order.json': { $ref: 'urn:money' },

@@ -8,7 +8,7 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { type ClusterNode, type StartClusterOptions, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { testFolder } from '../../support/test-folder.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 import { until } from '../../support/wait.js'
 
 async function create(node: ClusterNode, name: string): Promise<number> {
@@ -32,7 +32,7 @@ async function madeAndClosed(dataDirectory: string, options: StartClusterOptions
 for (const hasStaticVoters of [false, true]) {
   const voters = hasStaticVoters ? 'static voters' : 'voters in the log'
   test(`a cluster with ${voters} continues with its data and all of its nodes`, async context => {
-    const dataDirectory = testFolder(context)
+    const dataDirectory = scratchFolder(context)
     const clusterId = await madeAndClosed(dataDirectory, { hasStaticVoters })
     await using again = await startCluster({ dataDirectory })
     assert.equal(again.clusterId, clusterId)
@@ -49,7 +49,7 @@ for (const hasStaticVoters of [false, true]) {
 }
 
 test('a reopened cluster has the nodes that were added to it', async context => {
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   const cluster = await startCluster({ dataDirectory, brokers: 1 })
   await cluster.addNode()
   await cluster.close()
@@ -64,7 +64,7 @@ test('a reopened cluster has the nodes that were added to it', async context => 
 
 for (const roles of ['broker', 'controller'] as const) {
   test(`adding a ${roles} does not change the default replication factor, also after reopening the cluster`, async context => {
-    const dataDirectory = testFolder(context)
+    const dataDirectory = scratchFolder(context)
     const cluster = await startCluster({ dataDirectory, brokers: 1 })
     await cluster.addNode({ roles })
     await cluster.close()
@@ -76,7 +76,7 @@ for (const roles of ['broker', 'controller'] as const) {
 }
 
 test('a data directory is refused if it belongs to a different cluster', async context => {
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   await madeAndClosed(dataDirectory, { brokers: 1 })
   await assert.rejects(startCluster({ dataDirectory, brokers: 3 }), /contains 1 nodes, but brokers is 3/)
   await assert.rejects(startCluster({ dataDirectory, hasStaticVoters: true }), /a cluster with hasStaticVoters: false/)
@@ -98,7 +98,7 @@ test('a data directory is refused if it belongs to a different cluster', async c
 })
 
 test('a cluster whose controller port is in use reports it', async context => {
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   await madeAndClosed(dataDirectory, { brokers: 1 })
   const { nodes } = JSON.parse(readFileSync(join(dataDirectory, 'cluster.json'), 'utf8'))
   const server = createServer()

@@ -9,10 +9,10 @@ import type { BrokerOptions } from '#src/testing/option-texts.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { type StartClusterOptions, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { testFolder } from '../../support/test-folder.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 
 test('a directory without directory.id, as from Kafka before 3.7, gets one', async context => {
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   const path = join(dataDirectory, 'meta.properties')
   const first = await startBroker({ dataDirectory })
   await first.close()
@@ -25,7 +25,7 @@ test('a directory without directory.id, as from Kafka before 3.7, gets one', asy
 })
 
 test('a reserved directory.id is reported at start, because the registration could never succeed', async context => {
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   const path = join(dataDirectory, 'meta.properties')
   await (await startBroker({ dataDirectory })).close()
   const reserved = 'AAAAAAAAAAAAAAAAAAAAAQ'
@@ -34,7 +34,7 @@ test('a reserved directory.id is reported at start, because the registration cou
 })
 
 test('a broker whose meta.properties was lost does not create a new cluster', async context => {
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   await (await startBroker({ dataDirectory })).close()
   rmSync(join(dataDirectory, 'meta.properties'))
   await assert.rejects(startBroker({ dataDirectory }), /contains logs .* but no meta\.properties/)
@@ -127,7 +127,7 @@ test('an unknown host name in max.connections.per.ip.overrides is reported at st
 })
 
 test('no node of a closed cluster can start', async context => {
-  const cluster = await startCluster({ brokers: 1, dataDirectory: testFolder(context) })
+  const cluster = await startCluster({ brokers: 1, dataDirectory: scratchFolder(context) })
   await cluster.close()
   await assert.rejects(cluster.addNode(), /the cluster is closed/)
   const [node] = cluster.nodes
@@ -137,7 +137,7 @@ test('no node of a closed cluster can start', async context => {
 })
 
 test('a new cluster is refused in a directory with data but without cluster.json', async context => {
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   await (await startCluster({ brokers: 1, dataDirectory })).close()
   rmSync(join(dataDirectory, 'cluster.json'))
   await assert.rejects(

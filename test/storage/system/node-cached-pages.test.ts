@@ -6,14 +6,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 import { SlowDisk, whyNoSlowDisk } from '../../support/slow/disk.js'
-import { testFolder } from '../../support/test-folder.js'
 
 const skip = process.platform !== 'linux'
 const content = randomBytes(8 << 20)
 
 function writtenIn(t: TestContext, parent: string): string {
-  const folder = testFolder(t, join(parent, 'ottla-cached-'))
+  const folder = scratchFolder(t, join(parent, 'ottla-cached-'))
   writeFileSync(join(folder, 'file'), content)
   return join(folder, 'file')
 }

@@ -6,11 +6,11 @@ import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { testFolder } from '../../support/test-folder.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 import { checkLog } from '../check.js'
 import { configOf, load, put, startMs, topicId, values } from '../support.js'
 
-const root = testFolder({ after })
+const root = scratchFolder({ after })
 
 function folder(name: string): string {
   const path = join(root, name)

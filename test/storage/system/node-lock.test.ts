@@ -6,9 +6,9 @@ import { after, test } from 'node:test'
 import { crcPackageVersions } from '#protocol/records/checksum/crc32c.js'
 import { noteFallback, takeFallbackNotes } from '#protocol/records/native-package.js'
 import { loadFileLocks, lockFile, lockPackageVersions, requireFileLocks } from '#storage/system/node-lock.js'
-import { testFolder } from '../../support/test-folder.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 
-const root = testFolder({ after })
+const root = scratchFolder({ after })
 
 /** A `require` that finds the package in this version, and counts how often its native part is loaded. */
 function installed(version: string) {

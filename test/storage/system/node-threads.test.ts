@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import type { NodeFile } from '#storage/system/node-file.js'
-import { testFolder } from '../../support/test-folder.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 
-const root = testFolder({ after })
+const root = scratchFolder({ after })
 
 const bytes = (text: string): Buffer => Buffer.from(text)
 const contentOf = (path: string): string => fs.readFileSync(path, 'utf8')

@@ -3,10 +3,10 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker } from '#src/testing/start-broker.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 
 test('internal.metadata.log.segment.bytes sets the size of a segment of the metadata log', async context => {
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   await using _broker = await startBroker({
     dataDirectory,
     options: { 'internal.metadata.log.segment.bytes': '700' },

@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { addressText } from '#src/runtime/host-addresses.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 
 test('the address comes from the option, then from the command config, then from the default', async context => {
-  const folder = testFolder(context, join('dist', 'settings-'))
+  const folder = scratchFolder(context, join('dist', 'settings-'))
   const commandConfig = join(folder, 'client.properties')
   writeFileSync(commandConfig, '\ufeffbootstrap.servers=one:1, [::1]:2\r\nclient.id=app\r\n', 'utf16le')
   const read = async (options: object) => {

@@ -10,13 +10,13 @@ import { after, test } from 'node:test'
 import { runTool } from '#src/cli/container/kafka-tools/run-tool.js'
 import { freePort } from '../../../harness/ports.js'
 import { composeCommands, UNUSUAL_VARIABLES } from '../../../support/compose-commands.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 
 const withBash = { skip: !existsSync('/bin/bash') }
 /** The image is made of the programs and libraries of a Linux system. */
 const withImage = { skip: withBash.skip || !existsSync('/usr/bin/ldd') }
 
-const folder = testFolder({ after })
+const folder = scratchFolder({ after })
 const root = join(folder, 'root')
 if (!withImage.skip) execFileSync('docker/add-programs', [root])
 

@@ -11,13 +11,13 @@ import { type DoctorReport, FINDING_IDS } from '#src/tools/doctor/finding.js'
 import { parseReply } from '#src/tools/doctor/probe.js'
 import { run } from '../../../harness/process.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 import { broker, refusing } from './setups.js'
 
 const page = readFileSync('docs/operate/doctor.md', 'utf8')
 const blocks = (language: string) =>
   [...page.matchAll(new RegExp(`\`{3}${language}\n([^\`]*)`, 'g'))].map(match => match[1]!)
-const cwd = testFolder({ after })
+const cwd = scratchFolder({ after })
 
 function ottla(line: string) {
   return run(process.execPath, [resolve('dist/bundle/main.js'), ...line.trim().split(' ').slice(1)], { cwd })

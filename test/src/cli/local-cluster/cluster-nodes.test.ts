@@ -12,14 +12,14 @@ import { replicaKey } from '#src/metadata/voters.js'
 import { memoryShares } from '#src/runtime/node/memory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 import { record } from '../../metadata/examples.js'
 
 const MIB = 1048576
 
 /** A data directory. `prepare` starts no process, and returns the options of the nodes. */
 function directory(context: TestContext) {
-  const data = testFolder(context, join(tmpdir(), 'ottla nodes é-'))
+  const data = scratchFolder(context, join(tmpdir(), 'ottla nodes é-'))
   const prepare = (count: number, flags: Partial<NodesFlags> = {}) => {
     const { nodes, lock } = prepareNodes({ nodes: String(count), data, override: {}, ...flags })
     lock.release()

@@ -8,7 +8,7 @@ import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 
 const files = [1, 2, 3].map(node => `config/broker-${node}.properties`)
 
@@ -29,7 +29,7 @@ test('the cluster id depends on the voters, not on their order', () => {
 })
 
 test('a new node is formatted once and keeps its cluster id', context => {
-  const data = testFolder(context)
+  const data = scratchFolder(context)
   const { config } = configOf(files[1]!, { 'log.dirs': `${data}/one,${data}/two` })
   const first = formatNewNode(config, 'eS0PFeKVQqyUm5wZqnI2Ug')
   assert.equal(first.clusterIdThere, null)
@@ -43,7 +43,7 @@ test('a new node is formatted once and keeps its cluster id', context => {
 })
 
 test('a controller without controller.quorum.voters is not formatted automatically', context => {
-  const data = testFolder(context)
+  const data = scratchFolder(context)
   const override = {
     'log.dirs': data,
     'controller.quorum.voters': '',

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
 import { freePort } from '../../../harness/ports.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
+import { watchProcess } from '../../../support/watched-process.js'
 
 type Variables = Readonly<Record<string, string | undefined>>
 
 const main = resolve('dist/bundle/main.js')
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
-const cwd = testFolder({ after })
+const cwd = scratchFolder({ after })
 execFileSync(process.execPath, [main, 'certificates', '--out', cwd, '--node', 'node=localhost'])
 writeFileSync(join(cwd, 'jaas.conf'), `KafkaServer { ${PLAIN} username="node" password="one" user_node="one"; };`)
 
@@ -44,18 +44,7 @@ async function startNode(context: TestContext, changes: Variables, isBroker = tr
     [main, 'docker-start', ...Object.entries(env).flatMap(([name, value]) => (value ? `${name}=${value}` : []))],
     { cwd, env: {} },
   )
-  const ended = once(child, 'close')
-  context.after(() => child.kill('SIGKILL') && ended)
-  let output = ''
-  await new Promise<void>((ready, fail) => {
-    void ended.then(() => fail(new Error(output)))
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on('data', text => {
-        output += text
-        if (output.includes('Kafka Server started')) ready()
-      })
-    }
-  })
+  await watchProcess(context, child).printed(/Kafka Server started/)
   return { env, address: `localhost:${port}` }
 }
 

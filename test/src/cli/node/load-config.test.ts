@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { type ConfigChoices, loadConfig } from '#src/cli/node/load-config.js'
 import type { NodeConfig } from '#src/config/broker-config.js'
 import { tieringSettingsOf } from '#src/config/tiering/tiering-settings.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 
 /** Who and where `ottla start` is with these arguments, in one line; or the lines that it prints instead. */
 function started(override: Record<string, string>, choices: Partial<ConfigChoices> = {}, file?: string): string {
@@ -77,7 +77,7 @@ test('a broker without a controller is told which option names the controllers',
 })
 
 test('--port sets the port of a file with and without listeners', context => {
-  const folder = testFolder(context)
+  const folder = scratchFolder(context)
   const file = join(folder, 'server.properties')
   const broker =
     'process.roles=broker\nnode.id=3\ncontroller.listener.names=C\nlog.dirs=/d\ncontroller.quorum.voters=1@c:1\n'
@@ -120,7 +120,7 @@ test('--tiered-storage turns tiered storage on, and is named in the error for it
 })
 
 test('a mistake in the file keeps its line with --host and --port', t => {
-  const folder = testFolder(t)
+  const folder = scratchFolder(t)
   const file = join(folder, 'node.properties')
   const write = (name: string) =>
     writeFileSync(

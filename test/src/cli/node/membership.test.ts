@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -13,7 +12,9 @@ import type { NodeConfig } from '#src/config/broker-config.js'
 import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { freePort } from '../../../harness/ports.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 import { until } from '../../../support/wait.js'
+import { watchProcess } from '../../../support/watched-process.js'
 
 const OWN_ID = 'eS0PFeKVQqyUm5wZqnI2Ug'
 const OTHER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
@@ -22,22 +23,7 @@ const READY = /"event":"ready"/
 type Options = Readonly<Record<string, string>>
 
 function ottla(context: TestContext, args: readonly string[], env: Options = {}) {
-  const child = spawn(process.execPath, [resolve('dist/bundle/main.cjs'), ...args], { env })
-  const ended = once(child, 'close').then(([code]) => code as number | null)
-  const kill = (): Promise<unknown> => {
-    child.kill('SIGKILL')
-    return ended
-  }
-  context.after(kill)
-  let output = ''
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', text => child.emit('text', (output += text)))
-  const printed = async (pattern: RegExp): Promise<void> => {
-    while (!pattern.test(output)) {
-      const next = await Promise.race([once(child, 'text'), ended])
-      assert.ok(Array.isArray(next), `ended before it printed ${pattern}:\n${output}`)
-    }
-  }
-  return { ended, kill, printed, output: () => output }
+  return watchProcess(context, spawn(process.execPath, [resolve('dist/bundle/main.cjs'), ...args], { env }))
 }
 
 /** A cluster whose nodes 1 to `voterCount` are voters. Further nodes are only brokers. */
@@ -47,7 +33,7 @@ async function clusterOf(context: TestContext, voterCount: number, voterRoles = 
   const voters = ports.map((port, index) => ({ nodeId: index + 1, host: '127.0.0.1', port }))
   const processes: ReturnType<typeof ottla>[] = []
   context.after(async () => {
-    await Promise.all(processes.map(one => one.kill()))
+    await Promise.all(processes.map(one => one.stop()))
     rmSync(folder, { recursive: true, force: true })
   })
   const dataOf = (nodeId: number): string => join(folder, `node-${nodeId}`)
@@ -90,7 +76,7 @@ test('a voter with an empty disk joins the cluster, also if the other voters sta
   const debug = ['--log-level', 'debug']
   const killed = run('start', 3, debug)
   await killed.printed(/no response to/)
-  await killed.kill()
+  await killed.stop()
   assert.equal(storedId(3), null, 'no id is stored before the controllers have accepted it')
   const replaced = run('start', 3, debug)
   await replaced.printed(/no response to/)
@@ -134,7 +120,7 @@ test('brokers beside a running controller', async context => {
         async () => statSync(segment, { throwIfNoEntry: false })?.size ?? 0,
         size => size > 0,
       )
-      await first.kill()
+      await first.stop()
       renameSync(join(dataOf(3), 'meta.properties'), join(dataOf(3), 'meta.properties.provisional'))
       await run('start', 3, ['--cluster-id', OTHER_ID], quorum).printed(/ignoring the cluster id/)
       assert.equal(storedId(3), OWN_ID)
@@ -171,8 +157,7 @@ test('brokers beside a running controller', async context => {
 
 test('a node that may not read the id of the cluster exits with that reason', async context => {
   const { run, storedId } = await clusterOf(context, 1)
-  const seed = join(mkdtempSync(join(tmpdir(), 'ottla-test-')), 'seed.json')
-  context.after(() => rmSync(join(seed, '..'), { recursive: true }))
+  const seed = join(scratchFolder(context), 'seed.json')
   const acl = { user: 'ANONYMOUS', cluster: true, allow: ['cluster_action'] }
   nodeDisk().writeFile(seed, Buffer.from(JSON.stringify({ acls: [acl] })))
   const secured = {

@@ -5,10 +5,9 @@ import { AlterConfigs } from '#protocol/messages/alter-configs.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker, startCluster } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { clientFor } from '../../../support/kafka-client.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 import { webCall } from '../../../support/web-call.js'
 import { commandsFor } from '../../cli/admin/run.js'
 
@@ -32,9 +31,7 @@ test('no request breaks the topic of a registry, whatever its name', async t => 
   }
   await assert.rejects(cluster.createTopics({ schemas: 3 }), REFUSED)
   await assert.rejects(cluster.createTopics({ schemas: { config: { 'cleanup.policy': 'delete' } } }), REFUSED)
-  const settings = await loadClientSettings({ bootstrapServer: cluster.bootstrapServers, timeout: 30_000 })
-  const client = new Client(settings, () => {})
-  t.after(() => client.close())
+  const client = await clientFor(t, cluster.bootstrapServers)
   const timeoutMs = 30_000
   const resources = [{ resourceType: 2, resourceName: 'schemas', configs: [] }]
   const partitions = [{ partitionIndex: 0, offset: -1 }]
@@ -50,7 +47,7 @@ test('no request breaks the topic of a registry, whatever its name', async t => 
 })
 
 test('without a registry the topic is like any other, and a registry explains how to repair it', async t => {
-  const dataDirectory = testFolder(t)
+  const dataDirectory = scratchFolder(t)
   {
     await using kafka = await startBroker({ dataDirectory, registry: true })
     await webCall(kafka.registryUrl + ORDERS, {}, SCHEMA)

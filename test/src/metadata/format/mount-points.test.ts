@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { loadConfig } from '#src/cli/node/load-config.js'
 import { expectMounted } from '#src/metadata/format/mount-points.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 
 test('only the top of a file system is a mount point', { skip: process.platform !== 'linux' }, () => {
   const expect = (point: string) => expectMounted(nodeDisk(), [point], `${point}/data`)
@@ -20,7 +20,7 @@ test('a mount point without a log directory is refused', () => {
 })
 
 test('start and format write nothing while a disk of a new node is missing', t => {
-  const folder = testFolder(t)
+  const folder = scratchFolder(t)
   mkdirSync(join(folder, 'two'))
   const options = [`log.dirs=${folder}/one,${folder}/two/data`, `log.dir.mount.points=${folder}/two`]
   const flags = options.flatMap(option => ['--override', option])

@@ -3,10 +3,10 @@ import { copyFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { pageCacheId } from '#src/runtime/node/page-cache-id.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 
 test('the id stays until a file is replaced by its copy, and is unknown without the file', context => {
-  const folder = testFolder(context)
+  const folder = scratchFolder(context)
   const file = join(folder, '.lock')
   assert.equal(pageCacheId([file]), null)
   writeFileSync(file, '')

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 
 const MODULE = './dist/src/runtime/node/temporary-directory.js'
 
@@ -22,14 +22,14 @@ const CRASH = `console.log(makeTemporaryDirectory().path); process.kill(process.
 const USE_AND_REMOVE = `await makeTemporaryDirectory().remove()`
 
 test('a directory that a crashed process left behind is deleted by the next process', context => {
-  const folder = testFolder(context)
+  const folder = scratchFolder(context)
   assert.ok(existsSync(run(folder, CRASH)))
   run(folder, USE_AND_REMOVE)
   assert.deepEqual(readdirSync(folder), [])
 })
 
 test('directories of running processes and those that others made stay', context => {
-  const folder = testFolder(context)
+  const folder = scratchFolder(context)
   const crashed = join(run(folder, CRASH), '..', 'owner.json')
   const owner = { ...JSON.parse(readFileSync(crashed, 'utf8')), pid: process.pid, startTime: null }
   writeFileSync(crashed, JSON.stringify(owner))
@@ -42,7 +42,7 @@ test('directories of running processes and those that others made stay', context
 test('a process id that was assigned again does not protect a directory', {
   skip: process.platform !== 'linux',
 }, context => {
-  const folder = testFolder(context)
+  const folder = scratchFolder(context)
   const crashed = join(run(folder, CRASH), '..', 'owner.json')
   writeFileSync(crashed, JSON.stringify({ ...JSON.parse(readFileSync(crashed, 'utf8')), pid: process.pid }))
   run(folder, USE_AND_REMOVE)
@@ -50,7 +50,7 @@ test('a process id that was assigned again does not protect a directory', {
 })
 
 test('a process that exits without removing its directory leaves nothing', context => {
-  const folder = testFolder(context)
+  const folder = scratchFolder(context)
   assert.equal(run(folder, `makeTemporaryDirectory(); console.log('made')`), 'made')
   assert.deepEqual(readdirSync(folder), [])
 })

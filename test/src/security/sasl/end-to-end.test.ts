@@ -17,20 +17,17 @@ import { DescribeDelegationToken } from '#protocol/messages/describe-delegation-
 import { ExpireDelegationToken } from '#protocol/messages/expire-delegation-token.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { RenewDelegationToken } from '#protocol/messages/renew-delegation-token.js'
-import { parseHostPort } from '#src/config/values.js'
 import { type EmbeddedCluster, startBroker, startCluster } from '#src/index.js'
-import { createDialer } from '#src/peers/dialer.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import type { Peer } from '#src/peers/peer.js'
 import { OAuthClass } from '#src/security/sasl/classes.js'
 import type { ClientMechanism } from '#src/security/sasl/mechanism.js'
 import { plainClient } from '#src/security/sasl/plain.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
 import { freePort } from '../../../harness/ports.js'
+import { peerFor } from '../../../support/cluster-client.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 import { spawnBroker } from '../../../support/spawned-broker.js'
-import { testFolder } from '../../../support/test-folder.js'
 import { bearer, signingKey } from './oauth/support.js'
 import { PLAIN_MODULE, SCRAM_MODULE, SHA_256 } from './support.js'
 
@@ -38,13 +35,8 @@ const NEW_TOKEN = { renewers: [], maxLifetimeMs: Infinity }
 const TOKENS = { 'delegation.token.secret.key': 'hunter2' }
 const alice = scramClient(SHA_256, 'alice', 'hunter2')
 
-async function connect(t: TestContext, address: string, mechanism: ClientMechanism | null): Promise<Peer> {
-  const clock = createNodeClock()
-  const dialer = createDialer({ network: createNodeNetwork(), clock, security: () => ({ tls: null, mechanism }) })
-  const limits = { connectTimeoutMs: 60_000, requestTimeoutMs: 60_000 }
-  const peer = await Peer.connect(dialer, clock, { ...parseHostPort(address)!, clientId: 'test', ...limits })
-  t.after(() => peer.close())
-  return peer
+function connect(t: TestContext, address: string, mechanism: ClientMechanism | null): Promise<Peer> {
+  return peerFor(t, address, { security: { tls: null, mechanism } })
 }
 
 /** A broker that forwards requests. */
@@ -98,7 +90,7 @@ test('a client without a login cannot manage tokens at any listener', async t =>
 })
 
 test('controllers log in at each other with the SCRAM users of their logs', async t => {
-  const dataDirectory = testFolder(t)
+  const dataDirectory = scratchFolder(t)
   await (await startCluster({ brokers: 2, dataDirectory, users: { alice: 'hunter2' } })).close()
   const jaas = `${SCRAM_MODULE} username=alice password=hunter2;`
   const options = {

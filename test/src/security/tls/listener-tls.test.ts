@@ -15,11 +15,11 @@ import { clientTlsSettings } from '#src/security/tls/client-settings.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 import { authority, connectPeer, FIXTURES, fixture, HOSTS, LIFETIME, settingsWith } from './support.js'
 
 test('a broker with the stores of keytool follows a swapped link, and keeps its connections', async t => {
-  const folder = testFolder(t)
+  const folder = scratchFolder(t)
   const link = (file: string) => {
     symlinkSync(resolve(FIXTURES, file), join(folder, 'next'))
     renameSync(join(folder, 'next'), join(folder, 'store'))

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
-import { testFolder } from '../../../support/test-folder.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 import { bearer, webCall } from '../../../support/web-call.js'
 import { commandsFor } from '../../cli/admin/run.js'
 
@@ -98,7 +98,7 @@ test('a listener that requires certificates requires them here, and close ends a
 for (const atStart of ['none', 'requested']) {
   test(`ssl.client.auth can be raised from ${atStart} to required without a restart`, async t => {
     await using kafka = await startBroker({ registry: true, tls: true, options: { 'ssl.client.auth': atStart } })
-    const folder = testFolder(t)
+    const folder = scratchFolder(t)
     const file = join(folder, 'client.properties')
     const ca = kafka.ca.replaceAll('\n', '\\n')
     writeFileSync(file, `security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.certificates=${ca}\n`)

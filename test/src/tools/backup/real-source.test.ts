@@ -2,30 +2,23 @@
 import assert from 'node:assert/strict'
 import { readdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import type { Api } from '#protocol/schema.js'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker, startCluster } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { backUp } from '#src/tools/backup/back-up.js'
 import { commitMark } from '#src/tools/backup/mark.js'
+import { clientFor } from '../../../support/kafka-client.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
-import { testFolder } from '../../../support/test-folder.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { DEFAULTS } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
-async function connect(context: TestContext, bootstrapServer: string): Promise<Client> {
-  const client = new Client(await loadClientSettings({ bootstrapServer, timeout: 60_000 }), () => {})
-  context.after(() => client.close())
-  return client
-}
-
 test('a pipeline that commits and purges its input during a backup loses no event', async context => {
   const name = 'app-x-repartition'
   await using kafka = await startBroker({ topics: { out: 1 }, records: { [name]: ['a', 'b', 'c'] } })
-  const client = await connect(context, kafka.bootstrapServers)
+  const client = await clientFor(context, kafka.bootstrapServers)
   const producer = new TransactionalProducer(() => kafka.brokers, 'app', 2)
   await producer.init()
   let offset = 0
@@ -52,11 +45,11 @@ test('a pipeline that commits and purges its input during a backup loses no even
 })
 
 test('the table of a single node is right after a crash has taken its tail, and compaction the traces', async context => {
-  const dataDirectory = testFolder(context)
+  const dataDirectory = scratchFolder(context)
   const config = { 'cleanup.policy': 'compact', 'segment.ms': '600000', 'min.cleanable.dirty.ratio': '0' }
   const topics = { t: { partitions: 1, config } }
   await using kafka = await startCluster({ brokers: 1, clock: 'virtual', dataDirectory, topics })
-  const client = await connect(context, kafka.bootstrapServers)
+  const client = await clientFor(context, kafka.bootstrapServers)
   const store = new MemoryStore()
   const write = async (keys: string) => {
     for (const key of keys) await kafka.produce('t', { key, value: 'v' })

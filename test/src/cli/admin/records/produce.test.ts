@@ -6,14 +6,14 @@ import { after, test } from 'node:test'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { codecOfFirstBatch } from '../../../../harness/wire.js'
 import { SeededRandom } from '../../../../support/random.js'
-import { testFolder } from '../../../../support/test-folder.js'
+import { scratchFolder } from '../../../../support/scratch-folder.js'
 import { registryWith, SCHEMAS } from '../../../serde/files/topics.js'
 import { commandsFor, numbered } from '../run.js'
 
 const { kafka } = await registryWith(SCHEMAS)
 const { run, ok, fails } = commandsFor(kafka)
 const registry = `--registry ${kafka.registryUrl}`
-const folder = testFolder({ after })
+const folder = scratchFolder({ after })
 
 function fileWith(name: string, content: string): string {
   writeFileSync(join(folder, name), content)

@@ -10,7 +10,7 @@ import { startBroker } from '#src/index.js'
 import { loadFormat } from '#src/serde/formats/format.js'
 import { framed } from '#src/serde/framing.js'
 import { numberBytes } from '#src/serde/numbers.js'
-import { testFolder } from '../../../../support/test-folder.js'
+import { scratchFolder } from '../../../../support/scratch-folder.js'
 import { commandsFor } from '../run.js'
 
 const kafka = await startBroker({ registry: true })
@@ -101,7 +101,7 @@ test('records are printed and chosen as they are shown', async () => {
 })
 
 test('a schema file replaces the registry, and each topic has its own subjects', async t => {
-  const folder = testFolder(t)
+  const folder = scratchFolder(t)
   writeFileSync(join(folder, 'p.avsc'), PAYMENT)
   assert.equal(await ok(`consume payments --value-schema ${join(folder, 'p.avsc')} --grep Meier`), `${LARGE}\n`)
   const key = await register('users-key', '"string"')

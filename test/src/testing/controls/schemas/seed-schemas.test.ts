@@ -9,8 +9,9 @@ import { RecordCodec } from '#src/serde/record-codec.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { lookupIn } from '#src/testing/controls/schemas/own-registry.js'
 import { parseSeedFile } from '#src/testing/controls/seed/seed-file.js'
+import { folderWith } from '../../../../support/scratch-folder.js'
 import { PATIENT, valuesOf } from '../data/own-nodes.js'
-import { askRegistry, COUNT, COUNT_2, folderWith, hexOf, PAYMENT, PROTO_FILES } from './support.js'
+import { askRegistry, COUNT, COUNT_2, hexOf, PAYMENT, PROTO_FILES } from './support.js'
 
 const STRICT = { ...COUNT, fields: [{ name: 'other', type: 'string' }] }
 

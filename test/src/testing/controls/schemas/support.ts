@@ -1,8 +1,3 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import type { TestContext } from 'node:test'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-
 export const PAYMENT = {
   type: 'record',
   name: 'Payment',
@@ -19,17 +14,6 @@ export const PROTO_FILES = {
   'common/money.proto': 'syntax = "proto3"; package common; message Money { int64 cents = 1; }',
   'order.proto': `syntax = "proto3"; import "common/money.proto";
     message Order { common.Money price = 1; bytes code = 2; } message Refund { string reason = 1; }`,
-}
-
-/** A temporary folder with these files. */
-export function folderWith(t: TestContext, files: Readonly<Record<string, string>>): string {
-  const { path, remove } = makeTemporaryDirectory()
-  t.after(remove)
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(path, name)), { recursive: true })
-    writeFileSync(join(path, name), text)
-  }
-  return path
 }
 
 export async function askRegistry(url: string | null, path: string, body?: object) {
