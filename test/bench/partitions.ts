@@ -2,10 +2,7 @@ import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
-import { askAddress } from '../support/cluster-client.js'
+import { askAddress, connectTo } from '../support/cluster-client.js'
 import { eventually } from '../support/wait.js'
 
 const TOPICS_OF_A_REQUEST = 100
@@ -31,13 +28,7 @@ export async function createTopics(
   replicationFactor = 1,
   onCreated: (topics: number) => void = () => {},
 ): Promise<void> {
-  const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), {
-    host: '127.0.0.1',
-    port,
-    clientId: 'bench',
-    connectTimeoutMs: 10_000,
-    requestTimeoutMs: 120_000,
-  })
+  const peer = await connectTo(port, { clientId: 'bench', requestTimeoutMs: 120_000 })
   try {
     for (let from = 0; from < names.length; from += TOPICS_OF_A_REQUEST) {
       const some = names.slice(from, from + TOPICS_OF_A_REQUEST)

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { encodeRecord } from '#src/serde/registry/stored/encode.js'
 import { number, text } from '../harness/flags.js'
 import { freePort } from '../harness/ports.js'
 import { connectTo } from '../support/cluster-client.js'
+import { produceBatch } from '../support/partition-requests.js'
 import { numberedSchema, registryJson } from '../support/registry/registry-request.js'
 import { schemaRecord } from '../support/registry/schemas-topic.js'
 import { answers, spawnBroker } from '../support/spawned-broker.js'
@@ -79,9 +79,7 @@ async function fill(port: number, count: number): Promise<void> {
   const append = async (id: number) => {
     const record = encodeRecord(schemaRecord(subjectOf(id), id, numberedSchema(id), 1 + ((id - 1) % VERSIONS)))
     const records = buildBatch({ records: [{ ...record, timestamp: Date.now() }] })
-    const topicData = [{ name: '_schemas', partitionData: [{ index: 0, records }] }]
-    const { responses } = await peer.send(Produce, 12, { acks: 1, timeoutMs: 30_000, topicData })
-    assert.equal(responses[0]!.partitionResponses[0]!.errorCode, 0)
+    assert.equal((await produceBatch(peer, ['_schemas', 0], records, { version: 12, acks: 1 })).errorCode, 0)
   }
   for (let first = 2; first <= count; first += PIPELINED) {
     await Promise.all(

@@ -4,11 +4,10 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import type { Peer } from '#src/peers/peer.js'
 import { number } from '../harness/flags.js'
 import { freePort } from '../harness/ports.js'
+import { connectTo } from '../support/cluster-client.js'
 import { OTTLA_MAIN, ottlaOf, type Running, removeDirectory, start } from './brokers.js'
 import { readFlags } from './flags.js'
 import { describeRounds, formatCells, formatLine, publish } from './page.js'
@@ -91,17 +90,10 @@ async function measureNode(load: string, directory: string, partitions: number):
 }
 
 async function holdConnections(node: Running, count: number, column: Column): Promise<Peer[]> {
-  const [network, clock] = [createNodeNetwork(), createNodeClock()]
-  const timeouts = { connectTimeoutMs: 60_000, requestTimeoutMs: 60_000 }
   const peers: Peer[] = []
   const startedAt = performance.now()
   while (peers.length < count) {
-    const peer = await Peer.connect(network, clock, {
-      host: '127.0.0.1',
-      port: node.kind.port,
-      clientId: 'bench',
-      ...timeouts,
-    })
+    const peer = await connectTo(node.kind.port, { clientId: 'bench' })
     await peer.send(ApiVersions, 0, {})
     peers.push(peer)
   }

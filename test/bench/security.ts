@@ -5,10 +5,9 @@ import { AlterClientQuotas } from '#protocol/messages/alter-client-quotas.js'
 import { AlterUserScramCredentials } from '#protocol/messages/alter-user-scram-credentials.js'
 import { CreateAcls } from '#protocol/messages/create-acls.js'
 import { writeCertificates } from '#src/cli/certificates.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import type { Peer } from '#src/peers/peer.js'
 import { number } from '../harness/flags.js'
+import { connectTo } from '../support/cluster-client.js'
 import { alternate, describeTiming, type Timing, warmUp } from './alternate.js'
 import { discard, type Kind, kafka, LOG_OPTIONS, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from './brokers.js'
 import { readFlags, turnFlags } from './flags.js'
@@ -161,13 +160,7 @@ async function measureListeners(
 }
 
 async function administer({ kind }: Running, change: (peer: Peer) => Results): Promise<void> {
-  const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), {
-    host: '127.0.0.1',
-    port: kind.port,
-    clientId: 'bench',
-    connectTimeoutMs: 10_000,
-    requestTimeoutMs: 60_000,
-  })
+  const peer = await connectTo(kind.port, { clientId: 'bench' })
   try {
     for (const { errorCode, errorMessage } of await change(peer)) assert.equal(errorCode, 0, errorMessage ?? undefined)
   } finally {

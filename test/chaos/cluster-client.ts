@@ -1,13 +1,10 @@
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
-import { Peer, PeerError } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { type Peer, PeerError } from '#src/peers/peer.js'
+import { connectTo } from '../support/cluster-client.js'
 import { until } from '../support/wait.js'
 
-const network = createNodeNetwork()
-const clock = createNodeClock()
 const CONNECT_MS_MAX = 1000
 const METADATA_VERSION = 12
 const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
@@ -69,10 +66,8 @@ export class ClusterClient {
       if (this.#peers.get(address) === known) this.#peers.delete(address)
       else return this.peer(address)
     }
-    const [host = '', port = ''] = address.split(':')
     const { name: clientId, requestTimeoutMs } = this.#options
-    const timeouts = { connectTimeoutMs: CONNECT_MS_MAX, requestTimeoutMs }
-    const made = Peer.connect(network, clock, { host, port: Number(port), clientId, ...timeouts })
+    const made = connectTo(address, { clientId, connectTimeoutMs: CONNECT_MS_MAX, requestTimeoutMs })
     made.catch(() => {})
     this.#peers.set(address, made)
     return made

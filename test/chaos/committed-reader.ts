@@ -3,6 +3,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { PeerError } from '#src/peers/peer.js'
 import { READ_COMMITTED, type ReadRecord, recordsIn } from '../sim/client/reader.js'
+import { fetchPartition } from '../support/partition-requests.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
 import type { ChaosEvent } from './history.js'
 
@@ -24,17 +25,9 @@ async function fetchCommitted(
   offset: number,
 ): Promise<Fetched> {
   const peer = await client.leader(topic, partition)
-  const answer = await peer.send(Fetch, 11, {
-    maxWaitMs: WAIT_MS,
-    minBytes: 1,
-    maxBytes: BYTES_MAX,
-    isolationLevel: READ_COMMITTED,
-    topics: [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: BYTES_MAX }] }],
-  })
-  const data = answer.responses[0]?.partitions[0]
-  if (data === undefined || data.errorCode !== ErrorCode.NONE) {
-    throw new RefusedError('Fetch', data?.errorCode ?? answer.errorCode)
-  }
+  const limits = { maxWaitMs: WAIT_MS, maxBytes: BYTES_MAX, isolationLevel: READ_COMMITTED }
+  const data = await fetchPartition(peer, [topic, partition], offset, limits)
+  if (data.errorCode !== ErrorCode.NONE) throw new RefusedError('Fetch', data.errorCode)
   return recordsIn(data.records ?? Buffer.alloc(0), offset, `${topic}-${partition}`, data.abortedTransactions)
 }
 

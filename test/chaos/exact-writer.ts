@@ -4,6 +4,7 @@ import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { PeerError } from '#src/peers/peer.js'
+import { produceBatch } from '../support/partition-requests.js'
 import type { SeededRandom } from '../support/random.js'
 import { ClusterClient } from './cluster-client.js'
 import { type ChaosEvent, valueText } from './history.js'
@@ -170,16 +171,12 @@ export class ExactWriter {
 
   async #send(batch: Batch): Promise<void> {
     const peer = await this.#client.leader(this.topic, this.partition)
-    const response = await peer.send(Produce, 9, {
-      transactionalId: null,
-      acks: -1,
+    const place = [this.topic, this.partition] as const
+    const { errorCode: code, baseOffset } = await produceBatch(peer, place, batch.bytes, {
       timeoutMs: REQUEST_TIMEOUT_MS,
-      topicData: [{ name: this.topic, partitionData: [{ index: this.partition, records: batch.bytes }] }],
     })
-    const answer = response.responses[0]?.partitionResponses[0]
-    const code = answer?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR
-    if (answer !== undefined && (code === 0 || code === ErrorCode.DUPLICATE_SEQUENCE_NUMBER)) {
-      this.#acknowledged(batch, code === 0 ? answer.baseOffset : -1)
+    if (code === 0 || code === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
+      this.#acknowledged(batch, code === 0 ? baseOffset : -1)
       return
     }
     const isOldest = batch === this.#waiting[0]

@@ -2,9 +2,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import { batchPositions } from '#protocol/records/batch.js'
-import { readRecords } from '#protocol/records/reader.js'
 import { type Peer, PeerError } from '#src/peers/peer.js'
+import { fetchPartition, recordsFrom } from '../support/partition-requests.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
 import type { ChaosEvent } from './history.js'
 
@@ -28,25 +27,15 @@ async function fetchValues(
   offset: number,
   maxWaitMs: number,
 ): Promise<Fetched> {
-  const answer = await peer.send(Fetch, 11, {
-    maxWaitMs,
-    minBytes: 1,
-    maxBytes: BYTES_MAX,
-    topics: [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: BYTES_MAX }] }],
-  })
-  const data = answer.responses[0]?.partitions[0]
-  if (data === undefined || data.errorCode !== 0) throw new RefusedError('Fetch', data?.errorCode ?? answer.errorCode)
+  const data = await fetchPartition(peer, [topic, partition], offset, { maxWaitMs, maxBytes: BYTES_MAX })
+  if (data.errorCode !== 0) throw new RefusedError('Fetch', data.errorCode)
   const values: string[] = []
-  const bytes = Buffer.from(data.records ?? [])
-  for (const position of batchPositions(bytes)) {
-    for (const record of readRecords(bytes, position)) {
-      if (record.offset < offset) continue
-      const expected = offset + values.length
-      if (record.offset !== expected) {
-        throw new GapError(`${topic}-${partition} has a gap: expected offset ${expected}, got ${record.offset}`)
-      }
-      values.push(record.value === null ? '' : Buffer.from(record.value).toString())
+  for (const record of recordsFrom(data.records, offset)) {
+    const expected = offset + values.length
+    if (record.offset !== expected) {
+      throw new GapError(`${topic}-${partition} has a gap: expected offset ${expected}, got ${record.offset}`)
     }
+    values.push(record.text)
   }
   return { values }
 }

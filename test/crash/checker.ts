@@ -1,7 +1,6 @@
 import { Fetch } from '#protocol/messages/fetch.js'
-import { batchPositions } from '#protocol/records/batch.js'
-import { readRecords } from '#protocol/records/reader.js'
 import type { Peer } from '#src/peers/peer.js'
+import { fetchPartition, recordsFrom } from '../support/partition-requests.js'
 import type { NumberedWriter } from './writer.js'
 
 const FETCH_BYTES_MAX = 4 << 20
@@ -9,28 +8,16 @@ const FETCH_BYTES_MAX = 4 << 20
 /** Reads a whole partition. Returns the values by offset. */
 async function readPartition(peer: Peer, topic: string, partition: number): Promise<Map<number, string>> {
   const values = new Map<number, string>()
-  let next = 0
-  for (;;) {
-    const response = await peer.send(Fetch, 11, {
-      maxWaitMs: 0,
-      minBytes: 0,
-      maxBytes: FETCH_BYTES_MAX,
-      topics: [{ topic, partitions: [{ partition, fetchOffset: next, partitionMaxBytes: FETCH_BYTES_MAX }] }],
-    })
-    const data = response.responses[0]?.partitions[0]
-    if (data === undefined || data.errorCode !== 0)
-      throw new Error(`Fetch at offset ${next} returned ${data?.errorCode}`)
-    const records = Buffer.from(data.records ?? [])
-    let read = 0
-    for (const position of batchPositions(records)) {
-      for (const record of readRecords(records, position)) {
-        if (record.offset < next) continue
-        values.set(record.offset, record.value === null ? '' : Buffer.from(record.value).toString())
-        next = record.offset + 1
-        read++
-      }
+  for (let next = 0; ; ) {
+    const data = await fetchPartition(peer, [topic, partition], next, { maxWaitMs: 0, maxBytes: FETCH_BYTES_MAX })
+    if (data.errorCode !== 0) throw new Error(`Fetch at offset ${next} returned ${data.errorCode}`)
+    const before = next
+    for (const { offset, text } of recordsFrom(data.records)) {
+      if (offset < next) continue
+      values.set(offset, text)
+      next = offset + 1
     }
-    if (read === 0) return values
+    if (next === before) return values
   }
 }
 

@@ -1,25 +1,16 @@
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { Peer, PeerError } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
-
-const clock = createNodeClock()
-const network = createNodeNetwork()
+import { type Peer, PeerError } from '#src/peers/peer.js'
+import { connectTo } from '../support/cluster-client.js'
+import { produceBatch } from '../support/partition-requests.js'
 
 /** Kafka remembers the last five batches of a producer, so at most five requests may be in flight. */
 const IN_FLIGHT_MAX = 5
 const RECORDS_A_BATCH_MAX = 20
 
 export function connectPeer(port: number, clientId: string): Promise<Peer> {
-  return Peer.connect(network, clock, {
-    host: '127.0.0.1',
-    port,
-    clientId,
-    connectTimeoutMs: 5000,
-    requestTimeoutMs: 60_000,
-  })
+  return connectTo(port, { clientId, connectTimeoutMs: 5000, requestTimeoutMs: 60_000 })
 }
 
 interface Batch {
@@ -129,14 +120,7 @@ export class NumberedWriter {
   }
 
   async #send(peer: Peer, batch: Batch): Promise<void> {
-    const response = await peer.send(Produce, 9, {
-      transactionalId: null,
-      acks: -1,
-      timeoutMs: 30_000,
-      topicData: [{ name: this.#topic, partitionData: [{ index: this.partition, records: batch.bytes }] }],
-    })
-    const partition = response.responses[0]?.partitionResponses[0]
-    if (partition === undefined) throw new Error('the response to Produce is empty')
+    const partition = await produceBatch(peer, [this.#topic, this.partition], batch.bytes)
     if (partition.errorCode !== 0)
       throw new Error(`Produce returned ${partition.errorCode} for record ${batch.firstNumber}`)
     this.#unacknowledged = this.#unacknowledged.filter(waiting => waiting !== batch)

@@ -8,8 +8,9 @@ import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import type { Peer } from '#src/peers/peer.js'
 import type { SeededRandom } from '../support/random.js'
+import { until } from '../support/wait.js'
 import { CONVERSATIONS, type Scene } from './group-requests.js'
-import { connectTo, TOPIC } from './steady-client.js'
+import { connectClient, TOPIC } from './steady-client.js'
 
 const NUMBERS = [0, 1, 2, 4, 5, -1, -2, -3, 127, 2 ** 31 - 1, -(2 ** 31), Number.MAX_SAFE_INTEGER]
 const TEXTS = ['', ' ', '__proto__', '(', 'a:b', '\u0000\n😀', 'x'.repeat(32_767), 'A'.repeat(22), TOPIC]
@@ -24,7 +25,7 @@ const COVERING_ROUNDS = 500
  * Returns the failures.
  */
 export async function fuzzGroups(port: number, random: SeededRandom, rounds: number): Promise<string[]> {
-  const peer = await connectTo(port)
+  const peer = await connectClient(port)
   const successes = new Map<string, number>()
   let last = ''
   async function ask<Q extends Fields, R extends Fields>(
@@ -68,16 +69,12 @@ async function awaitCoordinator(peer: Peer, keyType: number, key: string): Promi
 
 /** Resolves when a restarted broker has loaded its groups. */
 export async function awaitGroups(port: number): Promise<void> {
-  const peer = await connectTo(port)
+  const peer = await connectClient(port)
   await awaitSuccess('list the groups', () => peer.send(ListGroups, 0, {})).finally(() => peer.close())
 }
 
 async function awaitSuccess(what: string, ask: () => Promise<{ readonly errorCode: number }>): Promise<void> {
-  const deadline = performance.now() + 60_000
-  while ((await ask()).errorCode !== ErrorCode.NONE) {
-    if (performance.now() > deadline) throw new Error(`cannot ${what}`)
-    await new Promise(resolve => setTimeout(resolve, 20))
-  }
+  await until(ask, ({ errorCode }) => errorCode === ErrorCode.NONE, { what: `a way to ${what}`, pause: 20 })
 }
 
 /** A copy with one other value somewhere in it. */

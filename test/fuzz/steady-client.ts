@@ -1,24 +1,16 @@
 import { CreateTopics } from '#protocol/messages/create-topics.js'
-import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { readRecords } from '#protocol/records/reader.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import type { Peer } from '#src/peers/peer.js'
+import { connectTo } from '../support/cluster-client.js'
+import { fetchPartition, produceBatch, recordsFrom } from '../support/partition-requests.js'
 
 export const TOPIC = 'client'
 const PAUSE_MS = 2
 const FETCH_BYTES_MAX = 1 << 20
 
-export function connectTo(port: number): Promise<Peer> {
-  return Peer.connect(createNodeNetwork(), createNodeClock(), {
-    host: '127.0.0.1',
-    port,
-    clientId: 'client',
-    connectTimeoutMs: 5000,
-    requestTimeoutMs: 30_000,
-  })
+export function connectClient(port: number): Promise<Peer> {
+  return connectTo(port, { clientId: 'client', connectTimeoutMs: 5000, requestTimeoutMs: 30_000 })
 }
 
 /** A well-behaved client that writes numbered records, reads them back, and checks every response. */
@@ -35,7 +27,7 @@ export class SteadyClient {
   }
 
   static async start(port: number): Promise<SteadyClient> {
-    const peer = await connectTo(port)
+    const peer = await connectClient(port)
     const created = await peer.send(CreateTopics, 5, {
       topics: [{ name: TOPIC, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
       timeoutMs: 10_000,
@@ -65,29 +57,14 @@ export class SteadyClient {
       baseOffset: 0,
       records: [{ key: null, value: Buffer.from(value), timestamp: Date.now() }],
     })
-    const produced = await this.#peer.send(Produce, 8, {
-      transactionalId: null,
-      acks: -1,
-      timeoutMs: 10_000,
-      topicData: [{ name: TOPIC, partitionData: [{ index: 0, records: batch }] }],
-    })
-    const partition = produced.responses[0]?.partitionResponses[0]
-    if (partition?.errorCode !== 0 || partition.baseOffset !== this.#next) {
+    const partition = await produceBatch(this.#peer, [TOPIC, 0], batch, { version: 8, timeoutMs: 10_000 })
+    if (partition.errorCode !== 0 || partition.baseOffset !== this.#next) {
       throw new Error(`Produce returned ${JSON.stringify(partition)}`)
     }
-    const fetched = await this.#peer.send(Fetch, 11, {
-      maxWaitMs: 10_000,
-      minBytes: 1,
-      maxBytes: FETCH_BYTES_MAX,
-      topics: [
-        { topic: TOPIC, partitions: [{ partition: 0, fetchOffset: this.#next, partitionMaxBytes: FETCH_BYTES_MAX }] },
-      ],
-    })
-    const records = fetched.responses[0]?.partitions[0]?.records
-    if (records === undefined || records === null) throw new Error('Fetch returned no records')
-    const [record] = [...readRecords(Buffer.from(records), 0)]
-    const text = record?.value === null || record === undefined ? null : Buffer.from(record.value).toString()
-    if (text !== value || record?.offset !== this.#next) throw new Error(`read ${text} instead of ${value}`)
+    const limits = { maxWaitMs: 10_000, maxBytes: FETCH_BYTES_MAX }
+    const [record] = recordsFrom((await fetchPartition(this.#peer, [TOPIC, 0], this.#next, limits)).records)
+    if (record?.text !== value || record.offset !== this.#next)
+      throw new Error(`read ${record?.text} instead of ${value}`)
     this.#next++
   }
 

@@ -1,15 +1,16 @@
+import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Metadata } from '#protocol/messages/metadata.js'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { Peer } from '#src/peers/peer.js'
+import type { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { connectTo } from '../../support/cluster-client.js'
+import { produceBatch } from '../../support/partition-requests.js'
+import { eventually, until } from '../../support/wait.js'
 
-const network = createNodeNetwork()
 const clock = createNodeClock()
 
 /** A client retries when the leader does not respond for this long. */
@@ -18,16 +19,9 @@ const RETRY_MS = 5
 const METADATA_VERSION = 9
 const PRODUCE_VERSION = 8
 const CREATE_TOPICS_VERSION = 5
-const ALL = -1
 
 export function connect(port: number, requestTimeoutMs = REQUEST_MS_MAX): Promise<Peer> {
-  return Peer.connect(network, clock, {
-    host: 'localhost',
-    port,
-    clientId: 'bench',
-    connectTimeoutMs: REQUEST_MS_MAX,
-    requestTimeoutMs,
-  })
+  return connectTo(`localhost:${port}`, { clientId: 'bench', connectTimeoutMs: REQUEST_MS_MAX, requestTimeoutMs })
 }
 
 /**
@@ -43,25 +37,15 @@ export async function createTopic(
     typeof layout === 'number'
       ? { numPartitions: layout, replicationFactor: 3, assignments: [] }
       : { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: layout }] }
-  const deadline = clock.now() + 120_000
-  for (let attempt = 0; clock.now() < deadline; attempt++) {
-    try {
-      const peer = await connect(ports[attempt % ports.length]!, 30_000)
-      const topic = { name, ...shape, configs: [] }
-      const response = await peer.send(CreateTopics, CREATE_TOPICS_VERSION, {
-        topics: [topic],
-        timeoutMs: 30_000,
-        validateOnly: false,
-      })
-      peer.close()
-      const { errorCode } = response.topics[0]!
-      if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return
-    } catch {
-      // The cluster is not ready yet.
-    }
-    await pause(RETRY_MS)
+  const request = { topics: [{ name, ...shape, configs: [] }], timeoutMs: 30_000, validateOnly: false }
+  let attempts = 0
+  const create = async () => {
+    const peer = await connect(ports[attempts++ % ports.length]!, 30_000)
+    const { topics } = await peer.send(CreateTopics, CREATE_TOPICS_VERSION, request).finally(() => peer.close())
+    const { errorCode } = topics[0]!
+    assert.ok(errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS, `${name}: ${errorCode}`)
   }
-  throw new Error(`topic ${name} could not be created`)
+  await eventually(create, 120_000, RETRY_MS)
 }
 
 /** Asks all nodes for the leader of partition 0 and returns its port; null if no node knows one. */
@@ -132,11 +116,7 @@ export class GapProducer {
   /** Resolves when `count` more batches are acknowledged; rejects after a minute. */
   async more(count: number): Promise<void> {
     const target = this.acknowledged + count
-    const deadline = clock.now() + 60_000
-    while (this.acknowledged < target) {
-      if (clock.now() > deadline) throw new Error(`${count} batches were not acknowledged within a minute`)
-      await pause(RETRY_MS)
-    }
+    await until(() => this.acknowledged >= target, Boolean, { what: `${count} more batches`, pause: RETRY_MS })
   }
 
   async stop(): Promise<void> {
@@ -166,13 +146,8 @@ export class GapProducer {
   }
 
   async #produce(peer: Peer): Promise<boolean> {
-    const response = await peer.send(Produce, PRODUCE_VERSION, {
-      transactionalId: null,
-      acks: ALL,
-      timeoutMs: REQUEST_MS_MAX,
-      topicData: [{ name: this.#topic, partitionData: [{ index: 0, records: this.#batch }] }],
-    })
-    if (response.responses[0]?.partitionResponses[0]?.errorCode !== ErrorCode.NONE) return false
+    const choices = { version: PRODUCE_VERSION, timeoutMs: REQUEST_MS_MAX }
+    if ((await produceBatch(peer, [this.#topic, 0], this.#batch, choices)).errorCode !== ErrorCode.NONE) return false
     const now = clock.now()
     this.longestGapMs = Math.max(this.longestGapMs, now - this.#lastAt)
     this.#lastAt = now

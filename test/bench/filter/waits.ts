@@ -3,11 +3,11 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { ScanStep } from '#src/services/console/api/messages/types.js'
 import { runOrThrow } from '../../harness/process.js'
 import { connectTo } from '../../support/cluster-client.js'
+import { produceBatch } from '../../support/partition-requests.js'
 import { formatCells } from '../page.js'
 import { Figures, temporaryFolder } from '../table.js'
 import { median } from '../works.js'
@@ -79,9 +79,7 @@ async function writeLargeBatches({ brokers }: BusyNode): Promise<void> {
 }
 
 async function send(peer: Awaited<ReturnType<typeof connectTo>>, name: string, records: Uint8Array): Promise<void> {
-  const topicData = [{ name, partitionData: [{ index: 0, records }] }]
-  const { responses } = await peer.send(Produce, 12, { acks: 1, timeoutMs: 30_000, topicData })
-  assert.equal(responses[0]!.partitionResponses[0]!.errorCode, 0)
+  assert.equal((await produceBatch(peer, [name, 0], records, { version: 12, acks: 1 })).errorCode, 0)
 }
 
 /** Returns the values of FIGURES. The other client writes one record after the other. */

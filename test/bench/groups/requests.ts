@@ -6,10 +6,9 @@ import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import type { Peer } from '#src/peers/peer.js'
 import { type NamedTopic, times } from '../../compat/assignors/cases.js'
+import { connectTo } from '../../support/cluster-client.js'
 import type { Running } from '../brokers.js'
 
 export const TIMEOUT_MS = 120_000
@@ -21,9 +20,6 @@ const NOT_YET: readonly number[] = [
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.NOT_COORDINATOR,
 ]
-
-const network = createNodeNetwork()
-const clock = createNodeClock()
 
 interface Outcome {
   readonly errorCode: number
@@ -45,8 +41,7 @@ export async function whenReady(what: string, send: () => Promise<Outcome>): Pro
 }
 
 export function connect({ kind }: Running): Promise<Peer> {
-  const timeouts = { connectTimeoutMs: TIMEOUT_MS, requestTimeoutMs: TIMEOUT_MS }
-  return Peer.connect(network, clock, { host: '127.0.0.1', port: kind.port, clientId: 'bench', ...timeouts })
+  return connectTo(kind.port, { clientId: 'bench', connectTimeoutMs: TIMEOUT_MS, requestTimeoutMs: TIMEOUT_MS })
 }
 
 /** Each connection has had a response, so the broker has accepted it. */

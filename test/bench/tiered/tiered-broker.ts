@@ -1,12 +1,9 @@
 import { join } from 'node:path'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { poll } from '#src/base/retry.js'
 import { EARLIEST_LOCAL, LATEST } from '#src/kafka-client/leader-requests.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { askAddress } from '../../support/cluster-client.js'
 import { type Kind, LOG_OPTIONS, type Running, start } from '../brokers.js'
 import { fill, type Measured, runLoad } from '../works.js'
 
@@ -66,27 +63,15 @@ export async function readArchive({ load, mib }: TieredBench, broker: Running): 
 export async function createTopic(broker: Running, name: string, options: Record<string, string>): Promise<void> {
   const configs = Object.entries(options).map(([name, value]) => ({ name, value }))
   const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
-  const { errorCode, errorMessage } = (await ask(broker, CreateTopics, 7, { timeoutMs: 60_000, topics })).topics[0]!
+  const { errorCode, errorMessage } = (
+    await askAddress(broker.kind.port, CreateTopics, { timeoutMs: 60_000, topics }, 7)
+  ).topics[0]!
   if (errorCode !== 0) throw new Error(`${name}: ${errorCode} ${errorMessage}`)
   await poll(60_000, 50, async () => (await offsetOf(broker, name, LATEST)) === 0)
 }
 
 export async function offsetOf(broker: Running, name: string, timestamp: number): Promise<number> {
   const topics = [{ name, partitions: [{ partitionIndex: 0, timestamp }] }]
-  return (await ask(broker, ListOffsets, 9, { replicaId: -1, topics })).topics[0]!.partitions[0]!.offset
-}
-
-async function ask<Q extends Fields, R extends Fields>(
-  { kind: { port } }: Running,
-  api: Api<Q, R>,
-  version: number,
-  request: Encodable<Q>,
-): Promise<DecodedFields<R>> {
-  const target = { host: '127.0.0.1', port, clientId: 'bench', connectTimeoutMs: 10_000, requestTimeoutMs: 60_000 }
-  const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), target)
-  try {
-    return await peer.send(api, version, request)
-  } finally {
-    peer.close()
-  }
+  return (await askAddress(broker.kind.port, ListOffsets, { replicaId: -1, topics }, 9)).topics[0]!.partitions[0]!
+    .offset
 }

@@ -8,13 +8,11 @@ import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { batchPositions } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
-import { readRecords } from '#protocol/records/reader.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import type { Peer } from '#src/peers/peer.js'
+import { connectTo } from '../../support/cluster-client.js'
+import { fetchPartition, produceBatch, recordsFrom } from '../../support/partition-requests.js'
 
 const TOPIC = 'disk'
 const CONFIGURED_TOPIC = 'disk-configured'
@@ -30,13 +28,7 @@ const ALREADY_THERE = 36
 const ATTEMPTS_MAX = 200
 
 export function connect(port: number): Promise<Peer> {
-  return Peer.connect(createNodeNetwork(), createNodeClock(), {
-    host: 'localhost',
-    port,
-    clientId: 'disk',
-    connectTimeoutMs: 5000,
-    requestTimeoutMs: 60_000,
-  })
+  return connectTo(`localhost:${port}`, { clientId: 'disk' })
 }
 
 /** The expected content of a partition: the text of each record by offset. */
@@ -105,13 +97,7 @@ function batchOf(
 }
 
 async function produce(peer: Peer, partition: number, records: Buffer): Promise<number> {
-  const response = await peer.send(Produce, 9, {
-    transactionalId: null,
-    acks: -1,
-    timeoutMs: 30_000,
-    topicData: [{ name: TOPIC, partitionData: [{ index: partition, records }] }],
-  })
-  const result = response.responses[0]!.partitionResponses[0]!
+  const result = await produceBatch(peer, [TOPIC, partition], records)
   if (RETRIABLE.has(result.errorCode)) {
     await pause(50)
     return produce(peer, partition, records)
@@ -171,32 +157,20 @@ export async function assertContent(peer: Peer, written: readonly Written[], com
 async function readAll(peer: Peer, partition: number): Promise<Written> {
   const found: Written = new Map()
   for (let next = 0; ; ) {
-    const response = await peer.send(Fetch, 11, {
-      maxWaitMs: 100,
-      minBytes: 1,
-      maxBytes: FETCH_BYTES_MAX,
-      sessionEpoch: -1,
-      topics: [{ topic: TOPIC, partitions: [{ partition, fetchOffset: next, partitionMaxBytes: FETCH_BYTES_MAX }] }],
-    })
-    const data = response.responses[0]!.partitions[0]!
+    const data = await fetchPartition(peer, [TOPIC, partition], next, { maxWaitMs: 100, maxBytes: FETCH_BYTES_MAX })
     if (RETRIABLE.has(data.errorCode)) {
       await pause(50)
       continue
     }
     if (data.errorCode !== 0) throw new Error(`Fetch at offset ${next} returned ${data.errorCode}`)
-    const records = Buffer.from(data.records ?? [])
     const before = next
-    for (const position of batchPositions(records)) {
-      for (const record of readRecords(records, position)) {
-        if (record.offset < next) continue
-        const codec = record.headers[0]?.value
-        const value = Buffer.from(record.value ?? []).toString()
-        if (codec === undefined || codec === null || !value.includes(Buffer.from(codec).toString())) {
-          throw new Error(`the header of offset ${record.offset} is lost`)
-        }
-        found.set(record.offset, value)
-        next = record.offset + 1
-      }
+    for (const { offset, headers, text } of recordsFrom(data.records)) {
+      if (offset < next) continue
+      const codec = headers[0]?.value
+      if (!codec || !text.includes(Buffer.from(codec).toString()))
+        throw new Error(`the header of offset ${offset} is lost`)
+      found.set(offset, text)
+      next = offset + 1
     }
     if (next === before) return found
   }

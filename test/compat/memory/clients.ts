@@ -1,23 +1,17 @@
 import assert from 'node:assert/strict'
-import { Fetch } from '#protocol/messages/fetch.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import type { Peer } from '#src/peers/peer.js'
+import { connectTo } from '../../support/cluster-client.js'
+import { fetchPartition, produceBatch } from '../../support/partition-requests.js'
 import { eventually } from '../../support/wait.js'
 
 const CONNECTIONS = 10
 const PAUSE_MS = 10
 
-function connect(port: number): Promise<Peer> {
-  const address = { host: 'localhost', port, clientId: 'memory' }
-  const timeouts = { connectTimeoutMs: 30_000, requestTimeoutMs: 60_000 }
-  return Peer.connect(createNodeNetwork(), createNodeClock(), { ...address, ...timeouts })
-}
+const connect = (port: number) => connectTo(`localhost:${port}`, { clientId: 'memory' })
 
 /** Does something for each group, on several connections at a time. */
 async function forEachGroup(port: number, groups: number, body: (peer: Peer, group: number) => Promise<void>) {
@@ -125,22 +119,9 @@ async function writeAndRead(peer: Peer, topic: string, text: string): Promise<vo
     records: [{ timestamp: Date.now(), key: null, value: Buffer.from(text), headers: [] }],
     compression: 'none',
   })
-  const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }]
-  const produced = await peer.send(Produce, 9, { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData })
-  const { errorCode, baseOffset } = produced.responses[0]!.partitionResponses[0]!
+  const { errorCode, baseOffset } = await produceBatch(peer, [topic, 0], records)
   assert.equal(errorCode, 0)
-  const fetched = await peer.send(Fetch, 11, {
-    replicaId: -1,
-    maxWaitMs: 1000,
-    minBytes: 1,
-    maxBytes: 1_000_000,
-    isolationLevel: 0,
-    sessionId: 0,
-    sessionEpoch: -1,
-    topics: [{ topic, partitions: [{ partition: 0, fetchOffset: baseOffset, partitionMaxBytes: 1_000_000 }] }],
-    forgottenTopicsData: [],
-    rackId: '',
-  })
-  const found = fetched.responses[0]!.partitions[0]!
+  const fetched = await fetchPartition(peer, [topic, 0], baseOffset, { maxWaitMs: 1000, maxBytes: 1_000_000 })
+  const found = fetched
   assert.ok(found.errorCode === 0 && Buffer.from(found.records!).includes(text), 'a record that was written is read')
 }

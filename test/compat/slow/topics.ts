@@ -5,11 +5,10 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { batchPositions } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { readRecords } from '#protocol/records/reader.js'
 import type { Peer } from '#src/peers/peer.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { recordsFrom } from '../../support/partition-requests.js'
 import { eventually } from '../../support/wait.js'
 import { SETTLE_MS, type SlowCluster } from './cluster.js'
 
@@ -83,10 +82,7 @@ export async function readKeys({ client }: SlowCluster, topic: string, partition
     const data = (await peer.send(Fetch, 11, { maxWaitMs: 500, minBytes: 1, topics })).responses[0]!.partitions[0]!
     assert.equal(data.errorCode, ErrorCode.NONE, `Fetch of ${topic}-${partition} returned ${data.errorCode}`)
     end = Math.min(end, data.highWatermark)
-    const records = Buffer.from(data.records ?? [])
-    for (const position of batchPositions(records)) {
-      for (const { offset, key } of readRecords(records, position)) keys[offset] = Buffer.from(key ?? []).toString()
-    }
+    for (const { offset, key } of recordsFrom(data.records)) keys[offset] = Buffer.from(key ?? []).toString()
   }
   return keys
 }

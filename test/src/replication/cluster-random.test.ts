@@ -3,9 +3,8 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { decodeResponse } from '#protocol/frame.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { batchPositions } from '#protocol/records/batch.js'
-import { readRecords } from '#protocol/records/reader.js'
 import type { Partition } from '#src/replication/partition/partition.js'
+import { recordsFrom } from '../../support/partition-requests.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { ReplicaCluster } from '../../support/replica-cluster.js'
 import type { WireClient } from '../../support/wire-client.js'
@@ -192,11 +191,9 @@ function contentOf({ log }: Partition): Map<number, string> {
   while (offset < log.logEndOffset) {
     const read = log.read(offset, 1_000_000, log.logEndOffset, true)
     if (read === null) break
-    for (const position of batchPositions(read.buffer)) {
-      for (const record of readRecords(read.buffer, position)) {
-        content.set(record.offset, Buffer.from(record.value!).toString())
-        offset = record.offset + 1
-      }
+    for (const record of recordsFrom(read.buffer)) {
+      content.set(record.offset, record.text)
+      offset = record.offset + 1
     }
   }
   return content

@@ -3,13 +3,12 @@ import { test } from 'node:test'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { batchPositions } from '#protocol/records/batch.js'
-import { readRecords } from '#protocol/records/reader.js'
 import { registrationChange } from '#src/controller/nodes/broker-changes.js'
 import { checkInSync } from '#src/replication/housekeeping/replica-chores.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import { ThrottledReplicas } from '#src/replication/replication-quota.js'
 import type { DiskMachine } from '../../support/disks/sim-disk.js'
+import { recordsFrom } from '../../support/partition-requests.js'
 import { ReplicaCluster } from '../../support/replica-cluster.js'
 import type { WireClient } from '../../support/wire-client.js'
 import { batchOf, type ProduceOptions, produceRequest } from '../handlers/replica-support.js'
@@ -29,12 +28,7 @@ function answerOf(client: WireClient): { error: string; baseOffset: number } {
 /** All values of a log, including those before its log start offset. */
 function valuesOf({ log }: Partition): string[] {
   const read = log.read(log.logStartOffset, 1_000_000, log.logEndOffset, true)
-  if (read === null) return []
-  const values: string[] = []
-  for (const position of batchPositions(read.buffer)) {
-    for (const { value } of readRecords(read.buffer, position)) values.push(Buffer.from(value!).toString())
-  }
-  return values
+  return [...recordsFrom(read?.buffer ?? null)].map(({ text }) => text)
 }
 
 /** Log end offset and high watermark of each replica. */

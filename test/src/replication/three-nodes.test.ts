@@ -5,10 +5,9 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { batchPositions } from '#protocol/records/batch.js'
-import { readRecords } from '#protocol/records/reader.js'
 import { type EmbeddedCluster, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { recordsFrom } from '../../support/partition-requests.js'
 import { until } from '../../support/wait.js'
 import { batchOf } from '../handlers/replica-support.js'
 
@@ -36,12 +35,7 @@ async function contentOf(address: string): Promise<Map<number, string>> {
   const { responses } = await askAddress(address, Fetch, { ...request, forgottenTopicsData: [] }, 12)
   const { errorCode, records } = responses[0]!.partitions[0]!
   assert.equal(errorName(errorCode), 'NONE')
-  const content = new Map<number, string>()
-  const buffer = Buffer.from(records ?? [])
-  for (const position of batchPositions(buffer)) {
-    for (const { offset, value } of readRecords(buffer, position)) content.set(offset, Buffer.from(value!).toString())
-  }
-  return content
+  return new Map([...recordsFrom(records)].map(({ offset, text }) => [offset, text]))
 }
 
 test('three nodes lose no acknowledged record when the leader is killed, and take it back when it returns', async () => {

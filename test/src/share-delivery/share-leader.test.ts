@@ -7,12 +7,9 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { ShareFetch, type ShareFetchRequest } from '#protocol/messages/share-fetch.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { deny } from '../../support/acls.js'
-import { askAddress } from '../../support/cluster-client.js'
+import { askAddress, peerFor } from '../../support/cluster-client.js'
 import { until } from '../../support/wait.js'
 import { FETCH, type Range, summaryOf, topicsOf } from './support.js'
 
@@ -37,15 +34,7 @@ async function startQueue(t: TestContext, options: Readonly<Record<string, strin
     ({ errorCode }) => errorCode === 0,
   )
   const member = async (memberId: string) => {
-    const target = {
-      host: '127.0.0.1',
-      port: kafka.port,
-      clientId: memberId,
-      connectTimeoutMs: 60_000,
-      requestTimeoutMs: 30_000,
-    }
-    const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), target)
-    t.after(() => peer.close())
+    const peer = await peerFor(t, kafka.port, { clientId: memberId, requestTimeoutMs: 30_000 })
     let epoch = 0
     return (ranges: Range[] = [], more: Partial<ShareFetchRequest> = {}) => {
       const own = { memberId, shareSessionEpoch: epoch++, maxWaitMs: 20_000, topics: topicsOf(topicId, ranges) }

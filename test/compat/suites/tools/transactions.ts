@@ -1,12 +1,9 @@
 import assert from 'node:assert/strict'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { check, type SuiteContext } from '../../../harness/checks.js'
-import { addressOf } from '../../../harness/wire.js'
+import { connectTo } from '../../../support/cluster-client.js'
+import { produceBatch } from '../../../support/partition-requests.js'
 import { eventually } from '../../../support/wait.js'
 import { rows, rowsOf, type Tools } from './tools.js'
 
@@ -48,12 +45,7 @@ async function leaveOpen(
   value: string,
   produceVersion: number,
 ): Promise<number> {
-  const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), {
-    ...addressOf(context.bootstrap),
-    clientId: 'open',
-    connectTimeoutMs: 5000,
-    requestTimeoutMs: 30_000,
-  })
+  const peer = await connectTo(context.bootstrap.split(',')[0]!, { clientId: 'open' })
   try {
     const producer = await eventually(async () => {
       const response = await peer.send(InitProducerId, 4, { transactionalId, transactionTimeoutMs: 600_000 })
@@ -69,13 +61,8 @@ async function leaveOpen(
       isTransactional: true,
     })
     await eventually(async () => {
-      const response = await peer.send(Produce, produceVersion, {
-        transactionalId,
-        acks: -1,
-        timeoutMs: 10_000,
-        topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],
-      })
-      assert.equal(response.responses[0]?.partitionResponses[0]?.errorCode, 0)
+      const choices = { version: produceVersion, transactionalId, timeoutMs: 10_000 }
+      assert.equal((await produceBatch(peer, [topic, 0], records, choices)).errorCode, 0)
     })
     return producerId
   } finally {

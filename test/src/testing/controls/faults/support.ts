@@ -4,14 +4,9 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { EmbeddedBroker } from '#src/index.js'
-import { createDialer } from '#src/peers/dialer.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
+import type { Peer } from '#src/peers/peer.js'
 import { plainClient } from '#src/security/sasl/plain.js'
-
-const network = createNodeNetwork()
-const clock = createNodeClock()
+import { clientTls, peerFor } from '../../../../support/cluster-client.js'
 
 export const SECURED = { tls: true, users: { alice: 'open sesame' } }
 
@@ -21,15 +16,9 @@ export async function connect(
   { bootstrapServers, ca = '' }: { bootstrapServers: string; ca?: string },
   clientId = 'test',
 ) {
-  const settings = { minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none', checksHost: true } as const
-  const engine = ca === '' ? null : await network.loadTls!()
-  const tls = engine?.createContext({ ...settings, cipherSuites: [], identities: [], trusted: [ca] }) ?? null
-  const security = () => ({ tls, mechanism: tls && plainClient('alice', SECURED.users.alice) })
-  const [host = '', port] = bootstrapServers.split(':')
-  const options = { host, port: Number(port), clientId, connectTimeoutMs: 30_000, requestTimeoutMs: 30_000 }
-  const peer = await Peer.connect(createDialer({ network, clock, security }), clock, options)
-  t.after(() => peer.close())
-  return peer
+  const tls = ca === '' ? null : await clientTls(ca)
+  const security = { tls, mechanism: tls && plainClient('alice', SECURED.users.alice) }
+  return peerFor(t, bootstrapServers, { clientId, security, requestTimeoutMs: 30_000 })
 }
 
 /** One record for each of these partitions of the topic 'a'. */

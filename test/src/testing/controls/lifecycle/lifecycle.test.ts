@@ -4,12 +4,9 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
-import { Peer } from '#src/peers/peer.js'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
-import { askAddress } from '../../../../support/cluster-client.js'
+import { askAddress, peerFor } from '../../../../support/cluster-client.js'
 import { creatableTopics } from '../../../../support/creatable-topics.js'
 import { kafkaTimingProfile } from '../../../../support/kafka-timing.js'
 import { joinAndCommit, metadataOf, newProducerId, sendNumbered, valuesOf } from '../../../../support/plain-requests.js'
@@ -74,15 +71,7 @@ test('producers continue after a restore, and producer ids and leader epochs nev
 
 test('an idle connection outlasts resets, and one that waits for a response is closed', async t => {
   await using kafka = await startBroker()
-  const place = {
-    host: '127.0.0.1',
-    port: kafka.port,
-    clientId: 'test',
-    connectTimeoutMs: 60_000,
-    requestTimeoutMs: 60_000,
-  }
-  const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), place)
-  t.after(() => peer.close())
+  const peer = await peerFor(t, kafka.port)
   for (let round = 0; round < 3; round++) {
     assert.equal((await peer.send(ApiVersions, 0, {})).errorCode, 0)
     await kafka.reset()
