@@ -1,5 +1,4 @@
 /** Leaves in a cluster what mirrors and restores leave there, in any state and without running them. */
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import type { CopyWriter } from '#src/config/copy-writer.js'
 import {
   encodeMirrorMark,
@@ -7,13 +6,13 @@ import {
   mirrorGroupOf,
   mirrorTopicOf,
 } from '#src/kafka-client/admin/mirror-marks.js'
-import { Client } from '#src/kafka-client/client.js'
 import { createCopy, newCopyWriter } from '#src/kafka-client/copies/copy-topics.js'
 import { commit } from '../src/services/metrics/requests.js'
+import { clientOf } from './kafka-client.js'
 
 /** Creates the mirror `east`, with the topic `mirrored`. It has no mark until `report` is called. */
 export async function stageStandby(bootstrapServer: string) {
-  const client = new Client(await loadClientSettings({ bootstrapServer, timeout: 60_000 }), () => {})
+  const client = await clientOf(bootstrapServer)
   const create = (name: string, writer: CopyWriter) =>
     createCopy(client, { name, partitions: 1, replicationFactor: 1, options: new Map() }, writer)
   const writer = newCopyWriter('mirror', 'east', null)

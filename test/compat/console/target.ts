@@ -1,9 +1,9 @@
 import { join } from 'node:path'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
-import { Client } from '#src/kafka-client/client.js'
+import type { Client } from '#src/kafka-client/client.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
+import { clientOf } from '../../support/kafka-client.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory, startKafka, startOttla } from '../broker.js'
 import { AUTHORIZER } from '../node-group.js'
@@ -48,10 +48,6 @@ export async function startTarget(isKafka: boolean, defer: Defer): Promise<Targe
   const ottla: Target['ottla'] = async (args, input = '') =>
     (await runOrThrow(process.execPath, [OTTLA, ...args, '--bootstrap-server', bootstrap], { input })).stdout
   return { isKafka, bootstrap, consoleUrl, registryUrl, client, ottla }
-}
-
-export async function clientOf(bootstrapServer: string): Promise<Client> {
-  return new Client(await loadClientSettings({ bootstrapServer, timeout: 60_000 }), () => {})
 }
 
 export function untilServing(url: string): Promise<void> {

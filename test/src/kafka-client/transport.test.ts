@@ -2,8 +2,6 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
-import { Client } from '#src/kafka-client/client.js'
 import { Consumer } from '#src/kafka-client/consumer.js'
 import { fetchFromLeader, LATEST, listFromLeader, produceToLeader } from '#src/kafka-client/leader-requests.js'
 import { NodeTransport } from '#src/kafka-client/node-transport.js'
@@ -12,6 +10,7 @@ import { getTopics } from '#src/kafka-client/partitions.js'
 import { Producer } from '#src/kafka-client/producer.js'
 import type { Transport } from '#src/kafka-client/transport.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
+import { clientFor } from '../../support/kafka-client.js'
 import { startNodes } from '../../support/registry/schemas-topic.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 
@@ -19,12 +18,7 @@ type Nodes = Awaited<ReturnType<typeof startNodes>>
 
 const TRANSPORTS: Record<string, (t: TestContext, nodes: Nodes) => Promise<Transport>> = {
   TCP: async (t, { cluster }) => {
-    const client = new Client(
-      await loadClientSettings({ bootstrapServer: cluster.bootstrapServers, timeout: 60_000 }),
-      () => {},
-    )
-    t.after(() => client.close())
-    return client
+    return clientFor(t, cluster.bootstrapServers)
   },
   'a node': async (t, { broker }) => {
     t.after(keepProcessAlive())

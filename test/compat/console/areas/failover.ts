@@ -2,11 +2,12 @@ import assert from 'node:assert/strict'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { freePort } from '../../../harness/ports.js'
 import { Program } from '../../../harness/program.js'
+import { clientOf } from '../../../support/kafka-client.js'
 import { eventually } from '../../../support/wait.js'
 import { registryClient } from '../registry-client.js'
 import type { ConsoleSuite } from '../suite.js'
 import type { Tab } from '../tab.js'
-import { clientOf, type Defer, OTTLA } from '../target.js'
+import { type Defer, OTTLA } from '../target.js'
 
 const WAIT_MS = 60_000
 /** Controllers listen 100 above the ports for clients. */

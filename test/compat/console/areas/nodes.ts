@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { getPartitions } from '#src/kafka-client/partitions.js'
 import { runOrThrow } from '../../../harness/process.js'
+import { clientOf } from '../../../support/kafka-client.js'
 import { eventually } from '../../../support/wait.js'
 import type { ConsoleSuite } from '../suite.js'
 import { MARKUP } from '../tab.js'
-import { clientOf, OTTLA } from '../target.js'
+import { OTTLA } from '../target.js'
 import { startTwoNodes } from '../two-nodes.js'
 
 export async function checks({ check, defer, isKafka }: ConsoleSuite): Promise<void> {

@@ -4,10 +4,9 @@ import { ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { TopicRequests } from '#src/broker/controller/topic-requests.js'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
+import { clientOf } from '../../../support/kafka-client.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { TestClock } from '../../controller/support.js'
 
@@ -49,7 +48,7 @@ test('a single node logs once which replication factor keeps it from creating a 
   const names = ['offsets.topic', 'transaction.state.log', 'default'].map(name => `${name}.replication.factor`)
   const logger = keepingLogger()
   const kafka = await startBroker({ logger, options: Object.fromEntries(names.map(name => [name, 3])) })
-  const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
+  const client = await clientOf(kafka.brokers[0]!)
   t.after(() => {
     client.close()
     return kafka.close()

@@ -4,9 +4,8 @@ import { encodeMessage } from '#protocol/codec.js'
 import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
+import { clientFor } from '../../../support/kafka-client.js'
 import { commandsFor, numbered } from './run.js'
 
 const kafka = await startBroker()
@@ -18,11 +17,7 @@ await ok('produce jobs -p 0', { input: numbered(10) })
 
 test('a group with a member is described, and cannot be changed', async context => {
   await ok('consume jobs --group busy -n 4')
-  const client = new Client(
-    await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 }),
-    () => {},
-  )
-  context.after(() => client.close())
+  const client = await clientFor(context, kafka.bootstrapServers)
   const protocols = [{ name: 'range', metadata: Buffer.from('00000000000100046a6f6273ffffffff', 'hex') }]
   const join = {
     groupId: 'busy',

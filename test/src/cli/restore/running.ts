@@ -7,16 +7,16 @@ import { after } from 'node:test'
 import { batchPositions, recordsCount } from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { readRecords } from '#protocol/records/reader.js'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { restore } from '#src/cli/restore/restore.js'
 import { startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
+import type { Client } from '#src/kafka-client/client.js'
 import { openStore } from '#src/object-store/open-store.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { TopicRestoreJob } from '#src/tools/restore/job.js'
 import { planTopicRestore } from '#src/tools/restore/plan.js'
 import { restoreTopics } from '#src/tools/restore/restore-topics.js'
 import { PartitionClient } from '../../../compat/backup/partition-client.js'
+import { clientOf } from '../../../support/kafka-client.js'
 import { saveBackup, THEN, type TopicToSave } from '../../tools/backup/restore/saved.js'
 import { parse } from '../admin/dry-program.js'
 import { testFolder } from '../admin/folder.js'
@@ -47,8 +47,7 @@ export async function runRestore(line: string, { input = '', isTTY = false, env,
 export async function startTarget() {
   const { path } = testFolder()
   const kafka = await startBroker({ options: { 'log.retention.ms': '-1' } })
-  const settings = await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 })
-  const client = new Client(settings, () => {})
+  const client = await clientOf(kafka.bootstrapServers)
   const reader = new PartitionClient(kafka.bootstrapServers)
   after(() => {
     client.close()

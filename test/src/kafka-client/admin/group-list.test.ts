@@ -1,17 +1,13 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { groupLags } from '#src/kafka-client/admin/group-list.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { Survey } from '#src/kafka-client/admin/survey.js'
-import { Client } from '#src/kafka-client/client.js'
+import { clientOf } from '../../../support/kafka-client.js'
 
 const kafka = await startBroker()
-const client = new Client(
-  await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 }),
-  () => {},
-)
+const client = await clientOf(kafka.bootstrapServers)
 after(() => {
   client.close()
   return kafka.close()

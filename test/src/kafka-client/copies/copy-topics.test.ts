@@ -24,13 +24,14 @@ import {
 import { Peer } from '#src/peers/peer.js'
 import { startCluster } from '#src/testing/start-cluster.js'
 import { inTransaction, listBatches, sourceBatches } from '../../../support/copied-batches.js'
+import { clientOf } from '../../../support/kafka-client.js'
 import { valuesOf } from '../../../support/plain-requests.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { until } from '../../../support/wait.js'
-import { connect, newCopy } from './support.js'
+import { newCopy } from './support.js'
 
 const kafka = await startCluster({ brokers: 3 })
-const client = await connect(kafka.bootstrapServers)
+const client = await clientOf(kafka.bootstrapServers)
 after(() => {
   client.close()
   return kafka.close()
@@ -108,7 +109,7 @@ test('a transaction that wrote to a deleted topic ends without a marker in the c
 
 test('overlapping writes to a broker use up to four connections of their own', async t => {
   const { first, writer } = await newCopy(client, 'overlapping')
-  const fresh = await connect(kafka.bootstrapServers)
+  const fresh = await clientOf(kafka.bootstrapServers)
   t.after(() => fresh.close())
   const appender = new CopyAppender(fresh, writer)
   await appender.append([first])

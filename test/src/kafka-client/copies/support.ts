@@ -1,15 +1,10 @@
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import type { CopyWriter } from '#src/config/copy-writer.js'
-import { Client } from '#src/kafka-client/client.js'
+import type { Client } from '#src/kafka-client/client.js'
 import { CopyAppender, type CopyWrite } from '#src/kafka-client/copies/copy-appender.js'
 import { createCopy, newCopyWriter } from '#src/kafka-client/copies/copy-topics.js'
 import { checked } from '#src/kafka-client/failure.js'
 import { fetchFromLeader, produceToLeader } from '#src/kafka-client/leader-requests.js'
 import { sourceBatch } from '../../../support/copied-batches.js'
-
-export async function connect(bootstrapServer: string, timeout = 60_000): Promise<Client> {
-  return new Client(await loadClientSettings({ bootstrapServer, timeout }), () => {})
-}
 
 interface CopyChoices {
   readonly kind?: CopyWriter['kind']

@@ -1,10 +1,9 @@
 /** snapshot.test.ts has the rare orders of events. This checks that real brokers behave as its model does. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startCluster } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { backUp } from '#src/tools/backup/back-up.js'
+import { clientFor } from '../../../support/kafka-client.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { setTransactionVersion } from '../../../support/transaction-version.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
@@ -19,11 +18,7 @@ for (const version of [0, 2] as const) {
     await using cluster = await startCluster({ topics: { out: 3, in: 1 }, options })
     if (version === 0) await setTransactionVersion(cluster.brokers[0]!, 0)
     await cluster.produce('in', Array(5000).fill('x'))
-    const client = new Client(
-      await loadClientSettings({ bootstrapServer: cluster.bootstrapServers, timeout: 60_000 }),
-      () => {},
-    )
-    context.after(() => client.close())
+    const client = await clientFor(context, cluster.bootstrapServers)
     const committed = [0, 0, 0]
     let isRunning = true
     const producers = committed.map(async (_, id) => {

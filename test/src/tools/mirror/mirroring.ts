@@ -1,13 +1,12 @@
 import type { TestContext } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import type { Api } from '#protocol/schema.js'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { Failure, Status } from '#src/kafka-client/failure.js'
 import { runMirror } from '#src/tools/mirror/mirror.js'
 import { promoteMirror } from '#src/tools/mirror/promote.js'
 import type { MirrorSettings, MirrorStatus, PromotionJob } from '#src/tools/mirror/types.js'
+import { clientOf } from '../../../support/kafka-client.js'
 import { until } from '../../../support/wait.js'
 
 const options = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 }
@@ -27,7 +26,7 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
     for (const cleanUp of cleanUps.reverse()) await cleanUp()
   })
   const connect = async (bootstrapServer: string) => {
-    const client = new Client(await loadClientSettings({ bootstrapServer, timeout: 60_000 }), () => {})
+    const client = await clientOf(bootstrapServer)
     cleanUps.push(() => client.close())
     return client
   }

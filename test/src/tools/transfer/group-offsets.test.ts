@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
 import { GROUP_TYPES, joinIdle } from '../../../support/idle-member.js'
+import { clientOf } from '../../../support/kafka-client.js'
 
 const options = { 'offset.metadata.max.bytes': '30000' }
 const kafka = await startBroker({ topics: { t: { partitions: 1 }, wide: { partitions: 40 } }, options })
-const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
+const client = await clientOf(kafka.brokers[0]!)
 after(() => {
   client.close()
   return kafka.stop()

@@ -1,12 +1,11 @@
 import type { TestContext } from 'node:test'
 import type { Method } from '#src/base/http.js'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { callRegistry, segment } from '#src/serde/registry/registry-calls.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { readRegistry } from '#src/tools/backup/source/registry.js'
 import { listVersionsIn, replayRecords } from '#src/tools/transfer/schema-merge.js'
+import { clientOf } from '../../../support/kafka-client.js'
 import { numberedSchema } from '../../../support/registry/registry-request.js'
 
 /** A schema that refers to version 1 of the subject 'common', which must be a `numberedSchema`. */
@@ -18,10 +17,7 @@ export const REFERRER = {
 /** Starts a broker with a registry for one test. */
 export async function startRegistry(t: TestContext, options: Parameters<typeof startBroker>[0] = {}) {
   const kafka = await startBroker({ registry: true, ...options })
-  const client = new Client(
-    await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 }),
-    () => {},
-  )
+  const client = await clientOf(kafka.bootstrapServers)
   t.after(() => {
     client.close()
     return kafka.close()

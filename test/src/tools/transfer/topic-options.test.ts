@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { storeOptionsOf } from '#src/config/tiering/tiering-settings.js'
 import { startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { describeTarget, planTopic } from '#src/tools/transfer/topic-options.js'
+import { clientOf } from '../../../support/kafka-client.js'
 import { testFolder } from '../../cli/admin/folder.js'
 
 const { path } = testFolder()
@@ -13,7 +12,7 @@ const TOPIC = { name: 't', replicationFactor: 1, options: {}, inherited: {} }
 
 async function targetWith(options: Readonly<Record<string, string>>) {
   await using kafka = await startBroker({ options })
-  const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
+  const client = await clientOf(kafka.brokers[0]!)
   return await describeTarget(client).finally(() => client.close())
 }
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { reassign } from '#src/kafka-client/admin/reassignments.js'
-import { Client } from '#src/kafka-client/client.js'
+import { clientOf } from '../../../../support/kafka-client.js'
 import { eventually } from '../../../../support/wait.js'
 import { commandsFor, numbered } from '../run.js'
 
@@ -24,10 +23,7 @@ export async function checkUncleanElection(brokers: Brokers): Promise<void> {
       assert.deepEqual({ ...partition, isr: partition.isr.sort() }, { ...partition, ...expected })
     }, 90_000)
   await ok('topics create frail -p 1 -r 1 -c min.insync.replicas=1')
-  const client = new Client(
-    await loadClientSettings({ bootstrapServer: brokers.bootstrapServers, timeout: 30_000 }),
-    () => {},
-  )
+  const client = await clientOf(brokers.bootstrapServers)
   await reassign(client, [{ topic: 'frail', partition: 0, replicas: brokers.ids }]).finally(() => client.close())
   for (const [at, id] of brokers.ids.entries()) {
     await reaches({ replicas: brokers.ids, isr: brokers.ids.slice(at) })

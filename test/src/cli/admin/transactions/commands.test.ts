@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { judge, openTransactions } from '#src/kafka-client/admin/hanging-transactions.js'
-import { Client } from '#src/kafka-client/client.js'
 import { hangTransaction, UNVERIFIED } from '../../../../support/hanging-transaction.js'
+import { clientFor } from '../../../../support/kafka-client.js'
 import { readCommitted, TransactionalProducer } from '../../../../support/transactional-producer.js'
 import { eventually } from '../../../../support/wait.js'
 import { commandsFor } from '../run.js'
@@ -29,11 +28,7 @@ test('a cluster without transactions has none, and gets no topic for them', asyn
 for (const [name, run] of Object.entries(CASES)) test(name, () => run(kafka.bootstrapServers))
 
 test('a transaction that ends between the looks at its partition and at its coordinator does not hang', async context => {
-  const client = new Client(
-    await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 }),
-    () => {},
-  )
-  context.after(() => client.close())
+  const client = await clientFor(context, kafka.bootstrapServers)
   await commandsFor(kafka).ok('topics create ending')
   const producer = new TransactionalProducer(() => kafka.brokers, 'ending', 0)
   await producer.init()

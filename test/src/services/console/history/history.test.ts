@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { poll } from '#src/base/retry.js'
 import type { Broker } from '#src/broker/create-broker.js'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
-import { Client } from '#src/kafka-client/client.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import type { Overview } from '#src/services/console/api/health/types.js'
 import type { HistoryPoint } from '#src/services/console/api/topics/types.js'
 import { History } from '#src/services/console/history/history.js'
 import { summarizeVisible } from '#src/services/console/history/snapshot.js'
 import { joinIdle } from '../../../../support/idle-member.js'
+import { clientFor } from '../../../../support/kafka-client.js'
 import { startNodes } from '../../../../support/registry/schemas-topic.js'
 import { VirtualClock } from '../../../../support/virtual-clock.js'
 import { logIn, startGuarded } from '../api/callers.js'
@@ -27,16 +26,10 @@ function historyOf(broker: () => Broker, entriesMax = Infinity) {
   return { clock, history, measure }
 }
 
-async function clientOf(t: TestContext, bootstrapServer: string): Promise<Client> {
-  const client = new Client(await loadClientSettings({ bootstrapServer, timeout: 60_000 }), () => {})
-  t.after(() => client.close())
-  return client
-}
-
 test('a node measures the partitions and groups of other nodes, and marks what is offline as unknown', async t => {
   const topics = { spread: { partitions: 3, replicationFactor: 1 }, idle: {} }
   const { cluster, nodes, broker } = await startNodes(t, { brokers: 3, topics })
-  const client = await clientOf(t, cluster.bootstrapServers)
+  const client = await clientFor(t, cluster.bootstrapServers)
   const names = ['a', 'b', 'c', 'd']
   for (const [offset, group] of names.entries()) {
     await groupOffsets(client, group).write([{ topic: 'spread', partition: offset % 3, offset }])

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { BrowsedTopic, existingTopic } from '#src/services/console/api/messages/browsed-topic.js'
+import { clientFor } from '../../../../../support/kafka-client.js'
 import { fillUntilRemote, storeOptions, TIERED, temporaryStore } from '../../../../../support/tiered-topic.js'
 
 test('remote records are waited for, although each response is empty until the store has answered', async context => {
@@ -12,11 +11,7 @@ test('remote records are waited for, although each response is empty until the s
     topics: { events: { config: TIERED } },
   })
   await fillUntilRemote(kafka.bootstrapServers, 'events')
-  const client = new Client(
-    await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 }),
-    () => {},
-  )
-  context.after(() => client.close())
+  const client = await clientFor(context, kafka.bootstrapServers)
   const log = new BrowsedTopic(client, await existingTopic(client, 'events'))
   const [bounds] = await log.bounds([0])
   let emptyResponses = 0

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { MessageTasks } from '#src/services/console/api/messages/tasks.js'
 import type { ExportProgress, ExportRequest } from '#src/services/console/api/messages/types.js'
+import { clientFor } from '../../../../../support/kafka-client.js'
 import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
 import { until } from '../../../../../support/wait.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
@@ -128,8 +127,7 @@ test('offsets that expire during an export are counted, and a deleted topic fail
 })
 
 test('an export does not continue in a topic that was created again', async t => {
-  const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
-  t.after(() => client.close())
+  const client = await clientFor(t, kafka.brokers[0]!)
   const tasks = new MessageTasks()
   const writeAfter = async (create: () => Promise<void>) => {
     let replaced: Promise<void> | undefined
@@ -178,8 +176,7 @@ test('a ticket needs the permission to read, serves one download, and ends with 
 test('an export fails if it needs a registry that is down', async t => {
   await kafka.produce('typed', { value: Buffer.from('000000000154', 'hex') })
   await kafka.produce('untyped', 'text')
-  const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
-  t.after(() => client.close())
+  const client = await clientFor(t, kafka.brokers[0]!)
   const registry = { request: async () => ({ status: 500, body: { message: 'down' } }) }
   const context = { client, registry, signal: new AbortController().signal, emit: async () => {} }
   const tasks = new MessageTasks()

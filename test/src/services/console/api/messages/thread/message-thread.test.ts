@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
-import { Client } from '#src/kafka-client/client.js'
 import { MessageThread } from '#src/services/console/api/messages/thread/message-thread.js'
+import { clientOf } from '../../../../../../support/kafka-client.js'
 import { keepingLogger } from '../../../../../../support/quiet-logger.js'
 
 const kafka = await startBroker({ records: { words: ['one'] } })
-const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
+const client = await clientOf(kafka.brokers[0]!)
 after(() => {
   client.close()
   return kafka.close()
