@@ -1,6 +1,6 @@
 /** The commands as processes: how they begin, what they print, how they end. */
 import assert from 'node:assert/strict'
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import {
   closeSync,
@@ -19,52 +19,25 @@ import { after, type TestContext, test } from 'node:test'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { freePort } from '../../harness/ports.js'
 import { answers } from '../../support/spawned-broker.js'
+import { watchProcess } from '../../support/watched-process.js'
 
 const main = resolve('dist/src/main.js')
 /** It is removed after all tests, when no node writes into it any more. */
 const folders = makeTemporaryDirectory()
 after(folders.remove)
 
-interface Command {
-  readonly child: ChildProcess
-  readonly ended: Promise<number | null>
-  output(): string
-  /** Resolves with what was printed when it matches. */
-  printed(pattern: RegExp): Promise<string>
-}
-
 function ottla(
   context: TestContext,
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
   cwd = process.cwd(),
-): Command {
+) {
   const child = spawn(process.execPath, [main, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { PATH: process.env.PATH, ...env },
     cwd,
   })
-  let output = ''
-  let look: () => void = () => {}
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding('utf8')
-    stream.on('data', (text: string) => {
-      output += text
-      look()
-    })
-  }
-  const ended = once(child, 'close').then(([code]) => code as number | null)
-  const exited = once(child, 'exit')
-  context.after(() => child.kill('SIGKILL') && exited)
-  const printed = (pattern: RegExp) =>
-    new Promise<string>((found, failed) => {
-      look = () => {
-        if (pattern.test(output)) found(output)
-      }
-      look()
-      void ended.then(code => failed(new Error(`ended with ${code} before it printed ${pattern}:\n${output}`)))
-    })
-  return { child, ended, output: () => output, printed }
+  return watchProcess(context, child)
 }
 
 function temporaryDirectory(): string {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, test } from 'node:test'
 import { type CompiledScript, CompiledScripts } from '#src/cli/compiled-scripts.js'
+import { watchProcess } from '../../support/watched-process.js'
 
 const bundle = resolve('dist/bundle')
 const folders: string[] = []
@@ -106,21 +106,13 @@ test('stack traces name functions and lines of the scripts, and no folder of the
   assert.ok(stderr.length < 4000, `${stderr.length} characters`)
 })
 
-test('a node that starts from the cache writes its log as text', async () => {
+test('a node that starts from the cache writes its log as text', async t => {
   const args = [join(bundle, 'main.js'), 'start', '--ephemeral', '--port', '0', '--log-format', 'text']
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-  let said = ''
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk: Buffer) => {
-      const wasListening = said.includes('INFO: listening')
-      said += chunk
-      // A second signal would not let it end in order.
-      if (!wasListening && said.includes('INFO: listening')) child.kill('SIGTERM')
-    })
-  }
-  const [code] = (await once(child, 'close')) as [number | null]
-  assert.match(said, /INFO: listening/)
-  assert.equal(code, 0, said)
+  const { printed, ended, output } = watchProcess(t, child)
+  await printed(/INFO: listening/)
+  child.kill('SIGTERM')
+  assert.equal(await ended, 0, output())
 })
 
 test('loading the program does not load the modules of Node.js that a start does not need', () => {

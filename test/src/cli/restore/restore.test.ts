@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
@@ -13,6 +12,7 @@ import { run } from '../../../harness/process.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { committedOffset, readCommitted } from '../../../support/transactional-producer.js'
 import { eventually } from '../../../support/wait.js'
+import { watchProcess } from '../../../support/watched-process.js'
 import { data, group, saveBackup } from '../../tools/backup/restore/saved.js'
 import { testFolder } from '../admin/folder.js'
 
@@ -47,15 +47,7 @@ async function restore(args: readonly string[], env?: Record<string, string>): P
 
 function start(context: TestContext, args: readonly string[]) {
   const child = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
-  const ended = once(child, 'exit')
-  let output = ''
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', text => (output += text))
-  const stop = async (): Promise<void> => {
-    child.kill(args[0] === 'cluster' ? 'SIGTERM' : 'SIGKILL')
-    await ended
-  }
-  context.after(stop)
-  return { output: () => output, stop }
+  return watchProcess(context, child, args[0] === 'cluster' ? 'SIGTERM' : 'SIGKILL')
 }
 
 /** Waits until each replica is in sync and serves the records. */

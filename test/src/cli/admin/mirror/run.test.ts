@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { after, test } from 'node:test'
 import { type AclRule, startBroker } from '#src/index.js'
 import { until } from '../../../../support/wait.js'
+import { watchProcess } from '../../../../support/watched-process.js'
 import { testFolder } from '../folder.js'
 import { commandsFor, numbered } from '../run.js'
 
@@ -56,17 +57,8 @@ test('a mirror follows until SIGTERM, and its status says so', async t => {
   await source.ok('topics create orders logs')
   await source.ok('produce orders', { input: numbered(5) })
   const child = spawn(process.execPath, ['dist/bundle/main.cjs', ...mirror.split(' ')], { env })
-  t.after(() => child.kill('SIGKILL'))
-  let output = ''
-  for (const stream of [child.stdout, child.stderr])
-    stream.on('data', chunk => {
-      output += chunk
-    })
-  await until(
-    () => output,
-    text => /following|ottla:|Problem/.test(text),
-  )
-  assert.doesNotMatch(output, /ottla:|Problem/)
+  const { printed, output } = watchProcess(t, child)
+  assert.doesNotMatch(await printed(/following|ottla:|Problem/), /ottla:|Problem/)
   assert.match(await ok('mirror status'), /^Mirror 'move': following, 1 partition, lag 0 records.*^orders +1 +0 +0 /ms)
   assert.match(await ok('mirror status --verbose'), /^orders +0 +5 +5 +0 /m)
   child.kill('SIGTERM')
