@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join, resolve } from 'node:path'
 import { Program } from '../harness/program.js'
@@ -225,10 +225,6 @@ export class Node {
   /** Deletes all data of the node. */
   wipe(): void {
     for (const directory of this.options.directories) rmSync(directory, { recursive: true, force: true })
-  }
-
-  get hasData(): boolean {
-    return existsSync(join(this.options.directories[0]!, 'meta.properties'))
   }
 }
 

@@ -102,6 +102,12 @@ export async function runOrThrow(
   return finished
 }
 
+/** Returns the standard output of a process. Throws unless it exited with status 0. */
+export function outputOf(what: string, finished: Finished): string {
+  if (finished.code !== 0) throw new Error(`${what} ${describeEnd(finished)}`)
+  return finished.stdout
+}
+
 /** Describes how a process ended, with the last lines of its output. */
 export function describeEnd(finished: Finished): string {
   const how = finished.timedOut

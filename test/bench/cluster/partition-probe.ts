@@ -6,6 +6,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
+import { eventually } from '../../support/wait.js'
 import { connect } from './producer.js'
 
 const METADATA_VERSION = 9
@@ -44,16 +45,8 @@ function progress(): (line: () => string) => void {
 }
 
 /** Connects, and tries again for a minute. */
-export async function reach(port: number, requestMsMax = REQUEST_MS_MAX): Promise<Peer> {
-  const deadline = clock.now() + REQUEST_MS_MAX
-  for (;;) {
-    try {
-      return await connect(port, requestMsMax)
-    } catch (error) {
-      if (clock.now() > deadline) throw error
-      await pause(POLL_MS)
-    }
-  }
+export function reach(port: number, requestMsMax = REQUEST_MS_MAX): Promise<Peer> {
+  return eventually(() => connect(port, requestMsMax), REQUEST_MS_MAX, POLL_MS)
 }
 
 /** Returns the partitions of the named topics, or of all topics, from the metadata of the node. */

@@ -1,9 +1,8 @@
-import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { check, type SuiteContext, step } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
-import { describeEnd, type Finished, type RunOptions, run } from '../../harness/process.js'
+import { type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
@@ -50,9 +49,7 @@ export class Drill {
 
   /** Like `attempt`, but the status must be 0. Returns the standard output. */
   async ottla(line: string, options: RunOptions = {}): Promise<string> {
-    const finished = await this.attempt(line, options)
-    assert.equal(finished.code, 0, `ottla ${line} ${describeEnd(finished)}`)
-    return finished.stdout
+    return outputOf(`ottla ${line}`, await this.attempt(line, options))
   }
 
   /** The values that `ottla configs list` shows with these arguments. */

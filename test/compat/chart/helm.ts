@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path'
 import { parseAllDocuments } from 'yaml'
-import { describeEnd, type Finished, run } from '../../harness/process.js'
+import { type Finished, outputOf, run } from '../../harness/process.js'
 
 export const CHART = resolve('deploy/helm/ottla')
 export const NAMESPACE = 'shop'
@@ -39,9 +39,7 @@ export class Helm {
   }
 
   async succeed(args: readonly string[], values?: object): Promise<string> {
-    const finished = await this.run(args, values)
-    if (finished.code !== 0) throw new Error(`helm ${args.join(' ')}: ${describeEnd(finished)}`)
-    return finished.stdout
+    return outputOf(`helm ${args.join(' ')}`, await this.run(args, values))
   }
 
   async render({ name = 'k', chart = CHART, values, version = '1.34.0' }: Release): Promise<Manifest[]> {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { appendFileSync } from 'node:fs'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Metadata } from '#protocol/messages/metadata.js'
-import { describeEnd, type Finished, type RunOptions, run } from '../../harness/process.js'
+import { describeEnd, type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
@@ -49,9 +49,7 @@ export class Site {
 
   /** Runs a command that must succeed. Returns its output. */
   async ottla(...args: readonly (string | number)[]): Promise<string> {
-    const finished = await this.run(args.map(String))
-    assert.equal(finished.code, 0, `ottla ${args.join(' ')} ${describeEnd(finished)}`)
-    return finished.stdout
+    return outputOf(`ottla ${args.join(' ')}`, await this.run(args.map(String)))
   }
 
   /** Runs a command that must exit with status 1 and say this. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { MirrorStatus, Promotion } from '#src/tools/mirror/types.js'
 import { check, type SuiteContext, step } from '../../harness/checks.js'
-import { describeEnd, type Finished, run } from '../../harness/process.js'
+import { type Finished, outputOf, run } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../backup/partition-client.js'
@@ -18,9 +18,7 @@ export function attempt(cluster: MixedCluster, line: string): Promise<Finished> 
 
 /** Like `attempt`, but the status must be 0. Returns the standard output. */
 export async function ottla(cluster: MixedCluster, line: string): Promise<string> {
-  const finished = await attempt(cluster, line)
-  assert.equal(finished.code, 0, `ottla ${line} ${describeEnd(finished)}`)
-  return finished.stdout
+  return outputOf(`ottla ${line}`, await attempt(cluster, line))
 }
 
 /** Apache Kafka, three nodes of Ottla, and the mirror between them. */

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '../../harness/ports.js'
-import { describeEnd, type Finished, type RunOptions, run } from '../../harness/process.js'
+import { type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 
@@ -175,9 +175,7 @@ export class Site {
 
   /** Like `attempt`, but the command must succeed. Returns its standard output. */
   async ottla(command: string | readonly string[], options: RunOptions = {}): Promise<string> {
-    const finished = await this.attempt(command, options)
-    assert.equal(finished.code, 0, `ottla ${command} ${describeEnd(finished)}`)
-    return finished.stdout
+    return outputOf(`ottla ${command}`, await this.attempt(command, options))
   }
 
   /** Writes numbered records with `acks=all`, and returns their values. */

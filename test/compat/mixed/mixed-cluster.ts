@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { logDirectory } from '../../harness/folders.js'
 import { freePort } from '../../harness/ports.js'
-import { describeEnd, run } from '../../harness/process.js'
+import { outputOf, run } from '../../harness/process.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
 import { type Kind, MixedNode, type MixedPlan, type Place } from './node.js'
@@ -188,7 +188,8 @@ export async function brokersKnownTo(address: string): Promise<string[]> {
 }
 
 export async function kcat(args: readonly string[], input?: string): Promise<string> {
-  const finished = await run('kcat', args, { timeoutMs: 60_000, ...(input === undefined ? {} : { input }) })
-  assert.equal(finished.code, 0, `kcat ${args.join(' ')} ${describeEnd(finished)}`)
-  return finished.stdout
+  return outputOf(
+    `kcat ${args.join(' ')}`,
+    await run('kcat', args, { timeoutMs: 60_000, ...(input === undefined ? {} : { input }) }),
+  )
 }

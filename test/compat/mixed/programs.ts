@@ -22,13 +22,15 @@ const LOGGING = [
   '-Dorg.slf4j.simpleLogger.log.org.apache.kafka.raft=debug',
 ]
 
-/** Installs the logger and returns its folder. */
-export function loggerJar(): Promise<string> {
-  return installed('slf4j-simple', SLF4J_SIMPLE, async directory => {
-    const flags = [`-Dartifact=${SLF4J_SIMPLE}`, `-DoutputDirectory=${directory}`]
+/** Installs one jar from Maven without its dependencies, and returns its folder. */
+export function mavenJar(name: string, artifact: string): Promise<string> {
+  return installed(name, artifact, async directory => {
+    const flags = [`-Dartifact=${artifact}`, `-DoutputDirectory=${directory}`]
     await runOrThrow('mvn', ['-q', '-B', 'dependency:copy', ...flags], { timeoutMs: 300_000 })
   })
 }
+
+export const loggerJar = () => mavenJar('slf4j-simple', SLF4J_SIMPLE)
 
 export { builtOttla }
 

@@ -7,6 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { connect } from 'node:tls'
 import { check } from '../../harness/checks.js'
 import { addressOf } from '../../harness/wire.js'
+import { until } from '../../support/wait.js'
 import { createCertificates } from '../certificates.js'
 import type { NodeGroup } from '../node-group.js'
 import type { SecurityContext } from './context.js'
@@ -104,14 +105,16 @@ async function renewCertificates(nodes: NodeGroup): Promise<(id: number) => stri
 /** Connects again and again until a listener presents the certificate of this store. No handshake may fail. */
 async function untilPresents(nodes: NodeGroup, listener: string, id: number, store: string): Promise<void> {
   const expected = new X509Certificate(readFileSync(store)).fingerprint256
-  const deadline = Date.now() + RELOAD_MS_MAX
-  while (true) {
+  const isRenewed = async () => {
     const socket = connect({ ...addressOf(nodes.address(listener, id)), ca: readFileSync(nodes.ca) })
     await once(socket, 'secureConnect')
     const found = socket.getPeerCertificate().fingerprint256
     socket.destroy()
-    if (found === expected) return
-    assert.ok(Date.now() < deadline, `${listener} of node ${id} still has its old certificate`)
-    await pause(100)
+    return found === expected
   }
+  await until(isRenewed, Boolean, {
+    what: `a new certificate of ${listener} of node ${id}`,
+    timeoutMs: RELOAD_MS_MAX,
+    pause: 100,
+  })
 }

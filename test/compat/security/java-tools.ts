@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describeEnd, type Finished, run } from '../../harness/process.js'
+import { type Finished, outputOf, run } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
 import { oracleScript } from '../broker.js'
 import { jaas } from '../jaas.js'
@@ -60,9 +60,7 @@ export class JavaTools {
 
   /** Returns the output of a command that must succeed. */
   async succeed(login: Login, command: string, extras?: Extras): Promise<string> {
-    const finished = await this.run(login, command, extras)
-    assert.equal(finished.code, 0, `${command} ${describeEnd(finished)}`)
-    return finished.stdout
+    return outputOf(command, await this.run(login, command, extras))
   }
 
   /** Repeats a command until it prints this text. Brokers learn of a change only after its response. */

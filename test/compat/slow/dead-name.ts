@@ -1,10 +1,11 @@
 /** The quorum leader dies, and its name goes with it, as the name of a container does. */
 
 import { setTimeout as pause } from 'node:timers/promises'
+import { median } from '../../bench/works.js'
 import { ClusterClient } from '../../chaos/cluster-client.js'
 import { SlowCalls } from '../../support/slow/calls.js'
 import { hostNameOf, SlowCluster } from './cluster.js'
-import { type Case, median } from './report.js'
+import type { Case } from './report.js'
 import { batchOf, createTopic, produce, range } from './topics.js'
 
 const TOPIC = 'written'

@@ -77,8 +77,3 @@ export class Report {
     return rows.map(row => row.map((cell, column) => cell.padStart(widths[column]!)).join('  '))
   }
 }
-
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b)
-  return (sorted[(sorted.length - 1) >> 1]! + sorted[sorted.length >> 1]!) / 2
-}

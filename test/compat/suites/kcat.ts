@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { check, type SuiteContext } from '../../harness/checks.js'
-import { describeEnd, type Finished, run } from '../../harness/process.js'
+import { type Finished, outputOf, run } from '../../harness/process.js'
 import { codecOfFirstBatch, createTopic } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
 import { succeeds, systemPackages } from '../cache.js'
 import type { Suite } from '../suite.js'
+import { type GroupMember, joinAndLeave, killAndReturn } from './members.js'
 
 /** Checks of kcat from Debian, which uses an older librdkafka. It chooses features according to ApiVersions. */
 export const kcatSuite: Suite = {
@@ -38,9 +39,7 @@ function kcat(context: SuiteContext, args: readonly string[], input?: string): P
 }
 
 async function succeed(context: SuiteContext, args: readonly string[], input?: string): Promise<string> {
-  const finished = await kcat(context, args, input)
-  assert.equal(finished.code, 0, `kcat ${args.join(' ')} ${describeEnd(finished)}`)
-  return finished.stdout
+  return outputOf(`kcat ${args.join(' ')}`, await kcat(context, args, input))
 }
 
 function produce(context: SuiteContext, topic: string, lines: readonly string[], ...args: string[]): Promise<string> {
@@ -200,12 +199,8 @@ async function reading(context: SuiteContext): Promise<void> {
 }
 
 /** A kcat process that is a member of a group until it is stopped. */
-interface Member {
+interface Member extends GroupMember {
   readonly records: Read[]
-  /** The partitions assigned to it, sorted. */
-  assigned: number[]
-  assignments: number
-  readonly stop: (signal?: NodeJS.Signals) => Promise<void>
 }
 
 /** Matches kcat's messages about eager and cooperative rebalances. */
@@ -244,19 +239,6 @@ function startMember(context: SuiteContext, group: string, topic: string, ...arg
   return member
 }
 
-/** Waits until the members own this many partitions each, and every partition has one owner. */
-function settled(members: readonly Member[], shares: readonly number[]): Promise<void> {
-  return eventually(async () => {
-    const assigned = members.map(member => member.assigned)
-    assert.deepEqual(assigned.map(partitions => partitions.length).sort(), shares)
-    const all = shares.reduce((sum, share) => sum + share, 0)
-    assert.deepEqual(
-      assigned.flat().sort(),
-      Array.from({ length: all }, (_, i) => i),
-    )
-  })
-}
-
 async function topicOf(context: SuiteContext, name: string, records: number): Promise<string> {
   const topic = `${context.prefix}${name}`
   await produce(
@@ -292,13 +274,8 @@ async function groups(context: SuiteContext): Promise<void> {
 async function shared(context: SuiteContext, strategy: string): Promise<void> {
   const topic = `${context.prefix}shared-${strategy.slice(0, 5)}`
   await createTopic(context.bootstrap, topic, 6)
-  const members: Member[] = []
   const start = () => startMember(context, `${topic}-group`, topic, '-X', `partition.assignment.strategy=${strategy}`)
-  try {
-    for (const shares of [[6], [3, 3], [2, 2, 2]]) {
-      members.push(start())
-      await settled(members, shares)
-    }
+  await joinAndLeave(start, async members => {
     const values = Array.from({ length: 6 }, (_, i) => `in ${i}`)
     await Promise.all(values.map((value, i) => produce(context, topic, [value], '-p', String(i))))
     await eventually(async () => {
@@ -308,13 +285,7 @@ async function shared(context: SuiteContext, strategy: string): Promise<void> {
     for (const member of members) {
       assert.deepEqual(member.records.map(record => record.partition).sort(), member.assigned)
     }
-    await members.shift()?.stop()
-    await settled(members, [3, 3])
-    await members.shift()?.stop()
-    await settled(members, [6])
-  } finally {
-    await Promise.all(members.map(member => member.stop()))
-  }
+  })
 }
 
 async function staticMember(context: SuiteContext): Promise<void> {
@@ -322,21 +293,8 @@ async function staticMember(context: SuiteContext): Promise<void> {
   await createTopic(context.bootstrap, topic, 2)
   const start = (instance: string) =>
     startMember(context, `${topic}-group`, topic, '-X', `group.instance.id=${instance}`)
-  const members = [start('first'), start('second')]
-  const [first, second] = members
-  try {
-    await settled(members, [1, 1])
-    assert.ok(first !== undefined && second !== undefined)
-    const owned = first.assigned
-    const assignments = second.assignments
-    await first.stop('SIGKILL')
-    const returned = start('first')
-    members.push(returned)
-    await eventually(async () => assert.deepEqual(returned.assigned, owned))
-    await produce(context, topic, ['after the return'], '-p', String(owned[0]))
+  await killAndReturn(start, async returned => {
+    await produce(context, topic, ['after the return'], '-p', String(returned.assigned[0]))
     await eventually(async () => assert.equal(returned.records.length, 1))
-    assert.equal(second.assignments, assignments, 'the other member does not notice')
-  } finally {
-    await Promise.all(members.map(member => member.stop()))
-  }
+  })
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { describeEnd } from '../../harness/process.js'
+import { outputOf } from '../../harness/process.js'
 import type { MixedNode } from '../mixed/node.js'
 import type { ToolServer } from '../tool-server.js'
 import { METADATA_TOPIC } from './script/options.js'
@@ -10,18 +10,15 @@ import { METADATA_TOPIC } from './script/options.js'
 const FORMATTER =
   'org.apache.kafka.server.log.remote.metadata.storage.serialization.RemoteLogMetadataSerde$RemoteLogMetadataFormatter'
 
-async function outputOf(tools: ToolServer, tool: string, args: readonly string[]): Promise<string> {
-  const finished = await tools.run(tool, args, {})
-  assert.equal(finished.code, 0, describeEnd(finished))
-  return finished.stdout
-}
+const toolOutput = async (tools: ToolServer, tool: string, args: readonly string[]) =>
+  outputOf(tool, await tools.run(tool, args, {}))
 
 /** The records in the files of a node, as `dump-log` prints them. */
 export async function dumpedRecords(tools: ToolServer, node: MixedNode): Promise<string[]> {
   const files = readdirSync(node.data, { recursive: true, encoding: 'utf8' })
     .filter(path => path.startsWith(METADATA_TOPIC) && path.endsWith('.log'))
     .map(path => join(node.data, path))
-  const output = await outputOf(tools, 'dump-log', ['--remote-log-metadata-decoder', '--files', files.join()])
+  const output = await toolOutput(tools, 'dump-log', ['--remote-log-metadata-decoder', '--files', files.join()])
   const lines = output.split('\n').filter(line => line.startsWith('| offset'))
   for (const line of lines) assert.match(line, / keySize: -1 .* payload: RemoteLogSegmentMetadata/)
   return lines.map(line => line.replace(/.* payload: /, ''))
@@ -31,7 +28,7 @@ export async function dumpedRecords(tools: ToolServer, node: MixedNode): Promise
 export async function formattedRecords(tools: ToolServer, node: MixedNode, count: number): Promise<string[]> {
   const source = ['--bootstrap-server', node.address, '--topic', METADATA_TOPIC, '--from-beginning']
   const args = [...source, '--formatter', FORMATTER, '--max-messages', String(count)]
-  const output = await outputOf(tools, 'console-consumer', args)
+  const output = await toolOutput(tools, 'console-consumer', args)
   return [...output.matchAll(/^partition: \d+, offset: \d+, value: (.*)$/gm)].map(found => found[1]!)
 }
 

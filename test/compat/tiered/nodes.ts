@@ -1,9 +1,7 @@
 import { join } from 'node:path'
-import { runOrThrow } from '../../harness/process.js'
-import { installed } from '../cache.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
 import { combinedNodes, type Kind } from '../mixed/node.js'
-import type { Programs } from '../mixed/programs.js'
+import { mavenJar, type Programs } from '../mixed/programs.js'
 
 const FIXTURES = 'org.apache.kafka:kafka-storage:4.4.0:jar:test-fixtures'
 
@@ -28,12 +26,7 @@ const OPTIONS = {
 }
 
 /** Installs Kafka's `LocalTieredStorage`, and returns the folder with its jar. */
-export function localTieredStorage(): Promise<string> {
-  return installed('kafka-storage-fixtures', FIXTURES, async directory => {
-    const flags = [`-Dartifact=${FIXTURES}`, `-DoutputDirectory=${directory}`]
-    await runOrThrow('mvn', ['-q', '-B', 'dependency:copy', ...flags], { timeoutMs: 300_000 })
-  })
-}
+export const localTieredStorage = () => mavenJar('kafka-storage-fixtures', FIXTURES)
 
 /** The folder in which a node of this kind keeps its remote segments. */
 export function storeOf(cluster: MixedCluster, kind: Kind): string {

@@ -2,16 +2,17 @@ import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { check } from '../../harness/checks.js'
-import { describeEnd } from '../../harness/process.js'
+import { outputOf } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
 import { TOPIC, type ToolCluster } from './checks.js'
 
 /** Checks metadata-shell with the latest snapshot of a node. */
 export async function shellChecks(checks: ToolCluster): Promise<void> {
   const shell = async (file: string, ...command: string[]): Promise<string> => {
-    const finished = await checks.tools().runAsIs('metadata-shell', ['--snapshot', file, ...command])
-    assert.equal(finished.code, 0, `metadata-shell ${command.join(' ')} ${describeEnd(finished)}`)
-    return finished.stdout
+    return outputOf(
+      `metadata-shell ${command.join(' ')}`,
+      await checks.tools().runAsIs('metadata-shell', ['--snapshot', file, ...command]),
+    )
   }
   for (const { name, data } of checks.cluster.brokers) {
     await check(checks, `metadata-shell: reads a snapshot of ${name}`, async () => {

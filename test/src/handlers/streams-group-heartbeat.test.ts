@@ -8,14 +8,7 @@ import { StreamsGroupHeartbeat } from '#protocol/messages/streams-group-heartbea
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { internal, joining, owning, subtopology } from '../../support/streams-topologies.js'
 import { startVirtualNode } from '../../support/virtual-node.js'
-
-async function repeat<T>(ask: () => Promise<T>, until: (response: T) => boolean): Promise<T> {
-  for (const deadline = Date.now() + 30_000; ; ) {
-    const response = await ask()
-    if (until(response)) return response
-    assert.ok(Date.now() < deadline, JSON.stringify(response))
-  }
-}
+import { until } from '../../support/wait.js'
 
 async function start(t: TestContext, changelog = internal('log'), more = {}) {
   const options = { 'group.streams.initial.rebalance.delay.ms': '0', 'group.streams.assignment.interval.ms': '0' }
@@ -26,7 +19,7 @@ async function start(t: TestContext, changelog = internal('log'), more = {}) {
   await node.ask(client, FindCoordinator, 0, { key: 'app' })
   const request = { groupIds: ['app'], includeAuthorizedOperations: false }
   const describe = async () => (await node.ask(client, StreamsGroupDescribe, 1, request)).groups[0]!
-  await repeat(describe, group => group.errorCode === ErrorCode.GROUP_ID_NOT_FOUND)
+  await until(describe, group => group.errorCode === ErrorCode.GROUP_ID_NOT_FOUND)
   const first = joining([subtopology('0', ['in'], { stateChangelogTopics: [changelog] })])
   const ids = { groupId: 'app', memberId: 'a', endpointInformationEpoch: 0 }
   const join = (fields = {}) => node.ask(client, StreamsGroupHeartbeat, 1, { ...ids, ...first, ...fields })
@@ -36,7 +29,7 @@ async function start(t: TestContext, changelog = internal('log'), more = {}) {
 test('the broker creates the internal topics, and then assigns the tasks', async t => {
   const { join, describe } = await start(t)
   assert.equal((await join()).status![0]!.statusDetail, 'Internal topics are missing: log')
-  assert.deepEqual((await repeat(join, ({ status }) => status!.length === 0)).activeTasks, owning(0, 1).activeTasks)
+  assert.deepEqual((await until(join, ({ status }) => status!.length === 0)).activeTasks, owning(0, 1).activeTasks)
   // Kafka Streams reports an unknown end offset as the largest int64.
   const taskEndOffsets = [{ subtopologyId: '0', partition: 0, offset: Infinity }]
   await join({ taskEndOffsets })
@@ -49,7 +42,7 @@ test('a failed creation is reported for two heartbeat intervals, and then tried 
   const detail = async () => (await join()).status![0]!.statusDetail
   for (let attempt = 0; attempt < 2; attempt++) {
     assert.equal(await detail(), 'Internal topics are missing: log')
-    await repeat(detail, text => text.includes('failed'))
+    await until(detail, text => text.includes('failed'))
     await node.clock.advance(9999)
     assert.match(await detail(), /; Creation failed: log \(Unable to replicate/)
     await node.clock.advance(1)
@@ -60,7 +53,7 @@ test('fast rebalances shorten the heartbeat interval, but not the wait for sourc
   const { join } = await start(t, internal('log'), { 'group.fast.rebalance.enable': 'true' })
   assert.equal((await join()).heartbeatIntervalMs, 50)
   const waiting = () => join({ groupId: 'other', ...joining([subtopology('0', ['absent'])]) })
-  assert.equal((await repeat(waiting, ({ errorCode }) => errorCode === ErrorCode.NONE)).heartbeatIntervalMs, 5000)
+  assert.equal((await until(waiting, ({ errorCode }) => errorCode === ErrorCode.NONE)).heartbeatIntervalMs, 5000)
 })
 
 test('with fast rebalances, a member of a vanished group is told to join again', async t => {
@@ -80,6 +73,6 @@ test('the APIs need streams.version 1', async t => {
   const { node, client, join, describe } = await start(t)
   const featureUpdates = [{ feature: 'streams.version', maxVersionLevel: 0, upgradeType: 2 }]
   assert.equal((await node.ask(client, UpdateFeatures, 2, { featureUpdates })).errorCode, ErrorCode.NONE)
-  await repeat(describe, group => group.errorCode === ErrorCode.UNSUPPORTED_VERSION)
+  await until(describe, group => group.errorCode === ErrorCode.UNSUPPORTED_VERSION)
   assert.equal((await join()).errorCode, ErrorCode.UNSUPPORTED_VERSION)
 })

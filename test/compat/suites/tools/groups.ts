@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { check, type SuiteContext } from '../../../harness/checks.js'
 import { eventually } from '../../../support/wait.js'
+import { type GroupMember, joinAndLeave, killAndReturn } from '../members.js'
 import { rowsOf, type Tools } from './tools.js'
 
 /** Checks of the tools for groups. */
@@ -22,12 +23,8 @@ export async function groupChecks(context: SuiteContext, tools: Tools): Promise<
 }
 
 /** A verifiable-consumer process. */
-interface Member {
-  /** The partitions assigned to it, sorted. */
-  assigned: number[]
-  assignments: number
+interface Member extends GroupMember {
   consumed: number
-  readonly stop: (signal?: NodeJS.Signals) => Promise<void>
 }
 
 interface Event {
@@ -70,29 +67,12 @@ function startMember(tools: Tools, group: string, topic: string, ...args: string
   return member
 }
 
-/** Waits until the members own this many partitions each, and every partition has one owner. */
-function settled(members: readonly Member[], shares: readonly number[]): Promise<void> {
-  return eventually(async () => {
-    const assigned = members.map(member => member.assigned)
-    assert.deepEqual(assigned.map(partitions => partitions.length).sort(), shares)
-    const all = shares.reduce((sum, share) => sum + share, 0)
-    assert.deepEqual(
-      assigned.flat().sort(),
-      Array.from({ length: all }, (_, i) => i),
-    )
-  })
-}
-
 async function shared(context: SuiteContext, tools: Tools, assignor: string): Promise<void> {
   const topic = await tools.createTopic(`shared-${assignor}`, 6)
   const group = `${context.prefix}shared-${assignor}-group`
-  const members: Member[] = []
   const strategy = ['--assignment-strategy', `org.apache.kafka.clients.consumer.${assignor}`]
-  try {
-    for (const shares of [[6], [3, 3], [2, 2, 2]]) {
-      members.push(startMember(tools, group, topic, ...strategy))
-      await settled(members, shares)
-    }
+  const start = () => startMember(tools, group, topic, ...strategy)
+  await joinAndLeave(start, async members => {
     await tools.succeed('verifiable-producer', ['--topic', topic, '--max-messages', '300', '--repeating-keys', '100'])
     await eventually(async () => {
       assert.equal(
@@ -103,37 +83,18 @@ async function shared(context: SuiteContext, tools: Tools, assignor: string): Pr
     const described = await tools.succeed('consumer-groups', ['--describe', '--group', group, '--members', '--verbose'])
     const described3 = rowsOf(described, group)
     assert.equal(described3.length, 3, described)
-    await members.shift()?.stop()
-    await settled(members, [3, 3])
-    await members.shift()?.stop()
-    await settled(members, [6])
-  } finally {
-    await Promise.all(members.map(member => member.stop()))
-  }
+  })
 }
 
 async function staticMember(context: SuiteContext, tools: Tools): Promise<void> {
   const topic = await tools.createTopic('static', 2)
   const group = `${context.prefix}static-group`
   const start = (instance: string) => startMember(tools, group, topic, '--group-instance-id', instance)
-  const members = [start('first'), start('second')]
-  const [first, second] = members
-  try {
-    await settled(members, [1, 1])
-    assert.ok(first !== undefined && second !== undefined)
-    const owned = first.assigned
-    const { assignments } = second
-    await first.stop('SIGKILL')
-    const returned = start('first')
-    members.push(returned)
-    await eventually(async () => assert.deepEqual(returned.assigned, owned))
+  await killAndReturn(start, async () => {
     const described = await tools.succeed('consumer-groups', ['--describe', '--group', group])
     const instances = rowsOf(described, group).map(row => row[6]?.split('-')[0])
     assert.deepEqual(instances.sort(), ['first', 'second'], described)
-    assert.equal(second.assignments, assignments, 'the other member does not notice')
-  } finally {
-    await Promise.all(members.map(member => member.stop()))
-  }
+  })
 }
 
 /** Creates a topic with a hundred records in two partitions, and an empty group that has read all of them. */

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SuiteContext } from '../../../harness/checks.js'
 import { logDirectory } from '../../../harness/folders.js'
-import { describeEnd, type Finished, type RunOptions, run } from '../../../harness/process.js'
+import { type Finished, outputOf, type RunOptions, run } from '../../../harness/process.js'
 import { oracleScript } from '../../broker.js'
 
 /** Runs Kafka's command line tools, named like their scripts, against the tested broker. */
@@ -38,9 +38,7 @@ export function makeTools(context: SuiteContext, server = '--bootstrap-server'):
     return runAsIs(tool, tool === 'cluster' ? [...args, ...address] : [...address, ...args], options)
   }
   const succeed: Tools['succeed'] = async (tool, args, input) => {
-    const finished = await runTool(tool, args, input === undefined ? {} : { input })
-    assert.equal(finished.code, 0, `${tool} ${args.join(' ')} ${describeEnd(finished)}`)
-    return finished.stdout
+    return outputOf(`${tool} ${args.join(' ')}`, await runTool(tool, args, input === undefined ? {} : { input }))
   }
   return {
     run: runTool,

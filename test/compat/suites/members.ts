@@ -1,0 +1,67 @@
+/** The checks of groups that are the same for kcat and for Kafka's verifiable-consumer. */
+import assert from 'node:assert/strict'
+import { eventually } from '../../support/wait.js'
+
+/** A process that is a member of a group until it is stopped. */
+export interface GroupMember {
+  /** The partitions assigned to it, sorted. */
+  assigned: number[]
+  assignments: number
+  readonly stop: (signal?: NodeJS.Signals) => Promise<void>
+}
+
+/** Waits until the members own this many partitions each, and every partition has one owner. */
+function settled(members: readonly Member[], shares: readonly number[]): Promise<void> {
+  return eventually(async () => {
+    const assigned = members.map(member => member.assigned)
+    assert.deepEqual(assigned.map(partitions => partitions.length).sort(), shares)
+    const all = shares.reduce((sum, share) => sum + share, 0)
+    assert.deepEqual(
+      assigned.flat().sort(),
+      Array.from({ length: all }, (_, i) => i),
+    )
+  })
+}
+
+/** Three members share six partitions. They join and leave one by one, and `inspect` runs in between. */
+export async function joinAndLeave<Member extends GroupMember>(
+  start: () => Member,
+  inspect: (members: readonly Member[]) => Promise<void>,
+): Promise<void> {
+  const members: Member[] = []
+  try {
+    for (const shares of [[6], [3, 3], [2, 2, 2]]) {
+      members.push(start())
+      await settled(members, shares)
+    }
+    await inspect(members)
+    for (const shares of [[3, 3], [6]]) {
+      await members.shift()?.stop()
+      await settled(members, shares)
+    }
+  } finally {
+    await Promise.all(members.map(member => member.stop()))
+  }
+}
+
+/** Of two static members with a partition each, the first is killed. `inspect` runs when it has returned. */
+export async function killAndReturn<Member extends GroupMember>(
+  start: (instance: string) => Member,
+  inspect: (returned: Member) => Promise<void>,
+): Promise<void> {
+  const [first, second] = [start('first'), start('second')]
+  const members = [first, second]
+  try {
+    await settled(members, [1, 1])
+    const owned = first.assigned
+    const { assignments } = second
+    await first.stop('SIGKILL')
+    const returned = start('first')
+    members.push(returned)
+    await eventually(async () => assert.deepEqual(returned.assigned, owned))
+    await inspect(returned)
+    assert.equal(second.assignments, assignments, 'the other member does not notice')
+  } finally {
+    await Promise.all(members.map(member => member.stop()))
+  }
+}
