@@ -1,21 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DRAWN } from './kept.js'
 import { drawPlan, type Wanted } from './plan.js'
 
-const FREE: Wanted = {
-  nodes: null,
-  faults: null,
-  directories: null,
-  transactions: null,
-  groups: null,
-  io: 'mixed',
-  drill: null,
-  balance: null,
-  tiered: null,
-}
-
 function combinedShare(choices: Partial<Wanted>): number {
-  const plans = Array.from({ length: 64 }, (_, seed) => drawPlan(seed, { ...FREE, ...choices }))
+  const plans = Array.from({ length: 64 }, (_, seed) => drawPlan(seed, { ...DRAWN, ...choices }))
   const combined = plans.filter(({ tiered, balance, transactions, directories, io }) => {
     const isQueued = io?.nodes.some(({ mode }) => mode === 'queued')
     return tiered && balance && transactions && directories.length > 1 && isQueued && io?.hasDrill

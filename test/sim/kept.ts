@@ -1,24 +1,16 @@
 import { readFileSync } from 'node:fs'
-import { type GroupKind, groupKindsOf } from './group-plan.js'
-import { type IoChoice, ioChoiceOf } from './io-plan.js'
+import { groupKindsOf } from './group-plan.js'
+import { ioChoiceOf } from './io-plan.js'
+import type { Wanted } from './plan.js'
 
 /** A run to repeat: its seed, and the options chosen by hand. */
-export interface KeptRun {
+export interface KeptRun extends Omit<Wanted, 'isSmall'> {
   readonly seed: number
-  readonly nodes: number | null
-  readonly faults: readonly string[] | null
-  readonly directories: number | null
-  readonly transactions: boolean | null
-  readonly groups: readonly GroupKind[] | null
-  readonly io: IoChoice
-  readonly drill: boolean | null
-  readonly balance: boolean | null
-  readonly tiered: boolean | null
   readonly mistake: string | null
 }
 
 /** The options of a run whose seed decides everything. */
-const DRAWN: Omit<KeptRun, 'seed'> = {
+export const DRAWN: Omit<KeptRun, 'seed'> = {
   nodes: null,
   faults: null,
   directories: null,

@@ -48,3 +48,13 @@ export function testSeed(): number {
   const given = process.env.SEED ?? process.env.DEFAULT_SEED
   return given === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(given)
 }
+
+/** Returns the body cut off, with changed or added bytes, or random bytes instead of it. */
+export function damaged(random: SeededRandom, body: Buffer): Buffer {
+  const choice = random.below(4)
+  if (choice === 0) return body.subarray(0, random.below(body.length + 1))
+  if (choice === 2) return random.bytes(random.below(60))
+  if (choice === 3) return Buffer.concat([body, random.bytes(random.below(3))])
+  for (let i = 0; i < 3; i++) body[random.below(body.length)] = random.below(256)
+  return body
+}

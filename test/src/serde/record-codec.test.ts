@@ -1,20 +1,13 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import { loadFormat } from '#src/serde/formats/format.js'
 import { type CodecOptions, RecordCodec, toInput } from '#src/serde/record-codec.js'
 import type { RegistryAccess, RegistryResponse } from '#src/serde/registry/registry-calls.js'
 import { callRegistry } from '#src/serde/registry/registry-calls.js'
-import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
+import { registryWith } from './files/topics.js'
 
-const kafka = await startBroker({ registry: true })
-const end = new AbortController()
-after(() => {
-  end.abort()
-  return kafka.close()
-})
-const registry = remoteRegistry({ urls: [kafka.registryUrl!], credentials: null, tls: null }, end.signal)
+const { registry } = await registryWith({})
 
 const KEY = '{"type":"record","name":"Key","namespace":"shop","fields":[{"name":"id","type":"long"}]}'
 /** The long 25200129, and also {"id":8576} with schema 1. */

@@ -8,7 +8,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import { readFetchRequest } from '#src/replication/fetch/fetch-request.js'
 import { TopicIndex } from '#src/replication/topic-index.js'
-import { SeededRandom, testSeed } from '../../../support/random.js'
+import { damaged, SeededRandom, testSeed } from '../../../support/random.js'
 
 const KNOWN_ID = 'AAAAAAAAAAAAAAAAAAAACQ'
 
@@ -134,20 +134,7 @@ test('accepts the same input as the generic codec, and malformed bytes raise onl
     const codec = requestCodec(Fetch, version)
     const writer = new Writer()
     codec.write(writer, randomRequest(random))
-    let body: Buffer = Buffer.from(writer.toBuffer())
-    switch (random.below(4)) {
-      case 0:
-        body = body.subarray(0, random.below(body.length + 1))
-        break
-      case 1:
-        for (let i = 0; i < 3; i++) body[random.below(body.length)] = random.below(256)
-        break
-      case 2:
-        body = random.bytes(random.below(60))
-        break
-      default:
-        body = Buffer.concat([body, random.bytes(random.below(3))])
-    }
+    const body = damaged(random, Buffer.from(writer.toBuffer()))
     const failureOf = (read: () => void): string | null => {
       try {
         read()

@@ -6,7 +6,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { Reader } from '#protocol/reader.js'
 import { Writer } from '#protocol/writer.js'
 import { ProduceRequestReader } from '#src/replication/produce/produce-request.js'
-import { SeededRandom, testSeed } from '../../../support/random.js'
+import { damaged, SeededRandom, testSeed } from '../../../support/random.js'
 
 function randomRequest(random: SeededRandom) {
   return {
@@ -95,20 +95,7 @@ test('accepts the same input as the generic codec, and malformed bytes raise onl
     const codec = requestCodec(Produce, version)
     const writer = new Writer()
     codec.write(writer, randomRequest(random))
-    let body: Buffer = Buffer.from(writer.toBuffer())
-    switch (random.below(4)) {
-      case 0:
-        body = body.subarray(0, random.below(body.length + 1))
-        break
-      case 1:
-        for (let i = 0; i < 3; i++) body[random.below(body.length)] = random.below(256)
-        break
-      case 2:
-        body = random.bytes(random.below(60))
-        break
-      default:
-        body = Buffer.concat([body, random.bytes(random.below(3))])
-    }
+    const body = damaged(random, Buffer.from(writer.toBuffer()))
     const accepts = (read: () => void): boolean => {
       try {
         read()

@@ -1,22 +1,15 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import { compileFilter } from '#src/serde/filter/filter.js'
 import { loadFormat, type SchemaType } from '#src/serde/formats/format.js'
 import { framed } from '#src/serde/framing.js'
 import { RecordCodec } from '#src/serde/record-codec.js'
 import { callRegistry, type RegistryAccess } from '#src/serde/registry/registry-calls.js'
-import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
+import { registryWith } from '../files/topics.js'
 import { codecWith, recordOf, resultOf } from './samples.js'
 
-const kafka = await startBroker({ registry: true })
-const end = new AbortController()
-after(() => {
-  end.abort()
-  return kafka.close()
-})
-const registry = remoteRegistry({ urls: [kafka.registryUrl!], credentials: null, tls: null }, end.signal)
+const { registry } = await registryWith({})
 await callRegistry(registry, 'PUT', '/config', { compatibility: 'NONE' })
 
 const MISSPELLED = / has no symbol "FAILD"; did you mean "FAILED"\?$/
