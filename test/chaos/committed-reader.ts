@@ -1,6 +1,5 @@
 import { setTimeout as pause, setImmediate } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
-import { Fetch } from '#protocol/messages/fetch.js'
 import { PeerError } from '#src/peers/peer.js'
 import { READ_COMMITTED, type ReadRecord, recordsIn } from '../sim/client/reader.js'
 import { fetchPartition } from '../support/partition-requests.js'

@@ -1,7 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { PeerError } from '#src/peers/peer.js'
 import { produceBatch } from '../support/partition-requests.js'

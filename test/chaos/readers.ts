@@ -1,6 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
-import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { type Peer, PeerError } from '#src/peers/peer.js'
 import { fetchPartition, recordsFrom } from '../support/partition-requests.js'

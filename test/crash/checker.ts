@@ -1,4 +1,3 @@
-import { Fetch } from '#protocol/messages/fetch.js'
 import type { Peer } from '#src/peers/peer.js'
 import { fetchPartition, recordsFrom } from '../support/partition-requests.js'
 import type { NumberedWriter } from './writer.js'

@@ -1,5 +1,4 @@
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type Peer, PeerError } from '#src/peers/peer.js'
 import { connectTo } from '../support/cluster-client.js'

@@ -1,5 +1,4 @@
 import { CreateTopics } from '#protocol/messages/create-topics.js'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { connectTo } from '../support/cluster-client.js'

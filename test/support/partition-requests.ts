@@ -10,7 +10,7 @@ import type { Peer } from '#src/peers/peer.js'
 export async function produceBatch(
   peer: Peer,
   [name, index]: readonly [topic: string, partition: number],
-  records: Buffer,
+  records: Uint8Array,
   { version = 9, acks = -1, timeoutMs = 30_000, transactionalId = null as string | null } = {},
 ) {
   const topicData = [{ name, partitionData: [{ index, records }] }]

@@ -2,16 +2,15 @@ import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
-import { Fetch } from '#protocol/messages/fetch.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
 import type { Peer } from '#src/peers/peer.js'
 import { connectTo } from '../../support/cluster-client.js'
+import { newTopic } from '../../support/new-topics.js'
 import { fetchPartition, produceBatch, recordsFrom } from '../../support/partition-requests.js'
 
 const TOPIC = 'disk'
@@ -37,8 +36,8 @@ export type Written = Map<number, string>
 /** Creates the topics. Tries again while the broker is not registered yet. */
 export async function prepare(peer: Peer): Promise<void> {
   const topics = [
-    topic(TOPIC, PARTITIONS, { 'segment.bytes': String(1 << 20) }),
-    topic(CONFIGURED_TOPIC, 1, { 'retention.ms': RETENTION_MS, 'cleanup.policy': 'compact' }),
+    newTopic(TOPIC, PARTITIONS, 1, { 'segment.bytes': String(1 << 20) }),
+    newTopic(CONFIGURED_TOPIC, 1, 1, { 'retention.ms': RETENTION_MS, 'cleanup.policy': 'compact' }),
   ]
   for (let attempt = 0; ; attempt++) {
     const response = await peer.send(CreateTopics, 7, { timeoutMs: 30_000, topics })
@@ -47,11 +46,6 @@ export async function prepare(peer: Peer): Promise<void> {
     if (attempt === ATTEMPTS_MAX) throw new Error(`${failed.name}: error ${failed.errorCode} ${failed.errorMessage}`)
     await pause(100)
   }
-}
-
-function topic(name: string, numPartitions: number, configs: Record<string, string>) {
-  const entries = Object.entries(configs).map(([key, value]) => ({ name: key, value }))
-  return { name, numPartitions, replicationFactor: 1, assignments: [], configs: entries }
 }
 
 /** Writes batches with every codec and an idempotent producer, and remembers the offset of each record. */

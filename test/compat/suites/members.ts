@@ -11,7 +11,7 @@ export interface GroupMember {
 }
 
 /** Waits until the members own this many partitions each, and every partition has one owner. */
-function settled(members: readonly Member[], shares: readonly number[]): Promise<void> {
+function settled(members: readonly GroupMember[], shares: readonly number[]): Promise<void> {
   return eventually(async () => {
     const assigned = members.map(member => member.assigned)
     assert.deepEqual(assigned.map(partitions => partitions.length).sort(), shares)

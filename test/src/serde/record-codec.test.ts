@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import { loadFormat } from '#src/serde/formats/format.js'
 import { type CodecOptions, RecordCodec, toInput } from '#src/serde/record-codec.js'
 import type { RegistryAccess, RegistryResponse } from '#src/serde/registry/registry-calls.js'

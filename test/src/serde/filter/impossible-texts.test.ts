@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import { compileFilter } from '#src/serde/filter/filter.js'
 import { loadFormat, type SchemaType } from '#src/serde/formats/format.js'
 import { framed } from '#src/serde/framing.js'

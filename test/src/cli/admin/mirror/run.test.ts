@@ -4,7 +4,6 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { after, test } from 'node:test'
 import { type AclRule, startBroker } from '#src/index.js'
-import { until } from '../../../../support/wait.js'
 import { watchProcess } from '../../../../support/watched-process.js'
 import { testFolder } from '../folder.js'
 import { commandsFor, numbered } from '../run.js'
@@ -57,7 +56,7 @@ test('a mirror follows until SIGTERM, and its status says so', async t => {
   await source.ok('topics create orders logs')
   await source.ok('produce orders', { input: numbered(5) })
   const child = spawn(process.execPath, ['dist/bundle/main.cjs', ...mirror.split(' ')], { env })
-  const { printed, output } = watchProcess(t, child)
+  const { printed } = watchProcess(t, child)
   assert.doesNotMatch(await printed(/following|ottla:|Problem/), /ottla:|Problem/)
   assert.match(await ok('mirror status'), /^Mirror 'move': following, 1 partition, lag 0 records.*^orders +1 +0 +0 /ms)
   assert.match(await ok('mirror status --verbose'), /^orders +0 +5 +5 +0 /m)
