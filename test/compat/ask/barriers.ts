@@ -1,4 +1,5 @@
-import { ask, type Step } from './step.js'
+import { configureGroup } from './requests.js'
+import type { Step } from './step.js'
 
 /** The APIs whose effect reaches a broker through the metadata log. */
 const METADATA_WRITES: ReadonlySet<string | undefined> = new Set([
@@ -18,7 +19,7 @@ const METADATA_WRITES: ReadonlySet<string | undefined> = new Set([
   'RenewDelegationToken',
   'UpdateFeatures',
 ])
-const MARKER = { resourceType: 32, resourceName: 'ask-barrier' }
+const MARKER_GROUP = 'ask-barrier'
 const MARKER_OPTION = 'consumer.session.timeout.ms'
 const MARKER_VALUE_MIN = 45_001
 
@@ -43,20 +44,6 @@ export function withBarriers(steps: readonly Step[]): Step[] {
 }
 
 function untilApplied(marker: number): Step[] {
-  const value = String(marker)
-  const more = { about: 'barrier', on: 'barrier', ignore: ['documentation'] }
-  return [
-    ask(
-      'IncrementalAlterConfigs',
-      1,
-      { resources: [{ ...MARKER, configs: [{ name: MARKER_OPTION, configOperation: 0, value }] }] },
-      more,
-    ),
-    ask(
-      'DescribeConfigs',
-      4,
-      { resources: [{ ...MARKER, configurationKeys: [MARKER_OPTION] }] },
-      { ...more, retry: { pointer: '/results/0/configs/0/value', until: value } },
-    ),
-  ]
+  const configs = [{ name: MARKER_OPTION, configOperation: 0, value: String(marker) }]
+  return configureGroup(MARKER_GROUP, configs, { about: 'barrier', on: 'barrier', ignore: ['documentation'] })
 }

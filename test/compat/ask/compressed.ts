@@ -1,6 +1,7 @@
 import { stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
+import { createTopics, newTopic } from './requests.js'
 import { ask, NOW, type Step, untilLed } from './step.js'
 
 const LIMITED = 'limited'
@@ -41,15 +42,8 @@ function produce(about: string, topic: string, records: Buffer): Step {
 /** What the broker checks when it decompresses a batch. */
 export function compressedSteps(): Step[] {
   const configs = [{ name: 'max.decompressed.message.bytes', value: '1000' }]
-  const topic = { numPartitions: 1, replicationFactor: 1 }
   return [
-    ask('CreateTopics', 7, {
-      timeoutMs: 10_000,
-      topics: [
-        { name: LIMITED, ...topic, configs },
-        { name: UNLIMITED, ...topic },
-      ],
-    }),
+    createTopics([{ ...newTopic(LIMITED), configs }, newTopic(UNLIMITED)]),
     ...untilLed(LIMITED),
     ...untilLed(UNLIMITED),
     produce('a record above max.decompressed.message.bytes', LIMITED, batchOf([2000], 'gzip')),

@@ -1,11 +1,17 @@
 import { BARRIER } from './barriers.js'
+import {
+  BROKER,
+  BROKER_LOGGER,
+  type Change,
+  CLIENT_METRICS,
+  changing,
+  createTopics,
+  GROUP,
+  TOPIC,
+  topicWith,
+} from './requests.js'
 import { ask, inVersions, type Step, untilLed } from './step.js'
 
-const TOPIC = 2
-const BROKER = 4
-const BROKER_LOGGER = 8
-const CLIENT_METRICS = 16
-const GROUP = 32
 const SET = 0
 const DELETE = 1
 const APPEND = 2
@@ -30,17 +36,11 @@ const alter = (
   version: number,
   resourceType: number,
   resourceName: string,
-  configs: readonly (readonly [string, number, string | null])[],
+  configs: readonly Change[],
   more: object = {},
 ) =>
   ask('IncrementalAlterConfigs', version, {
-    resources: [
-      {
-        resourceType,
-        resourceName,
-        configs: configs.map(([name, configOperation, value]) => ({ name, configOperation, value })),
-      },
-    ],
+    resources: [changing(resourceType, resourceName, configs)],
     ...more,
   })
 const replace = (version: number, resourceType: number, resourceName: string, configs: object, more: object = {}) =>
@@ -55,12 +55,7 @@ export function configSteps(): Step[] {
   const topic = 'configured'
   const synonyms = { includeSynonyms: true }
   return [
-    ask('CreateTopics', 7, {
-      timeoutMs: 10_000,
-      topics: [
-        { name: topic, numPartitions: 1, replicationFactor: 1, configs: [{ name: 'retention.ms', value: '1000' }] },
-      ],
-    }),
+    createTopics([topicWith(topic, 'retention.ms', '1000')]),
     ...untilLed(topic),
     ...inVersions(1, 4, v => describe(v, TOPIC, topic, null)),
     ...inVersions(1, 4, v => describe(v, TOPIC, topic, ['retention.ms', 'segment.bytes', 'no.such'], synonyms)),
@@ -140,16 +135,8 @@ function incrementalSteps(topic: string): Step[] {
     describe(4, TOPIC, topic, ['retention.ms']),
     ask('IncrementalAlterConfigs', 1, {
       resources: [
-        {
-          resourceType: TOPIC,
-          resourceName: topic,
-          configs: [{ name: 'segment.ms', configOperation: SET, value: '1' }],
-        },
-        {
-          resourceType: TOPIC,
-          resourceName: topic,
-          configs: [{ name: 'segment.ms', configOperation: SET, value: '2' }],
-        },
+        changing(TOPIC, topic, [['segment.ms', SET, '1']]),
+        changing(TOPIC, topic, [['segment.ms', SET, '2']]),
       ],
     }),
     ask('IncrementalAlterConfigs', 1, { resources: [] }),

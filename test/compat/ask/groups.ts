@@ -1,3 +1,4 @@
+import { createTopics, metadataOf, newTopic } from './requests.js'
 import { ask, inVersions, type Step } from './step.js'
 
 const PROTOCOL = { name: 'range', metadata: { hex: '000100000001000673747265616d00000000' } }
@@ -173,29 +174,15 @@ const commit = (version: number, groupId: string, topics: readonly object[], mor
 
 function commitSteps(): Step[] {
   const simple = { generationIdOrMemberEpoch: -1, memberId: '' }
+  const commitById = (topic: object) =>
+    ask('OffsetCommit', 10, { groupId: 'simple', ...simple, topics: [{ ...topic, partitions: [at(2, 5)] }] })
   return [
-    ask('CreateTopics', 7, {
-      timeoutMs: 10_000,
-      topics: [{ name: 'committed', numPartitions: 3, replicationFactor: 1 }],
-    }),
-    ask(
-      'Metadata',
-      12,
-      { topics: [{ name: 'committed' }], allowAutoTopicCreation: false },
-      { save: { committed: '/topics/0/topicId' } },
-    ),
+    createTopics([newTopic('committed', 3)]),
+    metadataOf('committed', { save: { committed: '/topics/0/topicId' } }),
     ...inVersions(2, 9, v => commit(v, 'simple', offsets('committed', [at(0, v * 10), at(1, v)]), simple)),
-    ask('OffsetCommit', 10, {
-      groupId: 'simple',
-      ...simple,
-      topics: [{ topicId: '$committed', partitions: [at(2, 5)] }],
-    }),
-    ask('OffsetCommit', 10, {
-      groupId: 'simple',
-      ...simple,
-      topics: [{ topicId: 'AAAAAAAAAAAAAAAAAAABAA', partitions: [at(2, 5)] }],
-    }),
-    ask('OffsetCommit', 10, { groupId: 'simple', ...simple, topics: [{ partitions: [at(2, 5)] }] }),
+    commitById({ topicId: '$committed' }),
+    commitById({ topicId: 'AAAAAAAAAAAAAAAAAAABAA' }),
+    commitById({}),
     ...inVersions(2, 9, v => commit(v, 'simple', offsets('no-such-topic', [at(0, 1)]), simple)),
     ...inVersions(2, 9, v => commit(v, 'simple', offsets('committed', [at(99, 1)]), simple)),
     commit(8, 'simple', offsets('committed', [at(0, -1)]), simple, { about: 'a negative offset' }),
@@ -250,13 +237,9 @@ function fetchSteps(): Step[] {
     }),
     ask('OffsetFetch', 9, groups('simple', topics, { memberId: 'nobody', memberEpoch: 3 })),
     ask('OffsetFetch', 9, groups('cycle-9', topics, { memberId: 'nobody', memberEpoch: 3 })),
-    ask('OffsetFetch', 10, {
-      groups: [{ groupId: 'simple', topics: [{ topicId: '$committed', partitionIndexes: [0, 1, 2] }] }],
-    }),
-    ask('OffsetFetch', 10, {
-      groups: [{ groupId: 'simple', topics: [{ topicId: 'AAAAAAAAAAAAAAAAAAABAA', partitionIndexes: [0] }] }],
-    }),
-    ask('OffsetFetch', 10, { groups: [{ groupId: 'no-such-group', topics: null }] }),
+    ask('OffsetFetch', 10, groups('simple', [{ topicId: '$committed', partitionIndexes: [0, 1, 2] }])),
+    ask('OffsetFetch', 10, groups('simple', [{ topicId: 'AAAAAAAAAAAAAAAAAAABAA', partitionIndexes: [0] }])),
+    ask('OffsetFetch', 10, groups('no-such-group', null)),
     ask('OffsetFetch', 7, { groupId: 'simple', topics, requireStable: true }),
     ask('OffsetFetch', 5, { groupId: '', topics }),
     ask('OffsetFetch', 5, { groupId: 'simple', topics: [{ name: 'no-such-topic', partitionIndexes: [0] }] }),
@@ -281,25 +264,15 @@ function describeSteps(): Step[] {
 }
 
 function endSteps(): Step[] {
+  const forget = (groupId: string, name: string, partitionIndex: number) =>
+    ask('OffsetDelete', 0, { groupId, topics: offsets(name, [{ partitionIndex }]) })
   const remove = (version: number, ...groupsNames: string[]) => ask('DeleteGroups', version, { groupsNames })
   return [
-    ask('OffsetDelete', 0, { groupId: 'simple', topics: [{ name: 'committed', partitions: [{ partitionIndex: 1 }] }] }),
-    ask('OffsetDelete', 0, {
-      groupId: 'simple',
-      topics: [{ name: 'committed', partitions: [{ partitionIndex: 99 }] }],
-    }),
-    ask('OffsetDelete', 0, {
-      groupId: 'simple',
-      topics: [{ name: 'no-such-topic', partitions: [{ partitionIndex: 0 }] }],
-    }),
-    ask('OffsetDelete', 0, {
-      groupId: 'no-such-group',
-      topics: [{ name: 'committed', partitions: [{ partitionIndex: 0 }] }],
-    }),
-    ask('OffsetDelete', 0, {
-      groupId: 'cycle-9',
-      topics: [{ name: 'committed', partitions: [{ partitionIndex: 0 }] }],
-    }),
+    forget('simple', 'committed', 1),
+    forget('simple', 'committed', 99),
+    forget('simple', 'no-such-topic', 0),
+    forget('no-such-group', 'committed', 0),
+    forget('cycle-9', 'committed', 0),
     ask('OffsetDelete', 0, { groupId: 'simple', topics: [] }),
     ask('OffsetFetch', 5, { groupId: 'simple', topics: [{ name: 'committed', partitionIndexes: [0, 1] }] }),
     ...inVersions(0, 3, v => remove(v, 'cycle-9')),

@@ -1,31 +1,26 @@
 import { stampCrc, writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
+import {
+  BROKER,
+  BROKER_LOGGER,
+  type Change,
+  CLIENT_METRICS,
+  changing,
+  createTopics,
+  GROUP,
+  newTopic,
+  saveTopicId,
+  TOPIC,
+  topicWith,
+} from './requests.js'
 import { ask, inVersions, NOW, type Step, untilLed } from './step.js'
 
 /** Requests found by random tests: duplicate entries, empty lists, negative sizes, several errors at once. */
 export function oddSteps(): Step[] {
   return [
-    ask('CreateTopics', 7, {
-      timeoutMs: 10_000,
-      topics: ['odd', 'odd-too'].map(name => ({ name, numPartitions: 2, replicationFactor: 1 })),
-    }),
-    ask('CreateTopics', 7, {
-      timeoutMs: 10_000,
-      topics: [
-        {
-          name: 'odd-gzip',
-          numPartitions: 1,
-          replicationFactor: 1,
-          configs: [{ name: 'compression.type', value: 'gzip' }],
-        },
-      ],
-    }),
-    ask(
-      'Metadata',
-      12,
-      { topics: [{ name: 'odd' }], allowAutoTopicCreation: false },
-      { save: { odd: '/topics/0/topicId' }, retry: { pointer: '/topics/0/errorCode', until: 0 } },
-    ),
+    createTopics(['odd', 'odd-too'].map(name => newTopic(name, 2))),
+    createTopics([topicWith('odd-gzip', 'compression.type', 'gzip')]),
+    saveTopicId('odd'),
     ...untilLed('odd', 2),
     ...untilLed('odd-too', 2),
     ...untilLed('odd-gzip'),
@@ -110,33 +105,21 @@ function moveSteps(): Step[] {
   ]
 }
 
-const TOPIC = 2
-const BROKER = 4
-const BROKER_LOGGER = 8
-const CLIENT_METRICS = 16
-const GROUP = 32
-
-type Entry = readonly [name: string, operation: number, value: string | null]
-
-const alter = (resourceType: number, resourceName: string, ...entries: Entry[]) =>
+const alter = (resourceType: number, resourceName: string, ...entries: Change[]) =>
   ask('IncrementalAlterConfigs', 1, {
     validateOnly: true,
-    resources: [
-      {
-        resourceType,
-        resourceName,
-        configs: entries.map(([name, configOperation, value]) => ({ name, configOperation, value })),
-      },
-    ],
+    resources: [changing(resourceType, resourceName, entries)],
   })
 
 /** Requests with several errors: which one is reported. */
 function optionSteps(): Step[] {
-  const missing: Entry = ['retention.ms', 0, null]
-  const twice: Entry[] = [
+  const missing: Change = ['retention.ms', 0, null]
+  const twice: Change[] = [
     ['retention.ms', 0, '1'],
     ['retention.ms', 0, '2'],
   ]
+  const describe = (resourceType: number, resourceName: string, key: string) =>
+    ask('DescribeConfigs', 4, { resources: [{ resourceType, resourceName, configurationKeys: [key] }] })
   const replace = (resourceType: number, resourceName: string, ...values: (string | null)[]) =>
     ask('AlterConfigs', 2, {
       validateOnly: true,
@@ -161,12 +144,8 @@ function optionSteps(): Step[] {
       alter(BROKER_LOGGER, name, ['root', 2, null]),
       alter(BROKER_LOGGER, name, ['root', 1, null]),
       alter(BROKER_LOGGER, name, ['root', 0, 'INFO'], ['root', 0, 'DEBUG']),
-      ask('DescribeConfigs', 4, {
-        resources: [{ resourceType: BROKER, resourceName: name, configurationKeys: ['node.id'] }],
-      }),
-      ask('DescribeConfigs', 4, {
-        resources: [{ resourceType: BROKER_LOGGER, resourceName: name, configurationKeys: ['no.such'] }],
-      }),
+      describe(BROKER, name, 'node.id'),
+      describe(BROKER_LOGGER, name, 'no.such'),
     ]),
     ...[TOPIC, BROKER, GROUP, BROKER_LOGGER].flatMap(type => [
       replace(type, 'a b', null),
@@ -179,20 +158,13 @@ function optionSteps(): Step[] {
 /** Broker options with values that are invalid for this broker or have an unusual notation. */
 function valueSteps(): Step[] {
   const set = (...values: (readonly [string, string])[]) =>
-    ['1', ''].map(name => alter(BROKER, name, ...values.map(([option, value]): Entry => [option, 0, value])))
+    ['1', ''].map(name => alter(BROKER, name, ...values.map(([option, value]): Change => [option, 0, value])))
   const lag = 'log.remote.copy.lag'
   const ratio = (value: string) =>
     ask('CreateTopics', 7, {
       timeoutMs: 10_000,
       validateOnly: true,
-      topics: [
-        {
-          name: 'ratio',
-          numPartitions: 1,
-          replicationFactor: 1,
-          configs: [{ name: 'min.cleanable.dirty.ratio', value }],
-        },
-      ],
+      topics: [topicWith('ratio', 'min.cleanable.dirty.ratio', value)],
     })
   return [
     ...['max.connections', 'max.connection.creation.rate'].flatMap(option =>
@@ -216,13 +188,7 @@ function valueSteps(): Step[] {
     ]),
     alter(BROKER, '1', ['log.cleanup.policy', 2, 'compact,compact']),
     ask('IncrementalAlterConfigs', 1, {
-      resources: [
-        {
-          resourceType: GROUP,
-          resourceName: 'odd',
-          configs: [{ name: 'consumer.assignor.offload.enable', configOperation: 0, value: ' FALSE ' }],
-        },
-      ],
+      resources: [changing(GROUP, 'odd', [['consumer.assignor.offload.enable', 0, ' FALSE ']])],
     }),
     ask(
       'DescribeConfigs',

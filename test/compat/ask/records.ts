@@ -1,6 +1,7 @@
 import { gzipSync } from 'node:zlib'
 import { readInt16, stampCrc, writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { type BatchHeaderOptions, buildBatch, type NewRecord } from '#protocol/records/build.js'
+import { createTopics, newTopic, saveTopicId, topicWith } from './requests.js'
 import { ask, inVersions, NOW, type Step, untilLed } from './step.js'
 
 const YEAR_MS = 365 * 24 * 3600 * 1000
@@ -55,77 +56,22 @@ const LATEST = 12
 
 export function recordSteps(): Step[] {
   return [
-    ask(
-      'CreateTopics',
-      7,
-      {
-        timeoutMs: 10_000,
-        topics: [
-          { name: TOPIC, numPartitions: 3, replicationFactor: 1 },
-          {
-            name: 'compacted',
-            numPartitions: 1,
-            replicationFactor: 1,
-            configs: [{ name: 'cleanup.policy', value: 'compact' }],
-          },
-          {
-            name: 'small',
-            numPartitions: 1,
-            replicationFactor: 1,
-            configs: [{ name: 'max.message.bytes', value: '200' }],
-          },
-          {
-            name: 'stamped',
-            numPartitions: 1,
-            replicationFactor: 1,
-            configs: [{ name: 'message.timestamp.type', value: 'LogAppendTime' }],
-          },
-          {
-            name: 'squeezed',
-            numPartitions: 1,
-            replicationFactor: 1,
-            configs: [{ name: 'compression.type', value: 'gzip' }],
-          },
-          {
-            name: 'loose',
-            numPartitions: 1,
-            replicationFactor: 1,
-            configs: [{ name: 'compression.type', value: 'uncompressed' }],
-          },
-          {
-            name: 'short',
-            numPartitions: 1,
-            replicationFactor: 1,
-            configs: [{ name: 'max.decompressed.message.bytes', value: '1000' }],
-          },
-          {
-            name: 'dated',
-            numPartitions: 1,
-            replicationFactor: 1,
-            configs: [{ name: 'message.timestamp.before.max.ms', value: '3600000' }],
-          },
-          {
-            name: 'replicas',
-            numPartitions: 1,
-            replicationFactor: 1,
-            configs: [{ name: 'min.insync.replicas', value: '2' }],
-          },
-          {
-            name: 'kept',
-            numPartitions: 1,
-            replicationFactor: 1,
-            configs: [{ name: 'cleanup.policy', value: '' }],
-          },
-        ],
-      },
+    createTopics(
+      [
+        newTopic(TOPIC, 3),
+        topicWith('compacted', 'cleanup.policy', 'compact'),
+        topicWith('small', 'max.message.bytes', '200'),
+        topicWith('stamped', 'message.timestamp.type', 'LogAppendTime'),
+        topicWith('squeezed', 'compression.type', 'gzip'),
+        topicWith('loose', 'compression.type', 'uncompressed'),
+        topicWith('short', 'max.decompressed.message.bytes', '1000'),
+        topicWith('dated', 'message.timestamp.before.max.ms', '3600000'),
+        topicWith('replicas', 'min.insync.replicas', '2'),
+        topicWith('kept', 'cleanup.policy', ''),
+      ],
       { ignore: ['/topics'] },
     ),
-    ask(
-      'Metadata',
-      12,
-      { topics: [{ name: TOPIC }], allowAutoTopicCreation: false },
-      { save: { records: '/topics/0/topicId' }, retry: { pointer: '/topics/0/errorCode', until: 0 } },
-    ),
+    saveTopicId(TOPIC),
     ...untilLed(TOPIC, 3),
     ...['compacted', 'small', 'stamped', 'squeezed', 'loose', 'dated', 'replicas', 'kept'].flatMap(name =>
       untilLed(name),
@@ -256,6 +202,7 @@ function compressedSteps(): Step[] {
 /** Batches that Kafka refuses, each for a different reason. */
 function badBatches(version: number): Step[] {
   const bad = (about: string, bytes: Uint8Array) => produce(version, bytes, {}, { about })
+  const badHeader = (about: string, change: (bytes: Buffer) => void) => bad(about, changed(change))
   const wrongCrc = Buffer.from(batch(['a']))
   wrongCrc[17] = wrongCrc[17]! ^ 0xff
   return [
@@ -264,70 +211,25 @@ function badBatches(version: number): Step[] {
     bad('a batch and a half', Buffer.concat([batch(['a']), batch(['b']).subarray(0, 30)])),
     bad('garbage', Buffer.alloc(80, 0x5a)),
     bad('a few bytes', Buffer.from([1, 2, 3])),
-    bad(
-      'magic 1',
-      changed(bytes => (bytes[16] = 1)),
-    ),
-    bad(
-      'magic 3',
-      changed(bytes => (bytes[16] = 3)),
-    ),
-    bad(
-      'a base offset',
-      changed(bytes => writeInt64(bytes, 0, 7)),
-    ),
-    bad(
-      'more records than it says',
-      changed(bytes => writeInt32(bytes, 57, 1)),
-    ),
-    bad(
-      'fewer records than it says',
-      changed(bytes => writeInt32(bytes, 57, 3)),
-    ),
-    bad(
-      'a negative count',
-      changed(bytes => writeInt32(bytes, 57, -1)),
-    ),
-    bad(
-      'no records',
-      changed(bytes => writeInt32(bytes, 57, 0)),
-    ),
-    bad(
-      'a last offset that lies',
-      changed(bytes => writeInt32(bytes, 23, 5)),
-    ),
-    bad(
-      'a negative last offset',
-      changed(bytes => writeInt32(bytes, 23, -1)),
-    ),
-    bad(
-      'a control batch',
-      changed(bytes => writeInt16(bytes, 21, readInt16(bytes, 21) | 0x20)),
-    ),
-    bad(
-      'LogAppendTime by the client',
-      changed(bytes => writeInt16(bytes, 21, readInt16(bytes, 21) | 0x08)),
-    ),
-    bad(
-      'a codec nobody knows',
-      changed(bytes => writeInt16(bytes, 21, 7)),
-    ),
-    bad(
-      'gzip that is none',
-      changed(bytes => writeInt16(bytes, 21, 1)),
-    ),
+    badHeader('magic 1', bytes => (bytes[16] = 1)),
+    badHeader('magic 3', bytes => (bytes[16] = 3)),
+    badHeader('a base offset', bytes => writeInt64(bytes, 0, 7)),
+    badHeader('more records than it says', bytes => writeInt32(bytes, 57, 1)),
+    badHeader('fewer records than it says', bytes => writeInt32(bytes, 57, 3)),
+    badHeader('a negative count', bytes => writeInt32(bytes, 57, -1)),
+    badHeader('no records', bytes => writeInt32(bytes, 57, 0)),
+    badHeader('a last offset that lies', bytes => writeInt32(bytes, 23, 5)),
+    badHeader('a negative last offset', bytes => writeInt32(bytes, 23, -1)),
+    badHeader('a control batch', bytes => writeInt16(bytes, 21, readInt16(bytes, 21) | 0x20)),
+    badHeader('LogAppendTime by the client', bytes => writeInt16(bytes, 21, readInt16(bytes, 21) | 0x08)),
+    badHeader('a codec nobody knows', bytes => writeInt16(bytes, 21, 7)),
+    badHeader('gzip that is none', bytes => writeInt16(bytes, 21, 1)),
     bad(
       'transactional without an id',
       batch(['a'], { isTransactional: true, producerId: 5, producerEpoch: 0, baseSequence: 0 }),
     ),
-    bad(
-      'a producer id without a sequence',
-      changed(bytes => writeInt64(bytes, 43, 9)),
-    ),
-    bad(
-      'a record that is too long',
-      changed(bytes => (bytes[61] = 0x7e)),
-    ),
+    badHeader('a producer id without a sequence', bytes => writeInt64(bytes, 43, 9)),
+    badHeader('a record that is too long', bytes => (bytes[61] = 0x7e)),
   ]
 }
 

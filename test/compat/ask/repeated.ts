@@ -1,3 +1,4 @@
+import { createTopics, newTopic } from './requests.js'
 import { ask, type Step, untilLed } from './step.js'
 
 const TOPIC = 'repeated'
@@ -11,10 +12,7 @@ export function repeatedSteps(): Step[] {
   const offsets = [1, 2].map(committedOffset => ({ ...partition, committedOffset }))
   const reassigned = { ...partition, replicas: [1] }
   return [
-    ask('CreateTopics', 7, {
-      timeoutMs: 10_000,
-      topics: [{ name: TOPIC, numPartitions: 2, replicationFactor: 1 }],
-    }),
+    createTopics([newTopic(TOPIC, 2)]),
     ...untilLed(TOPIC, 2),
     ask('OffsetForLeaderEpoch', 4, { topics: twice({ topic: TOPIC, partitions: twice(epoch) }) }),
     ask('FindCoordinator', 6, { keyType: 0, coordinatorKeys: twice(GROUP) }),

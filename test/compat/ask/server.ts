@@ -14,6 +14,11 @@ function raw(key: number, version: number, body = ''): string {
   return frame.toString('hex')
 }
 
+function upgrade(maxVersionLevel: number, upgradeType: number, more: object = {}): Step {
+  const featureUpdates = [{ feature: 'metadata.version', maxVersionLevel, upgradeType }]
+  return ask('UpdateFeatures', 1, { timeoutMs: 1000, ...more, featureUpdates })
+}
+
 export function serverSteps(): Step[] {
   // APIs and features differ until Ottla has all of them, so each step below names what it ignores.
   const ignore = ['/apiKeys', '/supportedFeatures', '/finalizedFeatures']
@@ -73,19 +78,8 @@ export function serverSteps(): Step[] {
       ask('UpdateFeatures', v, { timeoutMs: 1000, featureUpdates: [{ feature: 'no.such', maxVersionLevel: 1 }] }),
     ),
     ...inVersions(0, 2, v => ask('UpdateFeatures', v, { timeoutMs: 1000, featureUpdates: [] })),
-    ask('UpdateFeatures', 1, {
-      timeoutMs: 1000,
-      featureUpdates: [{ feature: 'metadata.version', maxVersionLevel: 99, upgradeType: 1 }],
-    }),
-    ask('UpdateFeatures', 1, {
-      timeoutMs: 1000,
-      validateOnly: true,
-      featureUpdates: [{ feature: 'metadata.version', maxVersionLevel: 20, upgradeType: 1 }],
-    }),
-    ask('UpdateFeatures', 1, {
-      timeoutMs: 1000,
-      validateOnly: true,
-      featureUpdates: [{ feature: 'metadata.version', maxVersionLevel: 3, upgradeType: 2 }],
-    }),
+    upgrade(99, 1),
+    upgrade(20, 1, { validateOnly: true }),
+    upgrade(3, 2, { validateOnly: true }),
   ]
 }

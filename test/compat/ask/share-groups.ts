@@ -3,6 +3,7 @@
 import { buildBatch } from '#protocol/records/build.js'
 import { allow } from '../../support/acls.js'
 import { BARRIER } from './barriers.js'
+import { configureGroup } from './requests.js'
 import { setAcls } from './security/acls.js'
 import { ask, inVersions, retryUntil, type Step, untilLed } from './step.js'
 
@@ -11,7 +12,6 @@ const ONE = 'queue-one'
 const THREE = 'queue-three'
 const LATE = 'queue-late'
 const MISSING = 'queue-missing'
-const GROUP_RESOURCE = 32
 /** The order of topics depends on their random ids. */
 const sort = ['topicPartitions', 'topics']
 
@@ -64,18 +64,8 @@ function commit(groupId: string, version = 9): Step {
   return ask('OffsetCommit', version, { groupId, topics: [{ name: ONE, partitions: [{ partitionIndex: 0 }] }] })
 }
 
-function configure(resourceName: string, name: string, value: string): Step[] {
-  const resource = { resourceType: GROUP_RESOURCE, resourceName }
-  return [
-    ask('IncrementalAlterConfigs', 1, { resources: [{ ...resource, configs: [{ name, configOperation: 0, value }] }] }),
-    ask(
-      'DescribeConfigs',
-      4,
-      { resources: [{ ...resource, configurationKeys: [name] }] },
-      retryUntil('/results/0/configs/0/value', value),
-    ),
-    BARRIER,
-  ]
+function configure(groupId: string, name: string, value: string): Step[] {
+  return [...configureGroup(groupId, [{ name, configOperation: 0, value }]), BARRIER]
 }
 
 /** Waits for the coordinator of a new group, and lets it assign without a pause. */

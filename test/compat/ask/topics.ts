@@ -1,6 +1,7 @@
+import { metadataOf, newTopic } from './requests.js'
 import { ask, inVersions, type Step } from './step.js'
 
-const topic = (name: string, more: object = {}) => ({ name, numPartitions: 1, replicationFactor: 1, ...more })
+const topic = (name: string, more: object = {}) => ({ ...newTopic(name), ...more })
 const create = (version: number, topics: readonly object[], more: object = {}, step: Step = {}) =>
   ask('CreateTopics', version, { timeoutMs: 10_000, topics, ...more }, step)
 const config = (name: string, value: string | null) => ({ name, value })
@@ -104,6 +105,8 @@ function assignmentSteps(): Step[] {
       assignments: assignments.map(([partitionIndex, brokerIds]) => ({ partitionIndex, brokerIds })),
       ...more,
     })
+  const refused = (about: string, assignments: Parameters<typeof assigned>[1], more?: object) =>
+    create(7, [assigned('assigned-wrong', assignments, more)], {}, { about })
   return [
     create(7, [
       assigned('assigned', [
@@ -111,35 +114,21 @@ function assignmentSteps(): Step[] {
         [1, [1]],
       ]),
     ]),
-    create(7, [assigned('assigned-wrong', [[1, [1]]])], {}, { about: 'does not begin at 0' }),
-    create(
-      7,
-      [
-        assigned('assigned-wrong', [
-          [0, [1]],
-          [2, [1]],
-        ]),
-      ],
-      {},
-      { about: 'a hole' },
-    ),
-    create(
-      7,
-      [
-        assigned('assigned-wrong', [
-          [0, [1]],
-          [0, [1]],
-        ]),
-      ],
-      {},
-      { about: 'twice' },
-    ),
-    create(7, [assigned('assigned-wrong', [[0, [1, 1]]])], {}, { about: 'the same broker twice' }),
-    create(7, [assigned('assigned-wrong', [[0, [9]]])], {}, { about: 'an unknown broker' }),
-    create(7, [assigned('assigned-wrong', [[0, []]])], {}, { about: 'no broker' }),
+    refused('does not begin at 0', [[1, [1]]]),
+    refused('a hole', [
+      [0, [1]],
+      [2, [1]],
+    ]),
+    refused('twice', [
+      [0, [1]],
+      [0, [1]],
+    ]),
+    refused('the same broker twice', [[0, [1, 1]]]),
+    refused('an unknown broker', [[0, [9]]]),
+    refused('no broker', [[0, []]]),
     create(7, [assigned('assigned-wrong', [[0, [-1]]])]),
     create(7, [assigned('assigned-wrong', [[0, [1]]], { numPartitions: 1 })], {}, { about: 'a count as well' }),
-    create(7, [assigned('assigned-wrong', [[0, [1]]], { replicationFactor: 1 })], {}, { about: 'a factor as well' }),
+    refused('a factor as well', [[0, [1]]], { replicationFactor: 1 }),
   ]
 }
 
@@ -264,11 +253,13 @@ function partitionSteps(): Step[] {
       timeoutMs: 10_000,
     }),
     ask('CreatePartitions', 3, { topics: [], timeoutMs: 10_000 }),
-    ask('Metadata', 12, { topics: [{ name: 'growing' }], allowAutoTopicCreation: false }),
+    metadataOf('growing'),
   ]
 }
 
 function electionSteps(): Step[] {
+  const moves = (topics: readonly object[] | null) =>
+    ask('ListPartitionReassignments', 0, { topics, timeoutMs: 10_000 })
   const one = (name: string, ...partitions: number[]) => [{ topic: name, partitions }]
   return [
     ...inVersions(0, 2, v => ask('ElectLeaders', v, { topicPartitions: one('made-v7', 0), timeoutMs: 10_000 })),
@@ -285,17 +276,11 @@ function electionSteps(): Step[] {
       { about: 'all, in no order', ignore: ['/replicaElectionResults'] },
     ),
     ask('ElectLeaders', 2, { topicPartitions: [], timeoutMs: 10_000 }),
-    ask('ListPartitionReassignments', 0, { topics: null, timeoutMs: 10_000 }),
-    ask('ListPartitionReassignments', 0, { topics: [], timeoutMs: 10_000 }),
+    moves(null),
+    moves([]),
     ask('ListPartitionReassignments', 0, { topics: null, timeoutMs: 0 }),
-    ask('ListPartitionReassignments', 0, {
-      topics: [{ name: 'made-v7', partitionIndexes: [0, 99] }],
-      timeoutMs: 10_000,
-    }),
-    ask('ListPartitionReassignments', 0, {
-      topics: [{ name: 'no-such-topic', partitionIndexes: [0] }],
-      timeoutMs: 10_000,
-    }),
+    moves([{ name: 'made-v7', partitionIndexes: [0, 99] }]),
+    moves([{ name: 'no-such-topic', partitionIndexes: [0] }]),
   ]
 }
 
@@ -312,11 +297,9 @@ export function deletionSteps(): Step[] {
     ask('DeleteTopics', 6, { topics: [{ name: null }], timeoutMs: 10_000 }, { about: 'neither name nor id' }),
     ask('DeleteTopics', 6, { topics: [{ name: 'kept', topicId: '$id' }], timeoutMs: 10_000 }, { about: 'name and id' }),
     ask('DeleteTopics', 6, { topics: [{ name: '' }], timeoutMs: 10_000 }),
-    ask(
-      'Metadata',
-      12,
-      { topics: [{ name: 'made-v7' }], allowAutoTopicCreation: false },
-      { about: 'deleted: a busy Kafka learns it a moment later', retry: { pointer: '/topics/0/errorCode', until: 3 } },
-    ),
+    metadataOf('made-v7', {
+      about: 'deleted: a busy Kafka learns it a moment later',
+      retry: { pointer: '/topics/0/errorCode', until: 3 },
+    }),
   ]
 }

@@ -2,6 +2,7 @@
 
 import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
 import { prefixedBytes } from '#src/coordinator/record-codec.js'
+import { configureGroup } from '../requests.js'
 import { ask, retryUntil, type Step, untilLed } from '../step.js'
 
 /** Six partitions. Kafka's order of several topics depends on their ids, which differ between the brokers. */
@@ -42,18 +43,7 @@ export function group(groupId: string) {
       step,
     )
   const describe = (step: Step = {}) => ask('ConsumerGroupDescribe', 1, { groupIds: [groupId] }, { sort, ...step })
-  const configure = (name: string, value: string) => {
-    const resource = { resourceType: 32, resourceName: groupId }
-    return [
-      ask('IncrementalAlterConfigs', 1, { resources: [{ ...resource, configs: [{ name, value }] }] }),
-      ask(
-        'DescribeConfigs',
-        4,
-        { resources: [{ ...resource, configurationKeys: [name] }] },
-        retryUntil('/results/0/configs/0/value', value),
-      ),
-    ]
-  }
+  const configure = (name: string, value: string) => configureGroup(groupId, [{ name, value }])
   return {
     groupId,
     beat,

@@ -1,4 +1,5 @@
 import { AcknowledgeType } from '#src/share-delivery/partition/acknowledge.js'
+import { metadataOf } from '../requests.js'
 import { ask, type Step } from '../step.js'
 import { Member, Queue, range, WAIT } from './queue.js'
 
@@ -73,12 +74,7 @@ export function sessionSteps(version: number): Step[] {
       { retry: { pointer: '/responses/0/partitions/0/partitionIndex', until: 0 } },
     ),
     ask('DeleteTopics', 5, { timeoutMs: 10_000, topicNames: [queue.name] }),
-    ask(
-      'Metadata',
-      12,
-      { topics: [{ name: queue.name }], allowAutoTopicCreation: false },
-      { retry: { pointer: '/topics/0/errorCode', until: 3 } },
-    ),
+    metadataOf(queue.name, { retry: { pointer: '/topics/0/errorCode', until: 3 } }),
     b.fetch(),
     b.acknowledge([range(2, 2, ACCEPT)]),
   ]

@@ -1,5 +1,6 @@
 import type { Subtopology } from '#src/coordinator/group/streams/topology.js'
 import { joining } from '../../../support/streams-topologies.js'
+import { configureGroup } from '../requests.js'
 import { ask, type Step, untilLed } from '../step.js'
 
 const GROUP_RESOURCE = 32
@@ -45,36 +46,15 @@ export function groupOf(groupId: string, subtopologies: readonly Subtopology[]) 
 
 /** Sets options `streams.*` of a group and waits until the broker has them. */
 export function configure(groupId: string, options: Readonly<Record<string, string | number>>): Step[] {
-  const resource = { resourceType: GROUP_RESOURCE, resourceName: groupId }
   const configs = Object.entries(options).map(([name, value]) => ({ name: `streams.${name}`, value: String(value) }))
-  const { name, value } = configs.at(-1)!
-  return [
-    ask('IncrementalAlterConfigs', 1, { resources: [{ ...resource, configs }] }),
-    ask(
-      'DescribeConfigs',
-      4,
-      { resources: [{ ...resource, configurationKeys: [name] }] },
-      { retry: { pointer: '/results/0/configs/0/value', until: value } },
-    ),
-    ...untilPublished(),
-  ]
+  return [...configureGroup(groupId, configs), ...untilPublished()]
 }
 
 let markers = 0
 
 /** Kafka shows a change before its coordinator has it. It has it when the next change shows. */
 export function untilPublished(): Step[] {
-  const resource = { resourceType: GROUP_RESOURCE, resourceName: MARKER }
-  const config = { name: 'streams.acceptable.recovery.lag', value: String(markers++) }
-  return [
-    ask('IncrementalAlterConfigs', 1, { resources: [{ ...resource, configs: [config] }] }),
-    ask(
-      'DescribeConfigs',
-      4,
-      { resources: [{ ...resource, configurationKeys: [config.name] }] },
-      { retry: { pointer: '/results/0/configs/0/value', until: config.value } },
-    ),
-  ]
+  return configureGroup(MARKER, [{ name: 'streams.acceptable.recovery.lag', value: String(markers++) }])
 }
 
 export function resetOptions(groupIds: readonly string[]): Step {

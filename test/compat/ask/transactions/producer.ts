@@ -1,4 +1,5 @@
 import { buildBatch } from '#protocol/records/build.js'
+import { createTopics, saveTopicId } from '../requests.js'
 import { ask, NOW, type Step } from '../step.js'
 
 /**
@@ -179,17 +180,7 @@ export const producersOf = (name: string, ...partitionIndexes: number[]): Step =
 export function topicsOf(topics: Readonly<Record<string, number>>, configs: readonly object[] = []): Step[] {
   const names = Object.keys(topics)
   return [
-    ask('CreateTopics', 7, {
-      timeoutMs: 10_000,
-      topics: names.map(name => ({ name, numPartitions: topics[name], replicationFactor: 1, configs })),
-    }),
-    ...names.map(name =>
-      ask(
-        'Metadata',
-        12,
-        { topics: [{ name }], allowAutoTopicCreation: false },
-        { save: { [name]: '/topics/0/topicId' }, retry: { pointer: '/topics/0/errorCode', until: 0 } },
-      ),
-    ),
+    createTopics(names.map(name => ({ name, numPartitions: topics[name], replicationFactor: 1, configs }))),
+    ...names.map(name => saveTopicId(name)),
   ]
 }
