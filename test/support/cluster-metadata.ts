@@ -2,6 +2,7 @@ import type { MetadataSubscriber } from '#src/metadata/delta.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { NO_PARTITION_CHANGE } from '#src/metadata/state/partition-state.js'
+import { brokerRecord, partitionRecord } from './metadata-records.js'
 
 /** The metadata of brokers and topics. The test changes it, and subscribers receive each change. */
 export class ClusterMetadata {
@@ -13,26 +14,11 @@ export class ClusterMetadata {
 
   /** Registers an unfenced broker on `host:port`. Each registration has a new epoch. */
   register(brokerId: number, port = 9000 + brokerId): void {
-    this.write({
-      type: 'RegisterBrokerRecord',
-      version: 3,
-      value: {
-        brokerId,
-        isMigratingZkBroker: false,
-        incarnationId: 'AAAAAAAAAAAAAAAAAAAABA',
-        brokerEpoch: this.#offset + 1,
-        endPoints: [
-          { name: 'CLIENTS', host: 'outside', port: 1, securityProtocol: 0 },
-          { name: 'PLAINTEXT', host: 'node', port, securityProtocol: 0 },
-        ],
-        features: [],
-        rack: null,
-        fenced: false,
-        inControlledShutdown: false,
-        logDirs: [],
-        cordonedLogDirs: null,
-      },
-    })
+    const endPoints = [
+      { name: 'CLIENTS', host: 'outside', port: 1, securityProtocol: 0 },
+      { name: 'PLAINTEXT', host: 'node', port, securityProtocol: 0 },
+    ]
+    this.write(brokerRecord(brokerId, this.#offset + 1, { endPoints }))
   }
 
   fence(brokerId: number): void {
@@ -45,27 +31,7 @@ export class ClusterMetadata {
   createTopic(name: string, leaders: readonly number[]): void {
     const topicId = Buffer.from(`topic-${String(this.#topics++).padStart(10, '0')}`).toString('base64url')
     this.#topicIds.set(name, topicId)
-    const partitions = leaders.map(
-      (leader, partitionId): MetadataRecord => ({
-        type: 'PartitionRecord',
-        version: 2,
-        value: {
-          partitionId,
-          topicId,
-          replicas: [1, 2, 3],
-          isr: [1, 2, 3],
-          removingReplicas: [],
-          addingReplicas: [],
-          leader,
-          leaderRecoveryState: 0,
-          leaderEpoch: 0,
-          partitionEpoch: 0,
-          directories: ['AAAAAAAAAAAAAAAAAAAAAQ', 'AAAAAAAAAAAAAAAAAAAAAQ', 'AAAAAAAAAAAAAAAAAAAAAQ'],
-          eligibleLeaderReplicas: null,
-          lastKnownElr: null,
-        },
-      }),
-    )
+    const partitions = leaders.map((leader, index) => partitionRecord(topicId, index, [1, 2, 3], { leader }))
     this.write({ type: 'TopicRecord', version: 0, value: { name, topicId } }, ...partitions)
   }
 

@@ -12,6 +12,7 @@ import { produce } from '#src/handlers/produce.js'
 import type { MetadataSubscriber } from '#src/metadata/delta.js'
 import type { PauseWatch } from '#src/metadata/registration/pause-watch.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
+import { NO_PARTITION_CHANGE } from '#src/metadata/state/partition-state.js'
 import type { ClusterLink } from '#src/replication/cluster-replication.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import { ReplicaManager } from '#src/replication/replica-manager.js'
@@ -28,6 +29,7 @@ import { type LogDirectory, openLogDirectory } from '#storage/directory/log-dire
 import type { IoMode } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
 import { defaultLogConfig } from '#storage/log/log-config.js'
+import { brokerRecord, partitionRecord, UNASSIGNED } from './metadata-records.js'
 
 /** A broker with only a server and replicas. The test writes its metadata. */
 export interface ReplicaBrokerOptions {
@@ -248,23 +250,7 @@ export class ReplicaBroker {
     brokerEpoch: number,
     endPoint: { name: string; host: string; port: number; securityProtocol: number },
   ): void {
-    this.metadata.replay({
-      type: 'RegisterBrokerRecord',
-      version: 3,
-      value: {
-        brokerId,
-        isMigratingZkBroker: false,
-        incarnationId: 'AAAAAAAAAAAAAAAAAAAABA',
-        brokerEpoch,
-        endPoints: [endPoint],
-        features: [],
-        rack: null,
-        fenced: false,
-        inControlledShutdown: false,
-        logDirs: [],
-        cordonedLogDirs: null,
-      },
-    })
+    this.metadata.replay(brokerRecord(brokerId, brokerEpoch, { endPoints: [endPoint] }))
   }
 
   createTopic(name: string, partitions: number, options: TopicOptions = {}): string {
@@ -272,27 +258,10 @@ export class ReplicaBroker {
     this.topicIds.set(name, id)
     if (options.config !== undefined) this.configs.set(name, options.config)
     this.metadata.replay({ type: 'TopicRecord', version: 0, value: { name, topicId: id } })
+    const { replicas = [NODE_ID], isr = replicas, leader = replicas[0]!, leaderEpoch = 0 } = options
+    const directories = replicas.map((_, i) => options.directories?.[i] ?? UNASSIGNED)
     for (let index = 0; index < partitions; index++) {
-      const replicas = options.replicas ?? [NODE_ID]
-      this.metadata.replay({
-        type: 'PartitionRecord',
-        version: 2,
-        value: {
-          partitionId: index,
-          topicId: id,
-          replicas,
-          isr: options.isr ?? replicas,
-          removingReplicas: [],
-          addingReplicas: [],
-          leader: options.leader ?? replicas[0]!,
-          leaderRecoveryState: 0,
-          leaderEpoch: options.leaderEpoch ?? 0,
-          partitionEpoch: 0,
-          directories: replicas.map((_, i) => options.directories?.[i] ?? 'AAAAAAAAAAAAAAAAAAAAAQ'),
-          eligibleLeaderReplicas: null,
-          lastKnownElr: null,
-        },
-      })
+      this.metadata.replay(partitionRecord(id, index, replicas, { isr, leader, leaderEpoch, directories }))
     }
     this.publish()
     return id
@@ -310,15 +279,9 @@ export class ReplicaBroker {
       value: {
         partitionId,
         topicId: this.topicIds.get(topic)!,
-        isr: change.isr ?? null,
-        leader: change.leader ?? -2,
-        replicas: change.replicas ?? null,
-        removingReplicas: null,
-        addingReplicas: null,
-        leaderRecoveryState: -1,
-        directories: change.replicas === undefined ? null : change.replicas.map(() => 'AAAAAAAAAAAAAAAAAAAAAQ'),
-        eligibleLeaderReplicas: null,
-        lastKnownElr: null,
+        ...NO_PARTITION_CHANGE,
+        ...change,
+        directories: change.replicas?.map(() => UNASSIGNED) ?? null,
       },
     })
     this.publish()

@@ -13,6 +13,7 @@ import type { Logger } from '#src/runtime/ports.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { SimDisk } from './disks/sim-disk.js'
+import { partitionRecord } from './metadata-records.js'
 import { LoopNetwork } from './network/loop-network.js'
 import { keepingLogger, loggerOf } from './quiet-logger.js'
 import { SeededRandom } from './random.js'
@@ -180,25 +181,8 @@ export class ReplicaCluster {
     this.topicConfigs.set(name, config)
     const records: MetadataRecord[] = [{ type: 'TopicRecord', version: 0, value: { name, topicId } }]
     for (let partitionId = 0; partitionId < partitions; partitionId++) {
-      records.push({
-        type: 'PartitionRecord',
-        version: 2,
-        value: {
-          partitionId,
-          topicId,
-          replicas: [...replicas],
-          isr: [...replicas],
-          removingReplicas: [],
-          addingReplicas: [],
-          leader: replicas[0]!,
-          leaderRecoveryState: 0,
-          leaderEpoch: 0,
-          partitionEpoch: 0,
-          directories: replicas.map(id => this.#directoryOf(id)),
-          eligibleLeaderReplicas: null,
-          lastKnownElr: null,
-        },
-      })
+      const directories = replicas.map(id => this.#directoryOf(id))
+      records.push(partitionRecord(topicId, partitionId, replicas, { directories }))
     }
     this.write(...records)
   }
