@@ -3,6 +3,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { askAddress, connectTo } from '../support/cluster-client.js'
+import { newTopic } from '../support/new-topics.js'
 import { eventually } from '../support/wait.js'
 
 const TOPICS_OF_A_REQUEST = 100
@@ -34,13 +35,7 @@ export async function createTopics(
       const some = names.slice(from, from + TOPICS_OF_A_REQUEST)
       const response = await peer.send(CreateTopics, 7, {
         timeoutMs: 120_000,
-        topics: some.map(name => ({
-          name,
-          numPartitions: partitions,
-          replicationFactor,
-          assignments: [],
-          configs: [],
-        })),
+        topics: some.map(name => newTopic(name, partitions, replicationFactor)),
       })
       // If a controller fails, the broker sends the request to the next one, where the topics may already exist.
       const failed = response.topics.find(({ errorCode }) => !EXISTS.has(errorCode))

@@ -5,6 +5,7 @@ import { part, type SuiteContext } from '../harness/checks.js'
 import { MATCH } from '../harness/flags.js'
 import { defineSuite, type SuiteMain } from '../harness/suite.js'
 import { askAddress } from '../support/cluster-client.js'
+import { newTopic } from '../support/new-topics.js'
 import { eventually } from '../support/wait.js'
 import { clusterPart } from './mixed/cluster-part.js'
 import { MixedCluster, SETTLE_MS } from './mixed/mixed-cluster.js'
@@ -67,13 +68,7 @@ export async function createTopicsAt(
   partitions: number,
   configs: { name: string; value: string }[] = [],
 ): Promise<void> {
-  const topics = names.map(name => ({
-    name,
-    numPartitions: partitions,
-    replicationFactor: 3,
-    assignments: [],
-    configs,
-  }))
+  const topics = names.map(name => ({ ...newTopic(name, partitions, 3), configs }))
   // The controller refuses three replicas until all brokers are registered.
   await eventually(async () => {
     const response = await askAddress(address, CreateTopics, { topics })

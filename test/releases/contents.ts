@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
@@ -15,6 +14,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import { compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { askAddress } from '../support/cluster-client.js'
+import { createTopicAt, newTopic } from '../support/new-topics.js'
 import { until } from '../support/wait.js'
 
 export const TOPIC = 'kept'
@@ -60,10 +60,7 @@ async function coordinatorOf(address: string): Promise<string> {
 
 /** Writes the contents to the cluster at 'host:port'. */
 export async function writeContents(address: string): Promise<void> {
-  const configs = [{ name: 'retention.ms', value: RETENTION_MS }]
-  const topic = { name: TOPIC, numPartitions: PARTITIONS.length, replicationFactor: -1, assignments: [], configs }
-  const created = await askAddress(address, CreateTopics, { topics: [topic], timeoutMs: 60_000, validateOnly: false })
-  assert.equal(created.topics[0]!.errorCode, ErrorCode.NONE)
+  await createTopicAt(address, newTopic(TOPIC, PARTITIONS.length, -1, { 'retention.ms': RETENTION_MS }))
   for (const partition of PARTITIONS) {
     const leader = await leaderOf(address, partition)
     for (const [index, compression] of compressionTypes.entries()) {

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Metadata } from '#protocol/messages/metadata.js'
@@ -15,6 +14,7 @@ import { readRecords } from '#protocol/records/reader.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { type ClusterNode, type EmbeddedCluster, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from './cluster-client.js'
+import { createTopicAt, placedTopic } from './new-topics.js'
 import { keepingLogger } from './quiet-logger.js'
 import { until } from './wait.js'
 
@@ -71,11 +71,7 @@ export class TieredCluster {
       'min.insync.replicas': 1,
       ...options,
     }
-    const configs = Object.entries(all).map(([key, value]) => ({ name: key, value: String(value) }))
-    const assignments = [{ partitionIndex: 0, brokerIds }]
-    const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
-    const created = await askAddress(this.#address, CreateTopics, { topics, timeoutMs: 60_000 })
-    assert.equal(errorName(created.topics[0]!.errorCode), 'NONE', created.topics[0]!.errorMessage ?? '')
+    await createTopicAt(this.#address, placedTopic(name, [brokerIds], all))
   }
 
   async partitionOf(name: string) {

@@ -1,9 +1,9 @@
 import { join } from 'node:path'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { poll } from '#src/base/retry.js'
 import { EARLIEST_LOCAL, LATEST } from '#src/kafka-client/leader-requests.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { createTopicAt, newTopic } from '../../support/new-topics.js'
 import { type Kind, LOG_OPTIONS, type Running, start } from '../brokers.js'
 import { fill, type Measured, runLoad } from '../works.js'
 
@@ -61,12 +61,7 @@ export async function readArchive({ load, mib }: TieredBench, broker: Running): 
 }
 
 export async function createTopic(broker: Running, name: string, options: Record<string, string>): Promise<void> {
-  const configs = Object.entries(options).map(([name, value]) => ({ name, value }))
-  const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
-  const { errorCode, errorMessage } = (
-    await askAddress(broker.kind.port, CreateTopics, { timeoutMs: 60_000, topics }, 7)
-  ).topics[0]!
-  if (errorCode !== 0) throw new Error(`${name}: ${errorCode} ${errorMessage}`)
+  await createTopicAt(`127.0.0.1:${broker.kind.port}`, newTopic(name, 1, 1, options))
   await poll(60_000, 50, async () => (await offsetOf(broker, name, LATEST)) === 0)
 }
 

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { freePort } from '../../harness/ports.js'
 import { Program } from '../../harness/program.js'
-import { askAddress } from '../../support/cluster-client.js'
+import { createTopicAt, placedTopic } from '../../support/new-topics.js'
 import { storeOptions } from '../../support/tiered-topic.js'
 import { eventually } from '../../support/wait.js'
 
@@ -67,11 +66,7 @@ export class MonitoredNode {
 
   /** `replicas` has the brokers of each partition. */
   async createTopic(name: string, replicas: number[][], config: Readonly<Record<string, string>> = {}): Promise<void> {
-    const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
-    const configs = Object.entries(config).map(([name, value]) => ({ name, value }))
-    const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
-    const [result] = (await askAddress(this.address, CreateTopics, { topics, timeoutMs: WAIT_MS })).topics
-    assert.equal(result!.errorCode, 0, result!.errorMessage ?? name)
+    await createTopicAt(this.address, placedTopic(name, replicas, config))
   }
 }
 

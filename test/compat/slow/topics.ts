@@ -8,6 +8,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { placedTopic } from '../../support/new-topics.js'
 import { recordsFrom } from '../../support/partition-requests.js'
 import { eventually } from '../../support/wait.js'
 import { SETTLE_MS, type SlowCluster } from './cluster.js'
@@ -28,9 +29,7 @@ export function range(count: number): number[] {
 /** Creates a topic, and resolves when its replicas are where the plan wants them. */
 export async function createTopic(cluster: SlowCluster, plan: TopicPlan): Promise<void> {
   const { name, replicas } = plan
-  const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
-  const configs = Object.entries(plan.configs ?? {}).map(([name, value]) => ({ name, value }))
-  const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
+  const topics = [placedTopic(name, replicas, plan.configs)]
   const created = (await cluster.client.ask(CreateTopics, 5, { topics, timeoutMs: 60_000 })).topics[0]
   assert.equal(created?.errorCode, ErrorCode.NONE, `CreateTopics of ${name}: ${created?.errorMessage}`)
   await cluster.settle()

@@ -5,6 +5,7 @@ import { Controller } from '#src/controller/controller.js'
 import { processHeartbeat } from '#src/controller/nodes/broker-heartbeat.js'
 import { registerBroker } from '#src/controller/nodes/register-broker.js'
 import { type Notable, notableIn } from '#src/controller/notable-records.js'
+import { createTopics } from '#src/controller/topics/create-topics.js'
 import type { MetadataDelta } from '#src/metadata/delta.js'
 import { bootstrapFeatureRecords } from '#src/metadata/format/bootstrap-records.js'
 import {
@@ -20,6 +21,7 @@ import { decodeFrame, encodeFrame } from '#src/metadata/record-frame.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
 import type { Millis, Random } from '#src/runtime/ports.js'
+import type { NewTopic } from '../../support/new-topics.js'
 import { SeededRandom } from '../../support/random.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 import { RECORDED_PROPERTIES, started } from '../config/recorded.js'
@@ -168,6 +170,11 @@ export class TestController {
         ...changes,
       }),
     )
+  }
+
+  createTopics(...topics: NewTopic[]): this {
+    this.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
+    return this
   }
 
   /** The registered and unfenced brokers. */

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { ListTransactions } from '#protocol/messages/list-transactions.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { type ClusterNode, type EmbeddedCluster, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { createTopicAt, newTopic } from '../../support/new-topics.js'
 import { setTransactionVersion, transactionVersionOf } from '../../support/transaction-version.js'
 import {
   type Addresses,
@@ -20,10 +20,7 @@ import { until } from '../../support/wait.js'
 const PARTITIONS = [0, 1, 2]
 
 async function createTopic(address: string, name: string): Promise<void> {
-  const topic = { name, numPartitions: PARTITIONS.length, replicationFactor: -1, assignments: [], configs: [] }
-  const request = { topics: [topic], timeoutMs: 60_000, validateOnly: false }
-  const { topics } = await askAddress(address, CreateTopics, request)
-  assert.equal(topics[0]!.errorCode, ErrorCode.NONE)
+  await createTopicAt(address, newTopic(name, PARTITIONS.length, -1))
 }
 
 /** Writes a record to each partition, and an offset of the group. */

@@ -7,7 +7,6 @@ import net from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { clientOf } from '#src/cli/doctor/doctor.js'
 import { reportText } from '#src/cli/doctor/report.js'
 import { renderProperties } from '#src/config/properties.js'
@@ -16,7 +15,7 @@ import { parseAddress } from '#src/kafka-client/address.js'
 import type { ExaminedClient } from '#src/tools/doctor/client.js'
 import { examine } from '#src/tools/doctor/examine.js'
 import type { DoctorReport, Finding } from '#src/tools/doctor/finding.js'
-import { askAddress } from '../../../support/cluster-client.js'
+import { createTopicAt, placedTopic } from '../../../support/new-topics.js'
 import { expectParses } from '../admin/dry-program.js'
 
 export type Properties = Readonly<Record<string, string>>
@@ -93,11 +92,7 @@ export async function refusing(context: TestContext): Promise<string> {
 
 /** Creates a topic with one partition on these brokers. */
 export async function createTopic(address: string, name: string, brokerIds: number[], minIsr = 1): Promise<void> {
-  const assignments = [{ partitionIndex: 0, brokerIds }]
-  const configs = [{ name: 'min.insync.replicas', value: String(minIsr) }]
-  const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
-  const [created] = (await askAddress(address, CreateTopics, { topics, timeoutMs: 30_000 })).topics
-  assert.equal(created!.errorCode, 0, created!.errorMessage ?? '')
+  await createTopicAt(address, placedTopic(name, [brokerIds], { 'min.insync.replicas': minIsr }))
 }
 
 export function trusting(ca: string): Properties {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { incrementalAlterConfigs, legacyAlterConfigs } from '#src/controller/configs/alter-configs.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
+import { newTopic } from '../../../support/new-topics.js'
 import { TestController, type TestControllerOptions } from '../support.js'
 
 const TOPIC = 2
@@ -13,9 +14,7 @@ const APPEND = 2
 function ready(options: TestControllerOptions = {}): TestController {
   const controller = new TestController(options)
   controller.addBrokers(1)
-  const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
-  return controller
+  return controller.createTopics(newTopic('t'))
 }
 
 type Change = readonly [type: number, name: string, ...configs: readonly (readonly [string, number, string | null])[]]

@@ -1,17 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTopics } from '#src/controller/topics/create-topics.js'
+import { placedTopic } from '../../../support/new-topics.js'
 import { directoryOf, TestController } from '../support.js'
 
 function withTopics(controller: TestController, ...assignments: readonly (readonly number[])[]): void {
-  const topics = assignments.map((brokerIds, i) => ({
-    name: `t${i}`,
-    numPartitions: -1,
-    replicationFactor: -1,
-    assignments: [{ partitionIndex: 0, brokerIds: [...brokerIds] }],
-    configs: [],
-  }))
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
+  controller.createTopics(...assignments.map((brokerIds, i) => placedTopic(`t${i}`, [brokerIds])))
 }
 
 const told = (outcome: ReturnType<TestController['heartbeat']>) => {

@@ -2,17 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterPartition } from '#src/controller/partitions/alter-partition.js'
 import { alterPartitionReassignments } from '#src/controller/partitions/reassignment.js'
-import { createTopics } from '#src/controller/topics/create-topics.js'
+import { placedTopic } from '../../../support/new-topics.js'
 import { TestController } from '../support.js'
 
 /** Topic t on brokers 1 (leader), 2 and 3. */
 function ready(): TestController {
   const controller = new TestController()
   controller.addBrokers(1, 2, 3)
-  const assignments = [{ partitionIndex: 0, brokerIds: [1, 2, 3] }]
-  const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
-  return controller
+  return controller.createTopics(placedTopic('t', [[1, 2, 3]]))
 }
 
 interface Proposal {

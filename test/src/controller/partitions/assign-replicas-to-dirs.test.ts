@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { assignReplicasToDirs } from '#src/controller/partitions/assign-replicas-to-dirs.js'
-import { createTopics } from '#src/controller/topics/create-topics.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
+import { placedTopic } from '../../../support/new-topics.js'
 import { directoryOf, TestController } from '../support.js'
 
 /** Topic t on brokers 1 (two directories) and 2. */
@@ -12,10 +12,7 @@ function ready(): TestController {
   controller.register(1, { logDirs: [directoryOf(1), directoryOf(7)] })
   controller.heartbeat(1)
   controller.addBrokers(2)
-  const assignments = [{ partitionIndex: 0, brokerIds: [1, 2] }]
-  const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
-  return controller
+  return controller.createTopics(placedTopic('t', [[1, 2]]))
 }
 
 function assign(controller: TestController, brokerId: number, id: string, partitionIndex = 0, topicId?: string) {

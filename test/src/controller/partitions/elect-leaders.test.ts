@@ -1,18 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { balanceLeaders, electLeaders, electUncleanLeaders } from '#src/controller/partitions/elect-leaders.js'
-import { createTopics } from '#src/controller/topics/create-topics.js'
+import { placedTopic } from '../../../support/new-topics.js'
 import { TestController, type TestControllerOptions } from '../support.js'
 
 /** Topic t on brokers 1 (preferred) and 2. */
 function ready(options: TestControllerOptions = {}, topicConfigs: readonly (readonly [string, string])[] = []) {
   const controller = new TestController(options)
   controller.addBrokers(1, 2)
-  const configs = topicConfigs.map(([name, value]) => ({ name, value }))
-  const assignments = [0, 1].map(partitionIndex => ({ partitionIndex, brokerIds: [1, 2] }))
-  const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs }]
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
-  return controller
+  return controller.createTopics(placedTopic('t', Array(2).fill([1, 2]), Object.fromEntries(topicConfigs)))
 }
 
 function elect(controller: TestController, electionType: number, partitions: readonly number[] | null, topic = 't') {

@@ -1,16 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterPartitionReassignments, listPartitionReassignments } from '#src/controller/partitions/reassignment.js'
-import { createTopics } from '#src/controller/topics/create-topics.js'
+import { placedTopic } from '../../../support/new-topics.js'
 import { TestController } from '../support.js'
 
 function ready(...replicas: readonly number[]): TestController {
   const controller = new TestController()
   controller.addBrokers(1, 2, 3)
-  const assignments = [0, 1].map(partitionIndex => ({ partitionIndex, brokerIds: [...replicas] }))
-  const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
-  return controller
+  return controller.createTopics(placedTopic('t', [replicas, replicas]))
 }
 
 type Ask = readonly [topic: string, partition: number, replicas: readonly number[] | null]

@@ -1,21 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPartitions } from '#src/controller/topics/create-partitions.js'
-import { createTopics } from '#src/controller/topics/create-topics.js'
+import { newTopic } from '../../../support/new-topics.js'
 import { TestController } from '../support.js'
 
 function ready(names = ['p1', 'p2']): TestController {
   const controller = new TestController()
   controller.addBrokers(1)
-  const topics = names.map(name => ({
-    name,
-    numPartitions: 2,
-    replicationFactor: 1,
-    assignments: [],
-    configs: [],
-  }))
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
-  return controller
+  return controller.createTopics(...names.map(name => newTopic(name, 2)))
 }
 
 type Ask = readonly [name: string, count: number, assignments?: readonly (readonly number[])[]]

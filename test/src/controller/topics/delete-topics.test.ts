@@ -1,17 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { createTopics } from '#src/controller/topics/create-topics.js'
 import { deleteTopics } from '#src/controller/topics/delete-topics.js'
+import { newTopic } from '../../../support/new-topics.js'
 import { TestController } from '../support.js'
 
 function withTopics(...names: readonly string[]): TestController {
   const controller = new TestController()
   controller.addBrokers(1)
-  const topics = names.map(name => ({ name, numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] }))
-  for (const topic of topics) topic.configs.push({ name: 'retention.ms', value: '5' } as never)
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
-  return controller
+  return controller.createTopics(...names.map(name => newTopic(name, 2, 1, { 'retention.ms': 5 })))
 }
 
 interface Request {

@@ -14,6 +14,7 @@ import { embeddedPorts } from '#src/testing/node-ports.js'
 import { simRandom } from '../../../sim/process.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { LoopNetwork } from '../../../support/network/loop-network.js'
+import { placedTopic } from '../../../support/new-topics.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { WireClient } from '../../../support/wire-client.js'
@@ -160,9 +161,7 @@ export class StallingCluster {
 
   /** `replicas` has the brokers of each partition. */
   async createTopic(name: string, replicas: readonly number[][], config: Record<string, string> = {}): Promise<void> {
-    const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
-    const configs = Object.entries(config).map(([name, value]) => ({ name, value }))
-    const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
+    const topics = [placedTopic(name, replicas, config)]
     const response = await this.ask(3, [CreateTopics, 6], { topics, timeoutMs: 10_000 })
     assert.equal(response.topics[0]!.errorCode, 0)
     await this.clock.advance(200)

@@ -19,6 +19,7 @@ import { keysOf } from '#src/replication/tiered/segment-objects.js'
 import type { Tier } from '#src/replication/tiered/tier.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
+import { newTopic } from '../../../../support/new-topics.js'
 import { keepingLogger } from '../../../../support/quiet-logger.js'
 import { MemoryBucket, MemoryStore } from '../../../../support/stores/memory-store.js'
 import { waitFor } from '../../../../support/wait.js'
@@ -45,8 +46,7 @@ export class TieredNode {
     })
     await node.start(options)
     const all = { 'remote.storage.enable': true, 'local.retention.bytes': 0, 'retention.ms': -1, ...topicOptions }
-    const configs = Object.entries(all).map(([name, value]) => ({ name, value: String(value) }))
-    const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
+    const topics = [newTopic('orders', 1, 1, all)]
     const response = await node.broker.callController(CreateTopics, { topics })
     assert.equal(response.topics[0]!.errorCode, ErrorCode.NONE, response.topics[0]!.errorMessage ?? '')
     await node.broker.catchUp()

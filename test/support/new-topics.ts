@@ -1,0 +1,25 @@
+/** Topics for CreateTopics requests. */
+import assert from 'node:assert/strict'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { askAddress } from './cluster-client.js'
+
+type Options = Readonly<Record<string, string | number | boolean>>
+
+export function newTopic(name: string, numPartitions = 1, replicationFactor = 1, options: Options = {}) {
+  const configs = Object.entries(options).map(([option, value]) => ({ name: option, value: String(value) }))
+  return { name, numPartitions, replicationFactor, assignments: [], configs }
+}
+
+/** `replicas` has the brokers of each partition. */
+export function placedTopic(name: string, replicas: readonly (readonly number[])[], options: Options = {}) {
+  const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds: [...brokerIds] }))
+  return { ...newTopic(name, -1, -1, options), assignments }
+}
+
+export type NewTopic = ReturnType<typeof placedTopic>
+
+/** Throws unless the broker creates the topic. */
+export async function createTopicAt(address: string, topic: NewTopic): Promise<void> {
+  const [created] = (await askAddress(address, CreateTopics, { topics: [topic], timeoutMs: 60_000 })).topics
+  assert.equal(created!.errorCode, 0, `CreateTopics of ${topic.name}: ${created!.errorMessage}`)
+}
