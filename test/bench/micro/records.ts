@@ -8,19 +8,12 @@ import { buildBatch } from '#protocol/records/build.js'
 import { crc32cName } from '#protocol/records/checksum/crc32c.js'
 import { compressionTypes, loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
 import { checkProduceRecords, newValidatedBatch, validateBatch, validateRecords } from '#protocol/records/validate.js'
+import { DEFAULT_POLICY } from '../../support/append-policy.js'
 import { measure } from './measure.js'
 
 const now = 1_700_000_000_000
-const policy = {
-  messageBytesMax: 2_000_000,
-  timestampType: 'CreateTime' as const,
-  timestampBeforeMaxMs: 2 ** 63,
-  timestampAfterMaxMs: 3_600_000,
-  isCompacted: false,
-  compression: 'producer' as const,
-  recordBytesMax: 2_147_483_639,
-  inflatedBytesMax: 100_000_000,
-}
+const policy = { ...DEFAULT_POLICY, messageBytesMax: 2_000_000 }
+
 const context = { topicPartition: 't-0', nowMs: now, isFromClient: true }
 
 function lines(bytes: number): Buffer {

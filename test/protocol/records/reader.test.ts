@@ -6,6 +6,7 @@ import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
 import { describeBatch, readRecords } from '#protocol/records/reader.js'
 import { checkProduceRecords, newValidatedBatch, validateBatch } from '#protocol/records/validate.js'
+import { DEFAULT_POLICY } from '../../support/append-policy.js'
 import { SeededRandom } from '../../support/random.js'
 import { checkRecordVector, type RecordVector } from '../../support/record-vectors.js'
 
@@ -37,16 +38,8 @@ test('the check of vectors notices a difference in every part', () => {
   assert.match(changed(copy => (copy.hex = `${copy.hex.slice(0, 40)}ff${copy.hex.slice(42)}`))!, /header/)
 })
 
-const policy = {
-  messageBytesMax: 1_048_588,
-  timestampType: 'CreateTime' as const,
-  timestampBeforeMaxMs: 2 ** 63,
-  timestampAfterMaxMs: 3_600_000,
-  isCompacted: false,
-  compression: 'producer' as const,
-  recordBytesMax: 2_147_483_639,
-  inflatedBytesMax: 1_000_000,
-}
+const policy = { ...DEFAULT_POLICY, inflatedBytesMax: 1_000_000 }
+
 const context = { topicPartition: 't-0', nowMs: 1_700_000_000_000, isFromClient: true }
 
 /** Does with bytes whatever can be done with them. */

@@ -20,28 +20,19 @@ import {
   type ValidatedBatch,
   validateBatch,
 } from '#protocol/records/validate.js'
+import { DEFAULT_POLICY } from '../../support/append-policy.js'
 
 await loadCompression('zstd')
 
 const now = 1_700_000_000_000
 
-const defaults: AppendPolicy = {
-  messageBytesMax: 1_048_588,
-  timestampType: 'CreateTime',
-  timestampBeforeMaxMs: Number('9223372036854775807'),
-  timestampAfterMaxMs: 3_600_000,
-  isCompacted: false,
-  compression: 'producer',
-  recordBytesMax: 2_147_483_639,
-  inflatedBytesMax: 100_000_000,
-}
 const context = { topicPartition: 't-0', nowMs: now, isFromClient: true }
 
 /** Does with the records of a Produce request what the leader does. */
 function append(bytes: Buffer, policy: Partial<AppendPolicy> = {}, version = 9): ValidatedBatch {
   const into = newValidatedBatch()
   checkProduceRecords(bytes, 0, bytes.length, version)
-  validateBatch(bytes, 0, { ...defaults, ...policy }, context, into)
+  validateBatch(bytes, 0, { ...DEFAULT_POLICY, ...policy }, context, into)
   return into
 }
 
@@ -203,7 +194,7 @@ test('a sound batch stays where it is and as it is', () => {
     const bytes = three({ compression, producerId: 5, producerEpoch: 1, baseSequence: 0 })
     const buffer = Buffer.concat([Buffer.alloc(9), bytes, Buffer.alloc(9)])
     const into = newValidatedBatch()
-    validateBatch(buffer, 9, defaults, context, into)
+    validateBatch(buffer, 9, DEFAULT_POLICY, context, into)
     assert.equal(into.buffer, buffer)
     assert.deepEqual(buffer.subarray(9, 9 + bytes.length), bytes)
     const { position, sizeInBytes, recordsCount, maxTimestamp, offsetDeltaOfMaxTimestamp, logAppendTimeMs } = into
@@ -454,7 +445,7 @@ test('a batch that is checked in pieces gives the same result as one that is che
     for (const key of ['k', null]) {
       const bytes = buildBatch({ records: records(300, key), compression })
       for (const changes of policies) {
-        const policy = { ...defaults, ...changes }
+        const policy = { ...DEFAULT_POLICY, ...changes }
         const inPieces = () => {
           const copy = Buffer.from(bytes)
           const check = checkInPieces(copy, 0, policy, context)
@@ -516,7 +507,7 @@ test('what the broker itself appends may be a marker, and is not compressed', ()
     timestamp: now,
   })
   const into = newValidatedBatch()
-  validateBatch(marker, 0, { ...defaults, compression: 'gzip' }, { ...context, isFromClient: false }, into)
+  validateBatch(marker, 0, { ...DEFAULT_POLICY, compression: 'gzip' }, { ...context, isFromClient: false }, into)
   assert.equal(into.buffer, marker)
   assert.equal(into.isRewritten, false)
 })

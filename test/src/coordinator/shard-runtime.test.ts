@@ -113,6 +113,13 @@ function setUp(overrides: Partial<ShardKind<Command, string, ShardRecord>> = {})
   return { clock, lines, machines, runtime }
 }
 
+/** A runtime that leads partition 0. */
+function leading(log = new MemoryLog(), overrides: Parameters<typeof setUp>[0] = {}) {
+  const setting = setUp(overrides)
+  setting.runtime.lead(0, log)
+  return { ...setting, log }
+}
+
 /** What a promise has come to so far. */
 function watch(promise: Promise<string>): { readonly outcome: string } {
   const watched = { outcome: 'waiting' }
@@ -150,9 +157,7 @@ test('an empty partition is available at once, and partitions of other leaders a
 })
 
 test('commands of one turn are appended as one batch, in order, and replayed at once', async () => {
-  const { clock, machines, runtime } = setUp()
-  const log = new MemoryLog()
-  runtime.lead(0, log)
+  const { clock, machines, runtime, log } = leading()
   const first = watch(runtime.submit(0, { put: ['a', 'b'] }))
   const second = watch(runtime.submit(0, { put: ['c'] }))
   const read = watch(runtime.submit(0, { get: true }))
@@ -166,9 +171,7 @@ test('commands of one turn are appended as one batch, in order, and replayed at 
 })
 
 test('responses wait until the records before them are committed, also those of reads', async () => {
-  const { clock, runtime } = setUp()
-  const log = new MemoryLog(false)
-  runtime.lead(0, log)
+  const { clock, runtime, log } = leading(new MemoryLog(false))
   const before = watch(runtime.submit(0, { get: true }))
   await clock.settle()
   assert.equal(before.outcome, '', 'nothing has been written yet')
@@ -191,9 +194,7 @@ test('responses wait until the records before them are committed, also those of 
 })
 
 test('a response that waits too long for its commit fails, and the state stays', async () => {
-  const { clock, runtime } = setUp({ commitTimeoutMs: 5000 })
-  const log = new MemoryLog(false)
-  runtime.lead(0, log)
+  const { clock, runtime, log } = leading(new MemoryLog(false), { commitTimeoutMs: 5000 })
   const put = watch(runtime.submit(0, { put: ['a'] }))
   await clock.advance(3000)
   const read = watch(runtime.submit(0, { get: true }))
@@ -208,9 +209,7 @@ test('a response that waits too long for its commit fails, and the state stays',
 })
 
 test('when an append fails, waiting commands fail, and the state is reloaded from the log', async () => {
-  const { clock, machines, runtime, lines } = setUp()
-  const log = new MemoryLog()
-  runtime.lead(0, log)
+  const { clock, machines, runtime, lines, log } = leading()
   const first = watch(runtime.submit(0, { put: ['a'] }))
   const parked = watch(runtime.submit(0, { wait: 60_000 }))
   await clock.settle()
@@ -231,9 +230,7 @@ test('when an append fails, waiting commands fail, and the state is reloaded fro
 })
 
 test('reloading a partition backs off until it succeeds', async () => {
-  const { clock, machines, runtime } = setUp()
-  const log = new MemoryLog()
-  runtime.lead(0, log)
+  const { clock, machines, runtime, log } = leading()
   for (let round = 0; round < 12; round++) {
     log.failure = ErrorCode.KAFKA_STORAGE_ERROR
     const lost = watch(runtime.submit(0, { put: ['x'] }))
@@ -249,9 +246,7 @@ test('reloading a partition backs off until it succeeds', async () => {
 })
 
 test('a foreign record in the log makes the shard reload', async () => {
-  const { clock, runtime } = setUp()
-  const log = new MemoryLog()
-  runtime.lead(0, log)
+  const { clock, runtime, log } = leading()
   log.append(batchOf('stranger'))
   const lost = watch(runtime.submit(0, { put: ['mine'] }))
   await clock.settle()
@@ -327,9 +322,7 @@ test('a log is replayed from start to end, batch by batch, with its transactions
 })
 
 test('records of a transaction are in a batch of their own, and a marker follows the records before it', async () => {
-  const { clock, machines, runtime } = setUp()
-  const log = new MemoryLog()
-  runtime.lead(0, log)
+  const { clock, machines, runtime, log } = leading()
   const puts = [
     runtime.submit(0, { put: ['a'] }),
     runtime.submit(0, { put: ['b', 'c'], producer: PRODUCER }),
@@ -372,9 +365,7 @@ test('records of a transaction are in a batch of their own, and a marker follows
 })
 
 test('a marker is acknowledged when it is committed, or times out', async () => {
-  const { clock, machines, runtime } = setUp()
-  const log = new MemoryLog(false)
-  runtime.lead(0, log)
+  const { clock, machines, runtime, log } = leading(new MemoryLog(false))
   const first = watch(runtime.writeMarker(0, { ...MARKER, isCommit: false }).then(() => 'written'))
   await clock.settle()
   assert.deepEqual([first.outcome, machines[0]!.notes], ['waiting', ['abort:9']])
@@ -387,9 +378,7 @@ test('a marker is acknowledged when it is committed, or times out', async () => 
 })
 
 test('a refused transaction or marker fails alone, and the state stays', async () => {
-  const { clock, machines, runtime } = setUp()
-  const log = new MemoryLog()
-  runtime.lead(0, log)
+  const { clock, machines, runtime, log } = leading()
   const before = watch(runtime.submit(0, { put: ['a'] }))
   await clock.settle()
   log.failure = ErrorCode.INVALID_PRODUCER_EPOCH
@@ -408,9 +397,7 @@ test('a refused transaction or marker fails alone, and the state stays', async (
 })
 
 test('when the records before a marker cannot be written, the state is reloaded without either', async () => {
-  const { clock, machines, runtime } = setUp()
-  const log = new MemoryLog()
-  runtime.lead(0, log)
+  const { clock, machines, runtime, log } = leading()
   log.failure = ErrorCode.NOT_ENOUGH_REPLICAS
   const put = watch(runtime.submit(0, { put: ['a'] }))
   const marker = watch(runtime.writeMarker(0, MARKER).then(() => 'written'))
@@ -480,9 +467,7 @@ test('uncommitted records of a loaded log are not visible before they are commit
 })
 
 test('when leadership is lost, waiting commands fail; when it returns, the log is loaded again', async () => {
-  const { clock, machines, runtime } = setUp()
-  const log = new MemoryLog(false)
-  runtime.lead(0, log)
+  const { clock, machines, runtime, log } = leading(new MemoryLog(false))
   const parked = watch(runtime.submit(0, { wait: 60_000 }))
   const put = watch(runtime.submit(0, { put: ['a'] }))
   await clock.settle()
@@ -517,9 +502,7 @@ test('losing leadership stops loading', async () => {
 })
 
 test('a repeated `lead` has no effect, unless the log is another one', async () => {
-  const { clock, machines, runtime } = setUp()
-  const log = new MemoryLog()
-  runtime.lead(0, log)
+  const { clock, machines, runtime, log } = leading()
   runtime.lead(0, log)
   assert.equal(machines.length, 1)
   runtime.lead(0, new MemoryLog())
@@ -574,9 +557,7 @@ test('only a few partitions are loaded at the same time', async () => {
 test('batches can be compressed', async () => {
   // Loading the codec takes as long as it takes.
   await loadCompression('zstd')
-  const { clock, runtime } = setUp({ compression: 'zstd' })
-  const log = new MemoryLog()
-  runtime.lead(0, log)
+  const { clock, runtime, log } = leading(new MemoryLog(), { compression: 'zstd' })
   void runtime.submit(0, { put: ['a'.repeat(1000)] })
   await clock.settle()
   assert(log.batches[0]!.length < 200)
@@ -589,9 +570,7 @@ test('batches can be compressed', async () => {
 
 test('a shard that is closed by its own failing write responds once, and stays closed', async () => {
   for (const command of [{ put: ['a'] }, { put: ['a'], producer: PRODUCER }, null]) {
-    const { clock, machines, runtime } = setUp()
-    const log = new MemoryLog()
-    runtime.lead(0, log)
+    const { clock, machines, runtime, log } = leading()
     const append = log.append.bind(log)
     log.failure = ErrorCode.KAFKA_STORAGE_ERROR
     log.append = (...args) => {

@@ -1,29 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BufferPool } from '#src/runtime/buffer-pool.js'
-import { MemoryBudget } from '#src/runtime/memory-budget.js'
-import { Turn } from '#src/runtime/turn.js'
-import { Server, type ServerLimits } from '#src/server/server.js'
-import { FakeNetwork, type FakeTransport } from '../../support/network/fake-network.js'
-import { keepingLogger } from '../../support/quiet-logger.js'
+import type { ServerLimits } from '#src/server/server.js'
+import type { FakeTransport } from '../../support/network/fake-network.js'
 import { TEST_LIMITS } from '../../support/replica-broker.js'
-import { VirtualClock } from '../../support/virtual-clock.js'
+import { fakeServer } from './support.js'
 
 /** A server with a listener for clients, one for brokers and one for controllers. */
 async function setting(limits: Partial<ServerLimits>) {
-  const network = new FakeNetwork()
-  const server = new Server({
-    network,
-    clock: new VirtualClock(),
-    logger: keepingLogger(),
-    turn: new Turn(),
-    pool: new BufferPool(),
-    budget: new MemoryBudget(1e6),
-    frames: { orderOf: () => 'free', onFrame: () => {} },
-    limits: { ...TEST_LIMITS, ...limits },
-  })
-  const open = (name: string, kind: 'broker' | 'controller') =>
-    server.listen({ name, kind, host: '', port: 0, backlog: 1 })
+  const { network, server, listen: open } = fakeServer({ orderOf: () => 'free', onFrame: () => {} }, limits, 1e6)
   const ports = {
     clients: await open('CLIENTS', 'broker'),
     brokers: await open('BROKERS', 'broker'),

@@ -1,16 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RequestOrder, Response } from '#src/request/raw-handler.js'
-import { BufferPool } from '#src/runtime/buffer-pool.js'
-import { MemoryBudget } from '#src/runtime/memory-budget.js'
-import { Turn } from '#src/runtime/turn.js'
 import type { FrameHandler, ServerConnection } from '#src/server/connection.js'
-import { Server, type ServerLimits } from '#src/server/server.js'
-import { FakeNetwork, type FakeTransport } from '../../support/network/fake-network.js'
-import { keepingLogger } from '../../support/quiet-logger.js'
+import type { ServerLimits } from '#src/server/server.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { TEST_LIMITS } from '../../support/replica-broker.js'
-import { VirtualClock } from '../../support/virtual-clock.js'
+import { fakeServer } from './support.js'
 
 /** A frame with a key of an API, as the connection looks at it, and a number. */
 function frame(apiKey: number, number: number, bytes = 8): Buffer {
@@ -60,41 +55,16 @@ class Frames implements FrameHandler {
   }
 }
 
-interface Setting {
-  readonly network: FakeNetwork
-  readonly frames: Frames
-  readonly server: Server
-  readonly budget: MemoryBudget
-  readonly clock: VirtualClock
-  readonly transport: FakeTransport
-  readonly logger: ReturnType<typeof keepingLogger>
-  dial(port?: number): FakeTransport
-  answers(): number[]
-}
-
-async function setting(limits: Partial<ServerLimits> = {}, memory = 100_000_000): Promise<Setting> {
-  const network = new FakeNetwork()
-  const clock = new VirtualClock()
-  const frames = new Frames()
-  const budget = new MemoryBudget(memory)
-  const logger = keepingLogger()
-  const server = new Server({
-    network,
-    clock,
-    logger,
-    turn: new Turn(),
-    pool: new BufferPool(),
-    budget,
-    frames,
-    limits: { ...TEST_LIMITS, ...limits },
-  })
-  const port = await server.listen({ name: 'PLAINTEXT', kind: 'broker', host: '', port: 0, backlog: 1 })
+async function setting(limits: Partial<ServerLimits> = {}, memory = 100_000_000) {
+  const parts = fakeServer(new Frames(), limits, memory)
+  const { network } = parts
+  const port = await parts.listen('PLAINTEXT')
   const transport = network.dial(port)
   const answers = (): number[] => {
     const bytes = transport.take()
     return Array.from({ length: bytes.length / 4 }, (_, i) => bytes.readInt32BE(i * 4))
   }
-  return { network, frames, server, budget, clock, transport, logger, dial: (to = port) => network.dial(to), answers }
+  return { ...parts, transport, dial: (to = port) => network.dial(to), answers }
 }
 
 test('failures to accept connections are logged as errors, a few per second', async () => {

@@ -1,15 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Response } from '#src/request/raw-handler.js'
-import { BufferPool } from '#src/runtime/buffer-pool.js'
-import { MemoryBudget } from '#src/runtime/memory-budget.js'
-import { Turn } from '#src/runtime/turn.js'
 import type { FrameHandler, ServerConnection } from '#src/server/connection.js'
-import { Server, type ServerLimits } from '#src/server/server.js'
-import { FakeNetwork } from '../../support/network/fake-network.js'
-import { keepingLogger } from '../../support/quiet-logger.js'
-import { TEST_LIMITS } from '../../support/replica-broker.js'
-import { VirtualClock } from '../../support/virtual-clock.js'
+import type { ServerLimits } from '#src/server/server.js'
+import { fakeServer } from './support.js'
 
 const OVERSIZED = Buffer.from([0x7f, 0xff, 0xff, 0xff])
 
@@ -35,14 +29,9 @@ class Frames implements FrameHandler {
 }
 
 async function setting(limits: Partial<ServerLimits> = {}, memory = 1e8) {
-  const network = new FakeNetwork()
-  const clock = new VirtualClock()
-  const frames = new Frames()
-  const budget = new MemoryBudget(memory)
-  const shared = { network, clock, frames, budget, turn: new Turn(), pool: new BufferPool(), logger: keepingLogger() }
-  const server = new Server({ ...shared, limits: { ...TEST_LIMITS, ...limits } })
-  const port = await server.listen({ name: 'PLAINTEXT', kind: 'broker', host: '', port: 0, backlog: 1 })
-  return { frames, budget, clock, server, dial: () => network.dial(port) }
+  const parts = fakeServer(new Frames(), limits, memory)
+  const port = await parts.listen('PLAINTEXT')
+  return { ...parts, dial: () => parts.network.dial(port) }
 }
 
 test('a refused connection is closed after the idle time, even if responses are pending', async () => {

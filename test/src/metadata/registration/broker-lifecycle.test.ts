@@ -60,6 +60,14 @@ function begin() {
   return { clock, controller, lifecycle, faults, logger }
 }
 
+/** A lifecycle whose broker is registered and ready. */
+async function running() {
+  const begun = begin()
+  begun.lifecycle.start()
+  await begun.lifecycle.setReady()
+  return begun
+}
+
 test('a broker registers, waits until it is ready, and is unfenced immediately', async () => {
   const { clock, controller, lifecycle } = begin()
   assert.equal(lifecycle.state, 'idle')
@@ -90,9 +98,7 @@ test('a broker can be ready before it is registered', async () => {
 })
 
 test('a heartbeat is sent every interval', async () => {
-  const { clock, controller, lifecycle } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { clock, controller } = await running()
   const before = controller.heartbeats.length
   await clock.advance(6000)
   assert.equal(controller.heartbeats.length, before + 3)
@@ -129,9 +135,7 @@ test('a registration that never succeeds stops the node', async () => {
 })
 
 test('a broker registers again if a delayed request of an earlier process replaced its registration', async () => {
-  const { controller, lifecycle, faults } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { controller, lifecycle, faults } = await running()
   controller.brokerEpoch = 60
   controller.isFenced = true
   lifecycle.seenOther(50)
@@ -154,9 +158,7 @@ test('the same happens if the metadata shows it before the response arrives', as
 })
 
 test('a broker stops if another running process uses its id', async () => {
-  const { controller, lifecycle, faults } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { controller, lifecycle, faults } = await running()
   controller.refusals = [ErrorCode.DUPLICATE_BROKER_REGISTRATION]
   lifecycle.seenOther(50)
   await settled()
@@ -165,9 +167,7 @@ test('a broker stops if another running process uses its id', async () => {
 })
 
 test('a fenced broker asks to be unfenced', async () => {
-  const { clock, controller, lifecycle } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { clock, controller, lifecycle } = await running()
   controller.isFenced = true
   controller.letsIn = false
   await clock.advance(2000)
@@ -178,9 +178,7 @@ test('a fenced broker asks to be unfenced', async () => {
 })
 
 test('a failed directory is reported immediately and in every later heartbeat', async () => {
-  const { clock, controller, lifecycle } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { clock, controller, lifecycle } = await running()
   lifecycle.setOfflineDirectories(['d'])
   await settled()
   await clock.advance(2000)
@@ -191,9 +189,7 @@ test('a failed directory is reported immediately and in every later heartbeat', 
 })
 
 test('a failed heartbeat is retried soon', async () => {
-  const { clock, controller, lifecycle } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { clock, controller, lifecycle } = await running()
   controller.failure = ErrorCode.NOT_CONTROLLER
   await clock.advance(2000)
   const before = controller.heartbeats.length
@@ -203,9 +199,7 @@ test('a failed heartbeat is retried soon', async () => {
 })
 
 test('a controlled shutdown sends heartbeats until the controller has completed it', async () => {
-  const { clock, controller, lifecycle } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { clock, controller, lifecycle } = await running()
   controller.letsGo = [false, false, true]
   let released: boolean | undefined
   lifecycle.stop(30_000).then(result => (released = result))
@@ -220,9 +214,7 @@ test('a controlled shutdown sends heartbeats until the controller has completed 
 })
 
 test('the controlled shutdown of a broker that was unregistered ends at once', async () => {
-  const { clock, controller, lifecycle } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { clock, controller, lifecycle } = await running()
   controller.failure = ErrorCode.STALE_BROKER_EPOCH
   void lifecycle.stop(30_000)
   await clock.advance(1)
@@ -231,9 +223,7 @@ test('the controlled shutdown of a broker that was unregistered ends at once', a
 
 test('a controlled shutdown ends after its timeout, even without a response', async () => {
   for (const hangs of [false, true]) {
-    const { clock, controller, lifecycle } = begin()
-    lifecycle.start()
-    await lifecycle.setReady()
+    const { clock, controller, lifecycle } = await running()
     controller.hangs = hangs
     controller.letsGo = Array.from({ length: 99 }, () => false)
     let released: boolean | undefined
@@ -252,9 +242,7 @@ test('an unregistered broker stops immediately', async () => {
 })
 
 test('closing leaves no timer behind', async () => {
-  const { clock, lifecycle } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { clock, lifecycle } = await running()
   lifecycle.close()
   assert.equal(clock.timerCount, 0)
 })
@@ -286,9 +274,7 @@ test('each reason for a failure is logged once until the next success, rejected 
 })
 
 test('the response to an earlier heartbeat does not count as a renewal of the session', async () => {
-  const { clock, controller, lifecycle } = begin()
-  lifecycle.start()
-  await lifecycle.setReady()
+  const { clock, controller, lifecycle } = await running()
   await settled()
   lifecycle.logEndsChanged()
   controller.failure = ErrorCode.NOT_CONTROLLER
