@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
-import { gunzipSync } from 'node:zlib'
 import { check, part, type SuiteContext, step, temporaryFolder } from '../harness/checks.js'
 import { type FlagValues, number, text } from '../harness/flags.js'
 import { freePort } from '../harness/ports.js'
 import { defineSuite } from '../harness/suite.js'
+import { readJsonLines } from '../support/json-lines.js'
 import { SeededRandom, testSeed } from '../support/random.js'
 import { GUARDING_BUFFERS, type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
 import { makeFrame, type RequestVector } from './frames.js'
@@ -30,11 +29,7 @@ const VECTOR_BYTES_MAX = 4096
 const LEFT_OUT = new Set(['UnregisterBrokerRequest', 'DeleteTopicsRequest', 'UpdateFeaturesRequest'])
 
 function readVectors(names: RegExp): RequestVector[] {
-  return gunzipSync(readFileSync('test/vectors/messages.jsonl.gz'))
-    .toString('utf8')
-    .split('\n')
-    .filter(line => line !== '')
-    .map(line => JSON.parse(line) as RequestVector)
+  return readJsonLines<RequestVector>('test/vectors/messages.jsonl.gz')
     .filter(({ kind, name, hex }) => kind === 'request' && !LEFT_OUT.has(name) && hex.length < 2 * VECTOR_BYTES_MAX)
     .filter(({ name }) => names.test(name))
 }

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { gunzipSync } from 'node:zlib'
 import { messageCodec } from '#protocol/codec.js'
 import { ProtocolError } from '#protocol/errors.js'
 import { APIS, REMOVED_APIS } from '#protocol/messages/index.js'
@@ -9,14 +8,11 @@ import { Reader } from '#protocol/reader.js'
 import { inRange } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import { ALL_MESSAGES } from '../support/all-messages.js'
+import { readJsonLines } from '../support/json-lines.js'
 import { checkMessageVector, type MessageVector } from '../support/message-vectors.js'
 import { SeededRandom, testSeed } from '../support/random.js'
 
-const vectors: MessageVector[] = gunzipSync(readFileSync('test/vectors/messages.jsonl.gz'))
-  .toString('utf8')
-  .split('\n')
-  .filter(line => line !== '')
-  .map(line => JSON.parse(line))
+const vectors: MessageVector[] = readJsonLines('test/vectors/messages.jsonl.gz')
 
 interface KafkaMessage {
   readonly name: string

@@ -8,24 +8,18 @@
  * The committed transaction has set the group `billing` to offset 2, and the open one to 6.
  */
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { type TestContext, test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker } from '#src/index.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { commandsFor } from '../src/cli/admin/run.js'
+import { unpackedFolder } from '../support/scratch-folder.js'
 import { committedOffset, readCommitted } from '../support/transactional-producer.js'
 import { checkContents } from './contents.js'
 
 const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'super.users': 'User:ANONYMOUS' }
 const alone = commandsFor(null)
 
-function unpacked(t: TestContext): string {
-  const { path, remove } = makeTemporaryDirectory()
-  t.after(remove)
-  execFileSync('tar', ['-xzf', 'test/releases/backup.tar.gz', '-C', path])
-  return path
-}
+const unpacked = (t: TestContext) => unpackedFolder(t, 'test/releases/backup.tar.gz')
 
 test('the backups are listed and intact', async t => {
   const source = unpacked(t)

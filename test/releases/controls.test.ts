@@ -6,8 +6,8 @@ import { writeFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
 import { type Fault, type Snapshot, startBroker, startCluster, type TestControls, type Trace } from '#src/index.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { joinAndCommit, metadataOf } from '../support/plain-requests.js'
+import { scratchFolder } from '../support/scratch-folder.js'
 
 async function post(url: string | null, control: string, body: object = {}): Promise<string> {
   const response = await fetch(`${url}/test/${control}`, { method: 'POST', body: JSON.stringify(body) })
@@ -56,8 +56,7 @@ test('release with test controls: a cluster with HTTP', async () => {
 })
 
 test('release with test controls: the command start', async t => {
-  const { path, remove } = makeTemporaryDirectory()
-  t.after(remove)
+  const path = scratchFolder(t)
   writeFileSync(`${path}/seed.yaml`, 'topics: { orders: 1 }\nrecords: { orders: [first] }\n')
   const flags = '--ephemeral --host 127.0.0.1 --port 0 --dev --http 0 --controls --clock virtual'.split(' ')
   const node = spawn(process.execPath, ['dist/bundle/main.js', 'start', ...flags, '--seed', `${path}/seed.yaml`])

@@ -4,14 +4,13 @@
  */
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { startBroker } from '#src/index.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { connectTo } from '../support/cluster-client.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../support/heartbeat-member.js'
+import { unpackedFolder } from '../support/scratch-folder.js'
 import { until } from '../support/wait.js'
 
 const MEMBERS = {
@@ -22,9 +21,7 @@ const MEMBERS = {
 
 for (const type of HEARTBEAT_TYPES) {
   test(`the member of a ${type} group continues in its epoch, behind what it has finished`, async t => {
-    const { path, remove } = makeTemporaryDirectory()
-    t.after(remove)
-    execFileSync('tar', ['-xzf', 'test/releases/groups.tar.gz', '-C', path])
+    const path = unpackedFolder(t, 'test/releases/groups.tar.gz')
     await using kafka = await startBroker({ dataDirectory: path })
     using member = await heartbeatMember(kafka.bootstrapServers, type, 'orders', MEMBERS[type])
     const { errorCode, memberEpoch } = await until(

@@ -6,18 +6,15 @@
  *   'half'    has offset 2. Its part in `a` is staged, with the record 'plain' after it. Its part in `b` has not arrived.
  */
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { commandsFor } from '../src/cli/admin/run.js'
+import { unpackedFolder } from '../support/scratch-folder.js'
 
 for (const hasSource of [true, false]) {
   test(`a mirror of the first release is promoted ${hasSource ? 'with' : 'without'} its source`, async context => {
-    const { path, remove } = makeTemporaryDirectory()
-    context.after(remove)
-    execFileSync('tar', ['-xzf', 'test/releases/mirror.tar.gz', '-C', path])
+    const path = unpackedFolder(context, 'test/releases/mirror.tar.gz')
     const options = { 'offsets.retention.minutes': 2 ** 31 - 1 }
     await using source = await startBroker({ dataDirectory: join(path, 'source'), options })
     await using target = await startBroker({ dataDirectory: join(path, 'target') })

@@ -3,10 +3,9 @@
  * one that was deleted permanently, the level FULL, and the topic `orders`, which validates the ids of its values.
  */
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { unpackedFolder } from '../support/scratch-folder.js'
 import { webCall } from '../support/web-call.js'
 
 const SCHEMAS = [
@@ -16,9 +15,7 @@ const SCHEMAS = [
 ]
 
 test('the registry finds its schemas, continues their ids and validates records', async t => {
-  const { path, remove } = makeTemporaryDirectory()
-  t.after(remove)
-  execFileSync('tar', ['-xzf', 'test/releases/registry.tar.gz', '-C', path])
+  const path = unpackedFolder(t, 'test/releases/registry.tar.gz')
   await using kafka = await startBroker({ dataDirectory: path, registry: true, console: true })
   const ask = async (url: string, body?: object) => (await webCall(kafka.registryUrl + url, {}, body)).body
   for (const [at, [subject, schemaType, schema]] of SCHEMAS.entries()) {

@@ -1,7 +1,6 @@
 /** Every later version opens the data directories of a released version. `make.ts` writes the archives. */
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -9,7 +8,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { commandsFor } from '../src/cli/admin/run.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../support/heartbeat-member.js'
-import { scratchFolder } from '../support/scratch-folder.js'
+import { unpackedFolder } from '../support/scratch-folder.js'
 import { setTransactionVersion, transactionVersionOf } from '../support/transaction-version.js'
 import { readCommitted, TransactionalProducer } from '../support/transactional-producer.js'
 import { until } from '../support/wait.js'
@@ -18,11 +17,7 @@ import { checkContents, TOPIC } from './contents.js'
 const folder = resolve('test/releases')
 const releases = readdirSync(folder).flatMap(name => /^(.*)-broker\.tar\.gz$/.exec(name)?.[1] ?? [])
 
-function unpacked(context: TestContext, archive: string): string {
-  const directory = scratchFolder(context)
-  execFileSync('tar', ['-xzf', join(folder, archive), '-C', directory])
-  return directory
-}
+const unpacked = (context: TestContext, archive: string) => unpackedFolder(context, join(folder, archive))
 
 test('there are directories of released versions', () => {
   assert.ok(releases.includes('0.1.0'))

@@ -4,26 +4,23 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { test } from 'node:test'
 import { type AclRule, type EmbeddedTls, type SecurityOptions, startBroker } from '#src/index.js'
 import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
 import { creatableTopics } from '../support/creatable-topics.js'
+import { scratchFolder, unpackedFolder } from '../support/scratch-folder.js'
 
 test('release with security: stored users and ACLs apply together with those of the arguments', async t => {
-  const directory = makeTemporaryDirectory()
-  t.after(() => directory.remove())
-  mkdirSync(directory.path, { recursive: true })
-  execFileSync('tar', ['-xzf', 'test/releases/security.tar.gz', '-C', directory.path])
+  const directory = unpackedFolder(t, 'test/releases/security.tar.gz')
   const acls: AclRule[] = [
     { user: 'alice', allow: ['create', 'read'], topic: 'new', group: '*', transactionalId: 'a*', host: '127.0.0.0/8' },
     { user: '*', deny: 'create', topic: 'kept-out', cluster: true },
   ]
   const security: SecurityOptions = { tls: true, users: { root: 'secret' }, superUsers: ['root'], acls }
   const options = { 'num.partitions': 2, 'delete.topic.enable': false, 'log.cleanup.policy': ['delete'] }
-  await using kafka = await startBroker({ ...security, options, dataDirectory: directory.path, keepAlive: true })
+  await using kafka = await startBroker({ ...security, options, dataDirectory: directory, keepAlive: true })
   const { ca }: EmbeddedTls = kafka
   const names = ['kept-1', 'new', 'kept-out', 'other']
   for (const scram of SCRAM_MECHANISMS) {
@@ -37,11 +34,10 @@ test('release with security: stored users and ACLs apply together with those of 
 })
 
 test('release with security: the command certificates', t => {
-  const directory = makeTemporaryDirectory()
-  t.after(() => directory.remove())
-  const args = ['--out', directory.path, '--node', 'n=localhost,127.0.0.1', '--client', 'c', '--days', '2', '--renew']
+  const directory = scratchFolder(t)
+  const args = ['--out', directory, '--node', 'n=localhost,127.0.0.1', '--client', 'c', '--days', '2', '--renew']
   execFileSync(process.execPath, ['dist/bundle/main.js', 'certificates', ...args])
-  const files = readdirSync(directory.path)
+  const files = readdirSync(directory)
   for (const name of ['ca.pem', 'ca.key', 'n.pem', 'n.crt', 'n.key', 'c.pem', 'c.crt', 'c.key'])
     assert.ok(files.includes(name), name)
 })

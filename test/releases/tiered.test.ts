@@ -7,22 +7,19 @@
  */
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { startBroker } from '#src/index.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { askAddress } from '../support/cluster-client.js'
 import { valuesOf } from '../support/plain-requests.js'
+import { unpackedFolder } from '../support/scratch-folder.js'
 import { until } from '../support/wait.js'
 
 function unpacked(t: TestContext) {
-  const { path, remove } = makeTemporaryDirectory()
-  t.after(remove)
-  execFileSync('tar', ['-xzf', 'test/releases/tiered.tar.gz', '-C', path])
+  const path = unpackedFolder(t, 'test/releases/tiered.tar.gz')
   const bucket = join(path, 'bucket')
   const options = {
     'remote.log.storage.system.enable': true,

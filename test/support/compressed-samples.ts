@@ -3,14 +3,13 @@
  * random elements that no compressor would choose, and damaged copies of all of them.
  */
 import { createHash } from 'node:crypto'
-import { readFileSync } from 'node:fs'
-import { gunzipSync } from 'node:zlib'
 import { compressFrameSync } from 'lz4-napi'
 import { compressSync } from 'snappy'
 import * as batch from '#protocol/records/batch.js'
 import { compress, compressionCodeOf, decompressTransient } from '#protocol/records/compression/compression.js'
 import { decompressInPieces } from '#protocol/records/compression/pieces.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
+import { readJsonLines } from './json-lines.js'
 import { SeededRandom } from './random.js'
 
 export type SampleType = 'gzip' | 'lz4' | 'snappy' | 'zstd'
@@ -34,9 +33,8 @@ export function mixedBytes(random: SeededRandom, length: number): Buffer {
 
 /** The records of the compressed v2 batches that Kafka's Java client wrote. */
 export function writtenByKafka(type: SampleType): Buffer[] {
-  const lines = gunzipSync(readFileSync('test/vectors/records.jsonl.gz')).toString().trim().split('\n')
-  return lines
-    .map(line => Buffer.from((JSON.parse(line) as { hex: string }).hex, 'hex'))
+  return readJsonLines<{ hex: string }>('test/vectors/records.jsonl.gz')
+    .map(({ hex }) => Buffer.from(hex, 'hex'))
     .filter(bytes => batch.magic(bytes, 0) === 2 && batch.compressionCode(bytes, 0) === compressionCodeOf(type))
     .map(bytes => bytes.subarray(batch.BATCH_HEADER_BYTES, batch.sizeInBytes(bytes, 0)))
 }

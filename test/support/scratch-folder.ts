@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -23,5 +24,12 @@ export function writeInto(folder: string, name: string, content: unknown): strin
 export function folderWith(context: Cleaning, files: Readonly<Record<string, unknown>>): string {
   const folder = scratchFolder(context)
   for (const [name, content] of Object.entries(files)) writeInto(folder, name, content)
+  return folder
+}
+
+/** A folder with the content of an archive, which is removed after the test. */
+export function unpackedFolder(context: Cleaning, archive: string): string {
+  const folder = scratchFolder(context)
+  execFileSync('tar', ['-xzf', archive, '-C', folder])
   return folder
 }

@@ -1,21 +1,16 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { gunzipSync } from 'node:zlib'
 import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
 import { describeBatch, readRecords } from '#protocol/records/reader.js'
 import { checkProduceRecords, newValidatedBatch, validateBatch } from '#protocol/records/validate.js'
 import { DEFAULT_POLICY } from '../../support/append-policy.js'
+import { readJsonLines } from '../../support/json-lines.js'
 import { SeededRandom } from '../../support/random.js'
 import { checkRecordVector, type RecordVector } from '../../support/record-vectors.js'
 
 const file = new URL('../../../../test/vectors/records.jsonl.gz', import.meta.url)
-const vectors: RecordVector[] = gunzipSync(readFileSync(file))
-  .toString('utf8')
-  .split('\n')
-  .filter(line => line !== '')
-  .map(line => JSON.parse(line))
+const vectors: RecordVector[] = readJsonLines(file)
 
 test(`all ${vectors.length} vectors of Kafka read the same, and uncompressed ones are written again byte for byte`, () => {
   assert.ok(vectors.length >= 86)

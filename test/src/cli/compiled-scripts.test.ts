@@ -1,19 +1,18 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, test } from 'node:test'
 import { type CompiledScript, CompiledScripts } from '#src/cli/compiled-scripts.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 import { watchProcess } from '../../support/watched-process.js'
 
 const bundle = resolve('dist/bundle')
-const folders: string[] = []
+const copies = scratchFolder({ after })
 
 /** A copy of the bundle in which `change` makes something else of each cache; null removes it. */
 function bundleWith(change: (cache: Buffer) => Uint8Array | null): string {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-'))
-  folders.push(folder)
+  const folder = mkdtempSync(join(copies, 'bundle-'))
   cpSync(bundle, folder, { recursive: true })
   for (const name of cachesOf(folder)) {
     const changed = change(readFileSync(join(folder, name)))
@@ -32,10 +31,6 @@ function loaded(folder: string) {
   assert.equal(typeof scripts.load('library.cjs').startBroker, 'function')
   return compiled
 }
-
-after(() => {
-  for (const folder of folders) rmSync(folder, { recursive: true })
-})
 
 test('scripts start from the bytecode that the build kept', () => {
   for (const { isFromCache, cachePath } of loaded(bundle)) assert.ok(isFromCache, cachePath)

@@ -4,15 +4,14 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { scratchFolder } from '../../support/scratch-folder.js'
 import { bearer, webCall } from '../../support/web-call.js'
 
 const COMMAND = ['dist/bundle/main.cjs', 'console']
 
 test('a console with the credentials of a file asks for the token that it prints', { timeout: 60_000 }, async t => {
   await using kafka = await startBroker({ registry: true, users: { alice: 'a' } })
-  const { path, remove } = makeTemporaryDirectory()
-  t.after(remove)
+  const path = scratchFolder(t)
   const lines = [
     `bootstrap.servers=${kafka.bootstrapServers}`,
     'security.protocol=SASL_PLAINTEXT',

@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { joinAndCommit, metadataOf, valuesOf } from '../../../support/plain-requests.js'
+import { scratchFolder } from '../../../support/scratch-folder.js'
 
 async function post(url: string | null, control: string, body: object = {}): Promise<string> {
   const response = await fetch(`${url}/test/${control}`, { method: 'POST', body: JSON.stringify(body) })
@@ -60,8 +60,7 @@ test('records age by the advances of the clock during which the broker is stoppe
 })
 
 test('a start fails while another program has the port, and can be repeated', async t => {
-  const { path, remove } = makeTemporaryDirectory()
-  t.after(remove)
+  const path = scratchFolder(t)
   await (await startBroker({ dataDirectory: path, records: { orders: ['ink'] } })).close()
   await using kafka = await startBroker({ dataDirectory: path })
   await kafka.stop()

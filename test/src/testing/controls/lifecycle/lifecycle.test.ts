@@ -4,13 +4,13 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
 import { askAddress, peerFor } from '../../../../support/cluster-client.js'
 import { creatableTopics } from '../../../../support/creatable-topics.js'
 import { kafkaTimingProfile } from '../../../../support/kafka-timing.js'
 import { joinAndCommit, metadataOf, newProducerId, sendNumbered, valuesOf } from '../../../../support/plain-requests.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { scratchFolder } from '../../../../support/scratch-folder.js'
 import { committedOffset } from '../../../../support/transactional-producer.js'
 
 const seed = { topics: { orders: 3 }, records: { orders: ['seed'] } }
@@ -96,8 +96,7 @@ test('calls that overlap a reset happen before or after it', async () => {
 
 for (const start of [startBroker, startCluster]) {
   test(`${start.name}: the data of an earlier run is never reset`, async t => {
-    const { path, remove } = makeTemporaryDirectory()
-    t.after(remove)
+    const path = scratchFolder(t)
     await using first = await start({ ...seed, dataDirectory: path })
     await first.produce('orders', 'dropped')
     await first.reset()

@@ -2,13 +2,12 @@ import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { saveFiles } from '#src/testing/controls/lifecycle/saved-files.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import { scratchFolder } from '../../../../support/scratch-folder.js'
 
 test('a reset deletes only the files of the broker, and follows no link', async t => {
-  const { path, remove } = makeTemporaryDirectory()
-  t.after(remove)
+  const path = scratchFolder(t)
   await using kafka = await startBroker({ dataDirectory: `${path}/data`, topics: ['kept'] })
   await kafka.createTopics(['gone'])
   mkdirSync(`${path}/outside`)
@@ -21,8 +20,7 @@ test('a reset deletes only the files of the broker, and follows no link', async 
 })
 
 test('data beyond the limit is refused', t => {
-  const { path, remove } = makeTemporaryDirectory()
-  t.after(remove)
+  const path = scratchFolder(t)
   writeFileSync(`${path}/meta.properties`, Buffer.alloc(2 ** 21))
   assert.throws(() => saveFiles(nodeDisk(), [path], 2 ** 20), /has 2 MiB; a snapshot holds at most 1 MiB/)
 })
