@@ -8,7 +8,6 @@ import { poll } from '#src/base/retry.js'
 import { createBroker } from '#src/broker/create-broker.js'
 import { embeddedProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
-import { brokerConfigFrom } from '#src/config/start.js'
 import type { MetadataTopic } from '#src/replication/tiered/metadata/metadata-topic.js'
 import type { SegmentRecord } from '#src/replication/tiered/metadata/records.js'
 import { SegmentState } from '#src/replication/tiered/remote-segment.js'
@@ -19,6 +18,7 @@ import { embeddedPorts } from '#src/testing/node-ports.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
 import { encodeSnapshot } from '#storage/producers/snapshot.js'
 import { number, text } from '../harness/flags.js'
+import { validConfig } from '../src/config/recorded.js'
 import { segmentOf } from '../src/replication/tiered/segments.js'
 import { liveMemory } from '../support/heap.js'
 import { SeededRandom } from '../support/random.js'
@@ -75,9 +75,8 @@ async function startNode(path: string) {
   const options = { 'remote.log.storage.system.enable': 'true', 'remote.log.storage.url': join(path, 'bucket') }
   const listeners = 'PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0'
   const profile = { ...embeddedProfile, listeners, 'log.dirs': join(path, 'data') }
-  const loaded = brokerConfigFrom(singleNodeOptions(new Map(Object.entries(options)), profile))
-  assert.ok(loaded.ok)
-  const broker = createBroker(loaded.config, { ...embeddedPorts(true), logger: silentLogger })
+  const config = validConfig(singleNodeOptions(new Map(Object.entries(options)), profile))
+  const broker = createBroker(config, { ...embeddedPorts(true), logger: silentLogger })
   await broker.start()
   const { replicas } = broker.parts!.broker!
   const catalog = replicas.tier!.catalog as MetadataTopic

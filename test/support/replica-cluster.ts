@@ -13,7 +13,7 @@ import type { Logger } from '#src/runtime/ports.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { SimDisk } from './disks/sim-disk.js'
-import { partitionRecord } from './metadata-records.js'
+import { brokerRecord, partitionRecord } from './metadata-records.js'
 import { LoopNetwork } from './network/loop-network.js'
 import { keepingLogger, loggerOf } from './quiet-logger.js'
 import { SeededRandom } from './random.js'
@@ -127,23 +127,13 @@ export class ReplicaCluster {
     this.nodes.set(id, node)
     void broker.listen(PORT)
     this.#leaveInSync(id)
-    this.write({
-      type: 'RegisterBrokerRecord',
-      version: 3,
-      value: {
-        brokerId: id,
-        isMigratingZkBroker: false,
-        incarnationId: this.random.uuid(),
-        brokerEpoch,
-        endPoints: [{ name: 'PLAINTEXT', host: hostOf(id), port: PORT, securityProtocol: 0 }],
-        features: [],
-        rack: this.#options.rackOf?.(id) ?? null,
-        fenced: false,
-        inControlledShutdown: false,
-        logDirs: broker.directories.map(directoryIdOf).sort(),
-        cordonedLogDirs: null,
-      },
-    })
+    const registration = {
+      incarnationId: this.random.uuid(),
+      endPoints: [{ name: 'PLAINTEXT', host: hostOf(id), port: PORT, securityProtocol: 0 }],
+      rack: this.#options.rackOf?.(id) ?? null,
+      logDirs: broker.directories.map(directoryIdOf).sort(),
+    }
+    this.write(brokerRecord(id, brokerEpoch, registration))
     broker.replicas.startHousekeeping()
     this.#deliver(node)
     this.electAll()

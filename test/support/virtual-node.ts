@@ -4,10 +4,10 @@ import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { createBroker } from '#src/broker/create-broker.js'
 import { embeddedProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
-import { brokerConfigFrom } from '#src/config/start.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import type { Disk } from '#storage/disk.js'
+import { validConfig } from '../src/config/recorded.js'
 import { kafkaTimingProfile } from './kafka-timing.js'
 import { FakeNetwork } from './network/fake-network.js'
 import { keepingLogger } from './quiet-logger.js'
@@ -29,9 +29,8 @@ export async function startVirtualNode(t: TestContext, options: Readonly<Record<
     'log.dirs': directory.path,
     'broker.session.timeout.ms': '3600000',
   }
-  const loaded = brokerConfigFrom(singleNodeOptions(new Map(Object.entries(options)), profile))
-  if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
-  const broker = createBroker(loaded.config, { ...embeddedPorts(false), clock, network, logger, ...(disk && { disk }) })
+  const config = validConfig(singleNodeOptions(new Map(Object.entries(options)), profile))
+  const broker = createBroker(config, { ...embeddedPorts(false), clock, network, logger, ...(disk && { disk }) })
   t.after(() => {
     broker.abandon()
     return directory.remove()

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { request as plainRequest } from 'node:http'
 import { type RequestOptions, request as secureRequest } from 'node:https'
 import { json } from 'node:stream/consumers'
@@ -22,4 +23,11 @@ export function webCall(url: string, options: RequestOptions = {}, body?: unknow
 
 export function bearer(token: unknown): RequestOptions {
   return { headers: { authorization: `Bearer ${token}` } }
+}
+
+/** Returns the JSON of a response, which must have this status. */
+export async function jsonOf(response: Response, status: number, what: string): Promise<ReturnType<JSON['parse']>> {
+  const text = await response.text()
+  assert.equal(response.status, status, `${what}: ${text.slice(0, 500)}`)
+  return JSON.parse(text)
 }

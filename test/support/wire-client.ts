@@ -51,3 +51,10 @@ export class WireClient {
     return this.receive(api, version)
   }
 }
+
+/** Puts a size before the bytes, by default their true one. */
+export function sized(bytes: Buffer, size = bytes.length): Buffer {
+  const frame = Buffer.concat([Buffer.alloc(4), bytes])
+  frame.writeInt32BE(size)
+  return frame
+}

@@ -1,4 +1,4 @@
-import assert from 'node:assert/strict'
+import { jsonOf } from '../../support/web-call.js'
 
 /** Calls a registry without the console: GET, or POST if there is a body. */
 export function registryClient(registryUrl: string) {
@@ -9,8 +9,6 @@ export function registryClient(registryUrl: string) {
       headers,
       body: JSON.stringify(body),
     })
-    const text = await response.text()
-    assert.equal(response.status, 200, `${path}: ${text}`)
-    return JSON.parse(text)
+    return jsonOf(response, 200, path)
   }
 }

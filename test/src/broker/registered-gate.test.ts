@@ -4,6 +4,7 @@ import { gateUntilRegistered } from '#src/broker/registered-gate.js'
 import type { MetadataDelta } from '#src/metadata/delta.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
+import { brokerRecord } from '../../support/metadata-records.js'
 
 const NODE_ID = 3
 const TOPIC_ID = 'A78Xluida82UFN_1nVoEXQ'
@@ -11,23 +12,7 @@ const OLD = 'TJXa0XITXixsmAHnNntN-g'
 const OWN = 'BJK1yrnHmPJHWYl-9lLLRw'
 
 function registration(incarnationId: string, brokerEpoch: number): MetadataRecord {
-  return {
-    type: 'RegisterBrokerRecord',
-    version: 4,
-    value: {
-      brokerId: NODE_ID,
-      isMigratingZkBroker: false,
-      incarnationId,
-      brokerEpoch,
-      endPoints: [],
-      features: [],
-      rack: null,
-      fenced: true,
-      inControlledShutdown: false,
-      logDirs: [],
-      cordonedLogDirs: null,
-    },
-  }
+  return brokerRecord(NODE_ID, brokerEpoch, { incarnationId, fenced: true })
 }
 
 test('metadata is withheld until this process is registered, and is then delivered as a whole', () => {

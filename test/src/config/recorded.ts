@@ -9,11 +9,16 @@ export function recorded<T>(fileName: string): readonly T[] {
   return lines.filter(line => line !== '').map(line => JSON.parse(line) as T)
 }
 
-/** A broker with these properties. The test fails if they are invalid. */
-export function started(properties: Readonly<Record<string, string>>): BrokerConfig {
-  const start = brokerConfigFrom({ properties: new Map(Object.entries(properties)) })
+/** The test fails if the options are invalid. */
+export function validConfig(options: Parameters<typeof brokerConfigFrom>[0]): BrokerConfig {
+  const start = brokerConfigFrom(options)
   if (!start.ok) throw new Error(start.lines.join('\n'))
   return start.config
+}
+
+/** A broker with these properties. */
+export function started(properties: Readonly<Record<string, string>>): BrokerConfig {
+  return validConfig({ properties: new Map(Object.entries(properties)) })
 }
 
 /** The properties of the recorded broker. */

@@ -13,6 +13,7 @@ import type { Handler } from '#src/request/handler.js'
 import type { RequestContext } from '#src/request/request-context.js'
 import { anonymousSession } from '#src/security/session.js'
 import { emptyCluster } from '../coordinator/group/test-cluster.js'
+import { GROUP_CONFIG } from '../coordinator/group/test-config.js'
 import { CountingRandom, MemoryLog, memoryLogger, VirtualClock } from '../coordinator/support.js'
 
 export const TOPIC_ID = 'aaaaaaaaaaaaaaaaaaaaaA'
@@ -43,13 +44,8 @@ export class GroupWorld {
   constructor(overrides: Partial<GroupCoordinatorOptions['config']> = {}, isLed = true) {
     this.groups = createGroupCoordinator({
       config: {
-        sessionTimeoutMsMin: 6000,
-        sessionTimeoutMsMax: 1_800_000,
-        initialRebalanceDelayMs: 0,
-        membersMax: 100,
+        ...GROUP_CONFIG,
         offsetMetadataBytesMax: 10,
-        offsetsRetentionMs: 604_800_000,
-        offsetsRetentionCheckIntervalMs: 600_000,
         ...overrides,
       },
       cluster: emptyCluster(),

@@ -39,6 +39,13 @@ function ends(cluster: ReplicaCluster, topic = 't'): [number, number][] {
   })
 }
 
+async function followerWithTwoDirectories() {
+  const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
+  cluster.createTopic('t', [1, 2])
+  await cluster.clock.advance(100)
+  return { cluster, replica: cluster.replica(2, 't') }
+}
+
 test('a record is acknowledged when all in-sync replicas have it, with the same bytes', async () => {
   const cluster = await ReplicaCluster.start()
   cluster.createTopic('t', [1, 2, 3])
@@ -380,10 +387,7 @@ function failingReads(file: string): DiskMachine {
 }
 
 test('the controller learns the log directory of a replica, and the new one before a move completes', async () => {
-  const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
-  cluster.createTopic('t', [1, 2])
-  await cluster.clock.advance(100)
-  const replica = cluster.replica(2, 't')
+  const { cluster, replica } = await followerWithTwoDirectories()
   const [from, to] = cluster.node(2).broker.directories
   const told = () => cluster.assignments.filter(each => each.brokerId === 2).map(({ directoryId }) => directoryId)
   assert.deepEqual(told(), [from!.metaProperties!.directoryId])
@@ -405,10 +409,7 @@ test('the controller learns the log directory of a replica, and the new one befo
 })
 
 test('a move completes although the controller has refused its directory for a while', async () => {
-  const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
-  cluster.createTopic('t', [1, 2])
-  await cluster.clock.advance(100)
-  const replica = cluster.replica(2, 't')
+  const { cluster, replica } = await followerWithTwoDirectories()
   const [from, to] = cluster.node(2).broker.directories
   cluster.assignmentCode = ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
   cluster.node(2).broker.replicas.futures.move(replica, to!)
@@ -420,10 +421,7 @@ test('a move completes although the controller has refused its directory for a w
 })
 
 test('after a failed move the controller learns the old log directory again', async () => {
-  const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
-  cluster.createTopic('t', [1, 2])
-  await cluster.clock.advance(100)
-  const replica = cluster.replica(2, 't')
+  const { cluster, replica } = await followerWithTwoDirectories()
   const [from, to] = cluster.node(2).broker.directories
   cluster.node(2).broker.replicas.futures.move(replica, to!)
   cluster.metadataDelayMs = () => 200
@@ -437,10 +435,7 @@ test('after a failed move the controller learns the old log directory again', as
 })
 
 test('the controller learns the directory of a replica that was removed and added in one metadata change', async () => {
-  const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
-  cluster.createTopic('t', [1, 2])
-  await cluster.clock.advance(100)
-  const replica = cluster.replica(2, 't')
+  const { cluster, replica } = await followerWithTwoDirectories()
   cluster.assignments.length = 0
   cluster.change('t', 0, { replicas: [1], isr: [1] })
   cluster.change('t', 0, { replicas: [1, 2], isr: [1] })

@@ -9,7 +9,7 @@ import { brokerHandlers } from '#src/handlers/broker.js'
 import { controllerHandlers } from '#src/handlers/controller.js'
 import { LOGIN_MS_MAX, PENDING_BYTES_MAX, PENDING_LOGINS_MAX } from '#src/server/pending-logins.js'
 import { startVirtualNode } from '../../support/virtual-node.js'
-import type { WireClient } from '../../support/wire-client.js'
+import { sized, type WireClient } from '../../support/wire-client.js'
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 const [OUTER, INNER, CONTROLLER] = [0, 1, 2]
@@ -45,12 +45,6 @@ function isServed(client: WireClient): boolean {
   client.send(ApiVersions, 0, {} as never)
   client.send(ApiVersions, 0, {} as never)
   return client.receiveFrame() !== null && client.receiveFrame() !== null
-}
-
-function sized(bytes: Buffer, size = bytes.length): Buffer {
-  const frame = Buffer.concat([Buffer.alloc(4), bytes])
-  frame.writeInt32BE(size)
-  return frame
 }
 
 test('before the login, every API but ApiVersions and SaslHandshake closes the connection', async t => {

@@ -11,7 +11,7 @@ import { LOGIN_MS_MAX, PENDING_LOGINS_MAX } from '#src/server/pending-logins.js'
 import { guardedRequests, servedAs } from '../../support/guarded-requests.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { startVirtualNode, type VirtualNode } from '../../support/virtual-node.js'
-import type { WireClient } from '../../support/wire-client.js'
+import { sized, type WireClient } from '../../support/wire-client.js'
 
 const SECURITY = 'org.apache.kafka.common.security'
 const MESSAGE_BYTES_MAX = 524_288
@@ -49,12 +49,6 @@ function loggedIn(node: VirtualNode): WireClient {
   const client = exchanging(node)
   assert.equal(client.ask(SaslAuthenticate, 2, { authBytes: Buffer.from('\0alice\0secret') }).errorCode, ErrorCode.NONE)
   return client
-}
-
-function sized(bytes: Buffer, size = bytes.length): Buffer {
-  const frame = Buffer.concat([Buffer.alloc(4), bytes])
-  frame.writeInt32BE(size)
-  return frame
 }
 
 const STRANGERS: Readonly<Record<string, (node: VirtualNode) => void>> = {

@@ -10,6 +10,7 @@ import { ShareFetch, type ShareFetchRequest } from '#protocol/messages/share-fet
 import { startBroker } from '#src/testing/start-broker.js'
 import { deny } from '../../support/acls.js'
 import { askAddress, peerFor } from '../../support/cluster-client.js'
+import { newTopic } from '../../support/new-topics.js'
 import { until } from '../../support/wait.js'
 import { FETCH, type Range, summaryOf, topicsOf } from './support.js'
 
@@ -18,14 +19,7 @@ async function startQueue(t: TestContext, options: Readonly<Record<string, strin
   const kafka = await startBroker({ options: { 'consumer.fetch.max.wait.ms': -1, ...options } })
   t.after(() => kafka.close())
   const address = kafka.bootstrapServers
-  const configs = [{ name: 'errors.deadletterqueue.group.enable', value: 'true' }]
-  const topics = ['t', 'dlq.t'].map(name => ({
-    name,
-    numPartitions: 1,
-    replicationFactor: 1,
-    assignments: [],
-    configs,
-  }))
+  const topics = ['t', 'dlq.t'].map(name => newTopic(name, 1, 1, { 'errors.deadletterqueue.group.enable': true }))
   const { topicId } = (await askAddress(address, CreateTopics, { topics })).topics[0]!
   await askAddress(address, FindCoordinator, { coordinatorKeys: ['g'] })
   const offsets = { groupId: 'g', topics: [{ topicName: 't', partitions: [{ partitionIndex: 0, startOffset: 0 }] }] }

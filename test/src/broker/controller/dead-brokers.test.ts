@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DeadBrokers } from '#src/broker/controller/dead-brokers.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
+import { brokerRecord } from '../../../support/metadata-records.js'
 import { AnsweringNetwork } from '../../../support/network/answering-network.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
-import { record } from '../../metadata/examples.js'
 
 /** A controller beside broker 1, and two brokers on ports 9002 and 9003. */
 function begin() {
@@ -18,9 +18,7 @@ function begin() {
     const port = 9000 + brokerId
     const endPoints = [{ name: 'PLAINTEXT', host: 'node', port, securityProtocol: 0 }]
     const incarnationId = Buffer.from(`${brokerId}-${brokerEpoch}`.padEnd(16)).toString('base64url')
-    const broker = { brokerId, brokerEpoch, incarnationId, endPoints, fenced: isFenced }
-    const rest = { isMigratingZkBroker: false, features: [], rack: null, inControlledShutdown: false, logDirs: [] }
-    image.replay(record('RegisterBrokerRecord', { ...broker, ...rest, cordonedLogDirs: null }, 4))
+    image.replay(brokerRecord(brokerId, brokerEpoch, { incarnationId, endPoints, fenced: isFenced }))
     if (brokerId !== 1) network.serve(port)
   }
   for (const id of [1, 2, 3]) register(id, 10 * id)

@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { createBroker } from '#src/broker/create-broker.js'
 import { embeddedProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
-import { brokerConfigFrom } from '#src/config/start.js'
 import { startBroker } from '#src/index.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import type { Clock } from '#src/runtime/ports.js'
@@ -12,6 +11,7 @@ import { FakeNetwork } from '../../../support/network/fake-network.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { until } from '../../../support/wait.js'
+import { validConfig } from '../../config/recorded.js'
 
 const SLICE_MS = 100
 
@@ -40,9 +40,8 @@ test('a single node starts although its logs take longer to load than the regist
     if (isLoading) skewMs += SLICE_MS
     return list(path)
   })
-  const loaded = brokerConfigFrom(singleNodeOptions(new Map(), { ...embeddedProfile, 'log.dirs': directory.path }))
-  assert.ok(loaded.ok)
-  const broker = createBroker(loaded.config, ports)
+  const config = validConfig(singleNodeOptions(new Map(), { ...embeddedProfile, 'log.dirs': directory.path }))
+  const broker = createBroker(config, ports)
   context.after(() => {
     broker.abandon()
     return directory.remove()

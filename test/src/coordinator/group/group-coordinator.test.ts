@@ -10,22 +10,13 @@ import { sourceFolder } from '../../../support/transcript.js'
 import { CountingRandom, type LogLine, MemoryLog, memoryLogger, VirtualClock } from '../support.js'
 import { subscription } from './group-script.js'
 import { emptyCluster, TestCluster } from './test-cluster.js'
-
-const CONFIG = {
-  sessionTimeoutMsMin: 6000,
-  sessionTimeoutMsMax: 1_800_000,
-  initialRebalanceDelayMs: 0,
-  membersMax: 100,
-  offsetMetadataBytesMax: 4096,
-  offsetsRetentionMs: 604_800_000,
-  offsetsRetentionCheckIntervalMs: 600_000,
-}
+import { GROUP_CONFIG } from './test-config.js'
 
 function setUp(overrides: Partial<GroupCoordinatorOptions> = {}) {
   const clock = new VirtualClock()
   const lines: LogLine[] = []
   const groups = createGroupCoordinator({
-    config: CONFIG,
+    config: GROUP_CONFIG,
     cluster: emptyCluster(),
     partitionCount: () => 5,
     commitTimeoutMs: 5000,
@@ -204,7 +195,7 @@ test('a commit that is not replicated in time returns COORDINATOR_NOT_AVAILABLE'
 })
 
 test('a parked JoinGroup does not delay later requests', async () => {
-  const { clock, groups } = setUp({ config: { ...CONFIG, initialRebalanceDelayMs: 3000 } })
+  const { clock, groups } = setUp({ config: { ...GROUP_CONFIG, initialRebalanceDelayMs: 3000 } })
   for (let partition = 0; partition < 5; partition++) groups.lead(partition, new MemoryLog())
   let joined: unknown = null
   void groups.join(joinRequest('g')).then(answer => void (joined = answer))
@@ -476,7 +467,7 @@ test('groups are described and deleted across partitions, each once', async () =
 })
 
 test('closing the coordinator leaves no timers and no waiting requests', async () => {
-  const { clock, groups } = setUp({ config: { ...CONFIG, initialRebalanceDelayMs: 3000 } })
+  const { clock, groups } = setUp({ config: { ...GROUP_CONFIG, initialRebalanceDelayMs: 3000 } })
   groups.lead(groups.partitionOf('g'), new MemoryLog())
   const joined = groups.join(joinRequest('g'))
   await clock.settle()

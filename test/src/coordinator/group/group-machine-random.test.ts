@@ -13,15 +13,14 @@ import { StateBudget } from '#src/coordinator/state-budget.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { type LogEntry, offsetsOf, replayInto, subscription } from './group-script.js'
 import { emptyCluster } from './test-cluster.js'
+import { GROUP_CONFIG } from './test-config.js'
 
 const CONFIG = {
-  sessionTimeoutMsMin: 6000,
-  sessionTimeoutMsMax: 1_800_000,
+  ...GROUP_CONFIG,
   initialRebalanceDelayMs: 500,
   membersMax: 5,
   offsetMetadataBytesMax: 100,
   offsetsRetentionMs: 3_600_000,
-  offsetsRetentionCheckIntervalMs: 600_000,
 }
 const LIMITS = { batchBytesMax: 1_048_588 }
 const GROUPS = ['g', 'h']

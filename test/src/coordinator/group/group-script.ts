@@ -15,6 +15,7 @@ import { prefixedBytes } from '#src/coordinator/record-codec.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import type { Run } from '../../../support/transcript.js'
 import { emptyCluster } from './test-cluster.js'
+import { GROUP_CONFIG } from './test-config.js'
 
 const WALL_START = 1_700_000_000_000
 
@@ -80,13 +81,11 @@ export function groupScript(): Run {
 
 class GroupScript {
   readonly #config: Writable<GroupConfig> = {
-    sessionTimeoutMsMin: 6000,
-    sessionTimeoutMsMax: 1_800_000,
+    ...GROUP_CONFIG,
     initialRebalanceDelayMs: 3000,
     membersMax: 1000,
     offsetMetadataBytesMax: 20,
     offsetsRetentionMs: 86_400_000,
-    offsetsRetentionCheckIntervalMs: 600_000,
   }
   readonly #limits = { batchBytesMax: 1_048_588 }
   #budget = new StateBudget(100_000_000)

@@ -10,7 +10,6 @@ import { buildBatch } from '#protocol/records/build.js'
 import { type Broker, createBroker } from '#src/broker/create-broker.js'
 import { embeddedProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
-import { brokerConfigFrom } from '#src/config/start.js'
 import { ResourceType } from '#src/metadata/image.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import type { MetadataTopic } from '#src/replication/tiered/metadata/metadata-topic.js'
@@ -23,6 +22,7 @@ import { newTopic } from '../../../../support/new-topics.js'
 import { keepingLogger } from '../../../../support/quiet-logger.js'
 import { MemoryBucket, MemoryStore } from '../../../../support/stores/memory-store.js'
 import { waitFor } from '../../../../support/wait.js'
+import { validConfig } from '../../../config/recorded.js'
 import { segmentOf } from '../segments.js'
 
 type Options = Readonly<Record<string, string | number | boolean>>
@@ -67,10 +67,9 @@ export class TieredNode {
       'log.dirs': join(this.#directory.path, 'data'),
     }
     const given = new Map(Object.entries(all).map(([name, value]) => [name, String(value)]))
-    const loaded = brokerConfigFrom(singleNodeOptions(given, profile))
-    if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
+    const config = validConfig(singleNodeOptions(given, profile))
     const openObjectStore = async () => new MemoryStore(this.bucket)
-    this.broker = createBroker(loaded.config, { ...embeddedPorts(true), logger: this.logger, openObjectStore })
+    this.broker = createBroker(config, { ...embeddedPorts(true), logger: this.logger, openObjectStore })
     await this.broker.start()
   }
 

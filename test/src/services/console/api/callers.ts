@@ -5,6 +5,7 @@ import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
 import type { AclRule } from '#src/testing/controls/control-types.js'
+import { jsonOf } from '../../../../support/web-call.js'
 
 /** Calls the routes below /api/: with POST if there is a body. */
 export function callerOf(consoleUrl: string, key?: string) {
@@ -12,9 +13,7 @@ export function callerOf(consoleUrl: string, key?: string) {
   const send = async (path: string, body: unknown, status: number) => {
     const request = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) }
     const response = await fetch(`${consoleUrl}/api/${path}`, { headers, ...request })
-    const text = await response.text()
-    assert.equal(response.status, status, `${path}: ${text.slice(0, 500)}`)
-    return JSON.parse(text)
+    return jsonOf(response, status, path)
   }
   return {
     ok: <T>(path: string, body?: unknown): Promise<T> => send(path, body, 200),

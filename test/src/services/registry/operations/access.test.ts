@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { avroRecord, type Json } from '../../../../support/registry/registry-api.js'
+import { jsonOf } from '../../../../support/web-call.js'
 
 test('the ACLs of topics apply to their subjects', async context => {
   const broker = await startBroker({
@@ -22,9 +23,7 @@ test('the ACLs of topics apply to their subjects', async context => {
       headers: { authorization: `Basic ${btoa(`${user}:password`)}`, 'content-type': 'application/json' },
       body: method.startsWith('P') ? JSON.stringify(body) : null,
     })
-    const text = await response.text()
-    assert.equal(response.status, status, `${user} ${line}: ${text}`)
-    return JSON.parse(text)
+    return jsonOf(response, status, `${user} ${line}`)
   }
   const register = (status: number, user: string, subject: string, body: object) =>
     send(status, user, `POST /subjects/${subject}/versions`, body)

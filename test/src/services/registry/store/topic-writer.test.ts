@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { createBroker } from '#src/broker/create-broker.js'
 import { embeddedProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
-import { brokerConfigFrom } from '#src/config/start.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import { pauseUntil } from '#src/runtime/pause.js'
 import { RegistryState } from '#src/serde/registry/state/registry-state.js'
@@ -24,6 +23,7 @@ import {
   startNodes,
 } from '../../../../support/registry/schemas-topic.js'
 import { eventually } from '../../../../support/wait.js'
+import { validConfig } from '../../../config/recorded.js'
 
 test('a refused write changes nothing and does not block the next one', async t => {
   const log = await openLog(t, (await startNodes(t)).broker)
@@ -133,9 +133,8 @@ test('each write is applied once while requests are lost, late and repeated, and
 })
 
 async function startOn(disk: SimDisk) {
-  const loaded = brokerConfigFrom(singleNodeOptions(new Map(), { ...embeddedProfile, 'log.dirs': '/data' }))
-  assert.ok(loaded.ok)
-  const broker = createBroker(loaded.config, { ...embeddedPorts(false), disk, logger: keepingLogger() })
+  const config = validConfig(singleNodeOptions(new Map(), { ...embeddedProfile, 'log.dirs': '/data' }))
+  const broker = createBroker(config, { ...embeddedPorts(false), disk, logger: keepingLogger() })
   await broker.start()
   return broker
 }

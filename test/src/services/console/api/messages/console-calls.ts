@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import type { MessageRow, ScanRequest, ScanStep } from '#src/services/console/api/messages/types.js'
+import { jsonOf } from '../../../../../support/web-call.js'
 
 /** Calls of a console's API, as the user whose password is their name. A call is written as 'GET /message?…'. */
 export async function callsTo(consoleUrl: string, username?: string) {
@@ -7,9 +8,7 @@ export async function callsTo(consoleUrl: string, username?: string) {
   const send = async (call: string, body: unknown, status: number): Promise<ReturnType<JSON['parse']>> => {
     const [method, path] = call.split(' ')
     const response = await fetch(`${consoleUrl}/api${path}`, { method: method!, headers, body: JSON.stringify(body) })
-    const text = await response.text()
-    assert.equal(response.status, status, `${call}: ${text.slice(0, 500)}`)
-    return JSON.parse(text)
+    return jsonOf(response, status, call)
   }
   const ok = (call: string, body?: unknown) => send(call, body, 200)
   const fails = async (status: number, reason: RegExp, call: string, body?: unknown) =>
