@@ -88,28 +88,42 @@ export function kafkaClasspath(): string {
   return classpath
 }
 
+/** Writes the properties of a broker and controller. `ports` has the client port of each node, from id 1 on. */
+export function writeNodeFile(
+  directory: string,
+  id: number,
+  ports: readonly number[],
+  options: Readonly<Record<string, string>>,
+): string {
+  mkdirSync(directory, { recursive: true })
+  const port = ports[id - 1]!
+  const properties = {
+    'process.roles': 'broker,controller',
+    'node.id': String(id),
+    'controller.quorum.voters': ports.map((voter, at) => `${at + 1}@localhost:${voter + 1}`).join(','),
+    listeners: `PLAINTEXT://localhost:${port},CONTROLLER://localhost:${port + 1}`,
+    'advertised.listeners': `PLAINTEXT://localhost:${port}`,
+    'controller.listener.names': 'CONTROLLER',
+    'log.dirs': join(directory, 'data'),
+    ...options,
+  }
+  const file = join(directory, 'server.properties')
+  const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}`)
+  writeFileSync(file, `${lines.join('\n')}\n`)
+  return file
+}
+
 export const kafka: Kind = {
   name: 'Kafka',
   port: Number(process.env.BENCH_KAFKA_PORT ?? 29200),
   command(directory, options) {
-    mkdirSync(directory, { recursive: true })
-    const file = join(directory, 'server.properties')
-    const properties = {
-      'process.roles': 'broker,controller',
-      'node.id': '1',
-      'controller.quorum.voters': `1@localhost:${this.port + 1}`,
-      listeners: `PLAINTEXT://localhost:${this.port},CONTROLLER://localhost:${this.port + 1}`,
-      'advertised.listeners': `PLAINTEXT://localhost:${this.port}`,
-      'controller.listener.names': 'CONTROLLER',
-      'log.dirs': join(directory, 'data'),
+    const file = writeNodeFile(directory, 1, [this.port], {
       'offsets.topic.replication.factor': '1',
       'transaction.state.log.replication.factor': '1',
       'transaction.state.log.min.isr': '1',
       'group.initial.rebalance.delay.ms': '0',
       ...options,
-    }
-    const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}`)
-    writeFileSync(file, `${lines.join('\n')}\n`)
+    })
     formatKafka(file)
     return { file: 'java', args: ['-Xmx1G', '-cp', kafkaClasspath(), 'kafka.Kafka', file] }
   },

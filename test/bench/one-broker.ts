@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { number, toggle } from '../harness/flags.js'
 import { alternate, byName, describeTiming, type Timing, turns, warmUp } from './alternate.js'
-import { discard, floorOf, type Kind, kafka, ottla, type Running, removeDirectory, start } from './brokers.js'
+import { discard, floorOf, type Kind, kafka, ottla, type Running, start } from './brokers.js'
 import { CATCH_UP_WORKS } from './catch-up.js'
 import { EVENT_WORKS } from './events.js'
 import { EXCEPT, readFlags, turnFlags } from './flags.js'
@@ -47,25 +47,21 @@ interface Setting extends Timing {
 export async function brokerBench(args: readonly string[]): Promise<void> {
   const { values } = readFlags('', ABOUT, FLAGS, args)
   const folder = temporaryFolder()
-  try {
-    const floor = values.floor ? [floorOf(compileFloor(folder))] : []
-    const setting: Setting = {
-      rounds: values.rounds,
-      seconds: values.seconds,
-      warmSeconds: values.warm,
-      runInSeconds: values['run-in'],
-      kinds: [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...floor],
-      folder,
-      load: compileLoad(folder),
-      isAlone: values.alone,
-      isWanted: name => isSelected(name, values) && !(values.floor && !isOfFloor(name)),
-    }
-    await measureLoad(setting)
-    if (setting.isWanted('start')) await measureStart(setting)
-    if (setting.isWanted('10,000 partitions')) await measurePartitions(setting)
-  } finally {
-    removeDirectory(folder)
+  const floor = values.floor ? [floorOf(compileFloor(folder))] : []
+  const setting: Setting = {
+    rounds: values.rounds,
+    seconds: values.seconds,
+    warmSeconds: values.warm,
+    runInSeconds: values['run-in'],
+    kinds: [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...floor],
+    folder,
+    load: compileLoad(folder),
+    isAlone: values.alone,
+    isWanted: name => isSelected(name, values) && !(values.floor && !isOfFloor(name)),
   }
+  await measureLoad(setting)
+  if (setting.isWanted('start')) await measureStart(setting)
+  if (setting.isWanted('10,000 partitions')) await measurePartitions(setting)
 }
 
 /** Whether the program of --floor can do this work. */

@@ -13,19 +13,14 @@ const BACKOFF_MS = 20
 /** Time limit for a node to return a whole partition, ms. */
 const WHOLE_MS_MAX = 20_000
 
-interface Fetched {
-  /** Consecutive records from the requested offset. */
-  readonly values: readonly string[]
-}
-
-/** Fetches records from an offset. Throws RefusedError or PeerError. */
+/** Fetches consecutive records from an offset. Throws RefusedError or PeerError. */
 async function fetchValues(
   peer: Peer,
   topic: string,
   partition: number,
   offset: number,
   maxWaitMs: number,
-): Promise<Fetched> {
+): Promise<string[]> {
   const data = await fetchPartition(peer, [topic, partition], offset, { maxWaitMs, maxBytes: BYTES_MAX })
   if (data.errorCode !== 0) throw new RefusedError('Fetch', data.errorCode)
   const values: string[] = []
@@ -36,7 +31,7 @@ async function fetchValues(
     }
     values.push(record.text)
   }
-  return { values }
+  return values
 }
 
 /** Logs without compaction and transactions must not have gaps. */
@@ -70,7 +65,7 @@ export class TailReader {
     while (!this.#isOver) {
       try {
         const peer = await this.#client.leader(this.#topic, this.#partition)
-        const { values } = await fetchValues(peer, this.#topic, this.#partition, this.#next, WAIT_MS)
+        const values = await fetchValues(peer, this.#topic, this.#partition, this.#next, WAIT_MS)
         outOfRange = 0
         if (values.length > 0) {
           const [topic, p] = [this.#topic, this.#partition]
@@ -122,12 +117,8 @@ export async function readWhole(
   let offset = 0
   try {
     while (offset < end && performance.now() < deadline) {
-      const { values } = await client.until(
-        `${reader} of ${topic}-${partition} at ${offset}`,
-        WHOLE_MS_MAX,
-        async () => {
-          return fetchValues(await client.peer(address), topic, partition, offset, WAIT_MS)
-        },
+      const values = await client.until(`${reader} of ${topic}-${partition} at ${offset}`, WHOLE_MS_MAX, async () =>
+        fetchValues(await client.peer(address), topic, partition, offset, WAIT_MS),
       )
       if (values.length > 0) say({ e: 'read', r: reader, topic, p: partition, offset, values })
       offset += values.length

@@ -1,6 +1,5 @@
 import { number, text, toggle } from '../../harness/flags.js'
 import { ioModeOf } from '../../support/disks/io-modes.js'
-import { removeDirectory } from '../brokers.js'
 import { CATCH_UP_WORKS } from '../catch-up.js'
 import { EVENT_WORKS, GENERATED_WORKS } from '../events.js'
 import { EXCEPT, ONLY, readFlags } from '../flags.js'
@@ -68,29 +67,25 @@ export async function compareWithCommit(args: readonly string[]): Promise<void> 
     throw new Error('--rounds, --seconds and --minutes need positive numbers')
   const modes = [...new Set(values.modes?.split(',').map(ioModeOf))]
   const folder = temporaryFolder()
-  try {
-    const earlier = findOrBuild(values.against, folder)
-    const results = new Results()
-    const setting: Setting = {
-      ...pace,
-      folder,
-      load: compileLoad(folder),
-      earlierMain: earlier.main,
-      seconds,
-      modes,
-      report: (row, pair) => console.log(results.add(row, pair)),
-    }
-    const brokerGroups = pace.works.map(works => brokerGroup(setting, works))
-    const groups = [startGroup(setting), ...brokerGroups, ...(values.quick ? [] : [clusterGroup(setting)])]
-    const chosen = choose(groups, row => isSelected(row, values))
-    console.log(results.table(earlier.name))
-    if (values.quick) await measureQuickly(chosen, rounds, deadline)
-    else await measureAll(chosen, results, rounds, deadline)
-    console.log(`\n${results.table(earlier.name)}`)
-    console.log(LEGEND)
-  } finally {
-    removeDirectory(folder)
+  const earlier = findOrBuild(values.against, folder)
+  const results = new Results()
+  const setting: Setting = {
+    ...pace,
+    folder,
+    load: compileLoad(folder),
+    earlierMain: earlier.main,
+    seconds,
+    modes,
+    report: (row, pair) => console.log(results.add(row, pair)),
   }
+  const brokerGroups = pace.works.map(works => brokerGroup(setting, works))
+  const groups = [startGroup(setting), ...brokerGroups, ...(values.quick ? [] : [clusterGroup(setting)])]
+  const chosen = choose(groups, row => isSelected(row, values))
+  console.log(results.table(earlier.name))
+  if (values.quick) await measureQuickly(chosen, rounds, deadline)
+  else await measureAll(chosen, results, rounds, deadline)
+  console.log(`\n${results.table(earlier.name)}`)
+  console.log(LEGEND)
 }
 
 function choose(groups: readonly Group[], isWanted: (row: string) => boolean): readonly Chosen[] {

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { number, toggle } from '../../harness/flags.js'
 import { alternate, byName, describeTiming, type Timing, warmUp } from '../alternate.js'
-import { discard, removeDirectory } from '../brokers.js'
+import { discard } from '../brokers.js'
 import { readFlags, turnFlags } from '../flags.js'
 import { describeRounds } from '../page.js'
 import {
@@ -88,29 +88,25 @@ export async function clusterBench(args: readonly string[]): Promise<void> {
     isWanted: name =>
       (only.length === 0 || only.some(word => name.includes(word))) && !(values.floor && !name.startsWith('produce')),
   }
-  try {
-    const method = describeRounds(options.rounds)
-    publishRows('cluster-start', await startRows(folder, options), method)
-    const rows = await loadRows(folder, options)
+  const method = describeRounds(options.rounds)
+  publishRows('cluster-start', await startRows(folder, options), method)
+  const rows = await loadRows(folder, options)
+  publishRows(
+    'cluster',
+    rows,
+    describeTiming(options),
+    CLUSTER_WORKS.every(work => options.isWanted(work.name)),
+  )
+  if (options.hasFloor) console.log(formatTable(rows, 'Ottla', 'C'))
+  publishRows('failover', await gapRows(folder, options), method)
+  if (options.isWanted('partitions')) {
+    const partitions = await partitionRows(folder, options)
     publishRows(
-      'cluster',
-      rows,
-      describeTiming(options),
-      CLUSTER_WORKS.every(work => options.isWanted(work.name)),
+      'cluster-partitions',
+      partitions,
+      method,
+      partitions.every(({ values }) => values.size === NAMES.length),
     )
-    if (options.hasFloor) console.log(formatTable(rows, 'Ottla', 'C'))
-    publishRows('failover', await gapRows(folder, options), method)
-    if (options.isWanted('partitions')) {
-      const partitions = await partitionRows(folder, options)
-      publishRows(
-        'cluster-partitions',
-        partitions,
-        method,
-        partitions.every(({ values }) => values.size === NAMES.length),
-      )
-    }
-  } finally {
-    removeDirectory(folder)
   }
 }
 

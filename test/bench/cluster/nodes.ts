@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   formatKafka,
@@ -9,6 +9,7 @@ import {
   OTTLA_NODE,
   type Running,
   spawnBroker,
+  writeNodeFile,
 } from '../brokers.js'
 
 export const NODES = [1, 2, 3] as const
@@ -112,24 +113,6 @@ function hasEnded(child: { readonly exitCode: number | null; readonly signalCode
 
 /** Writes the properties of a node, which are the same for Ottla and Kafka. Returns the path of the file. */
 function writeProperties(name: Name, node: NodeId, folder: string, options: Readonly<Record<string, string>>): string {
-  const directory = join(folder, String(node))
-  mkdirSync(directory, { recursive: true })
-  const port = portOf(name, node)
-  const voters = NODES.map(voter => `${voter}@localhost:${portOf(name, voter) + 1}`).join(',')
-  const properties = {
-    'process.roles': 'broker,controller',
-    'node.id': String(node),
-    'controller.quorum.voters': voters,
-    listeners: `PLAINTEXT://localhost:${port},CONTROLLER://localhost:${port + 1}`,
-    'advertised.listeners': `PLAINTEXT://localhost:${port}`,
-    'controller.listener.names': 'CONTROLLER',
-    'log.dirs': join(directory, 'data'),
-    'default.replication.factor': '3',
-    'min.insync.replicas': '2',
-    ...options,
-  }
-  const file = join(directory, 'server.properties')
-  const lines = Object.entries(properties).map(([key, value]) => `${key}=${value}`)
-  writeFileSync(file, `${lines.join('\n')}\n`)
-  return file
+  const replication = { 'default.replication.factor': '3', 'min.insync.replicas': '2' }
+  return writeNodeFile(join(folder, String(node)), node, portsOf(name), { ...replication, ...options })
 }

@@ -8,6 +8,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { connectTo } from '../../support/cluster-client.js'
+import { newTopic, placedTopic } from '../../support/new-topics.js'
 import { produceBatch } from '../../support/partition-requests.js'
 import { eventually, until } from '../../support/wait.js'
 
@@ -33,11 +34,8 @@ export async function createTopic(
   name: string,
   layout: number | readonly number[] = 1,
 ): Promise<void> {
-  const shape =
-    typeof layout === 'number'
-      ? { numPartitions: layout, replicationFactor: 3, assignments: [] }
-      : { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: layout }] }
-  const request = { topics: [{ name, ...shape, configs: [] }], timeoutMs: 30_000, validateOnly: false }
+  const topic = typeof layout === 'number' ? newTopic(name, layout, 3) : placedTopic(name, [layout])
+  const request = { topics: [topic], timeoutMs: 30_000, validateOnly: false }
   let attempts = 0
   const create = async () => {
     const peer = await connect(ports[attempts++ % ports.length]!, 30_000)

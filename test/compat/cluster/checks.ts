@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
-import { brokersKnownTo, kcat, partitionsKnownTo } from '../mixed/mixed-cluster.js'
+import { brokersKnownTo, kcat, partitionsKnownTo, readSorted } from '../mixed/mixed-cluster.js'
 import { kafkaToolsSuite } from '../suites/kafka-tools.js'
 import { copyClient, kafkajsPackages, kafkajsSuite } from '../suites/kafkajs.js'
 import { kcatSuite } from '../suites/kcat.js'
@@ -128,8 +128,7 @@ async function throughEach(context: SuiteContext, addresses: readonly string[]):
     await kcat(['-b', address, '-P', '-t', topic, ...settings], `${lines.join('\n')}\n`)
   }
   for (const address of addresses) {
-    const read = await kcat(['-b', address, '-C', '-t', topic, '-e', '-q'])
-    assert.deepEqual(read.trimEnd().split('\n').sort(), [...expected].sort(), `through ${address}`)
+    assert.deepEqual(await readSorted(address, topic), [...expected].sort(), `through ${address}`)
   }
 }
 
@@ -188,10 +187,7 @@ async function inSync(bootstrap: string, topics: readonly string[], count: numbe
 
 async function restart(context: SuiteContext, cluster: StartedCluster): Promise<void> {
   const topic = `${context.prefix}each`
-  const readAll = async () => {
-    const read = await kcat(['-b', context.bootstrap, '-C', '-t', topic, '-e', '-q', '-f', '%p %o %s\n'])
-    return read.trimEnd().split('\n').sort()
-  }
+  const readAll = () => readSorted(context.bootstrap, topic, '%p %o %s\n')
   const before = await readAll()
   assert.equal(before.length, 600)
   await cluster.stop()

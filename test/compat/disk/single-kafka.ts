@@ -1,6 +1,6 @@
 import type { SuiteContext } from '../../harness/checks.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { MixedNode } from '../mixed/node.js'
+import { combinedNodes, type MixedNode } from '../mixed/node.js'
 import { installPrograms } from '../mixed/programs.js'
 
 /** Formats a node of Kafka that is a whole cluster, and removes it with the part. Its controller has the next port. */
@@ -15,8 +15,7 @@ export async function singleKafka(context: SuiteContext): Promise<{ node: MixedN
     'share.coordinator.state.topic.replication.factor': '1',
     'share.coordinator.state.topic.min.isr': '1',
   }
-  const nodes = [{ kind: 'kafka', id: 1, roles: 'broker,controller' }] as const
-  const plan = { nodes, quorum: { kind: 'static', voters: [1] }, options } as const
+  const plan = { ...combinedNodes('kafka', 1), options }
   const cluster = await MixedCluster.make(plan, await installPrograms(), {})
   context.defer(() => cluster.remove())
   const node = cluster.node(1)

@@ -9,7 +9,7 @@ import { complaintsOf } from './complaints.js'
 import { divergenceChecks } from './divergence.js'
 import { beganWithSnapshot, compareFiles, snapshotsOf } from './files.js'
 import { compareSnapshots } from './images.js'
-import { brokersKnownTo, kcat, type MixedCluster, SETTLE_MS } from './mixed-cluster.js'
+import { brokersKnownTo, kcat, type MixedCluster, readSorted, SETTLE_MS } from './mixed-cluster.js'
 import type { Kind, MixedNode } from './node.js'
 import { changeMetadata, moveQuorumLeader, replaceVoter } from './quorum.js'
 import type { Scenario } from './scenarios.js'
@@ -147,8 +147,7 @@ async function records(cluster: MixedCluster): Promise<void> {
   await Promise.all(cluster.brokers.map(({ address }) => write(address)))
   expected.sort()
   for (const { address } of cluster.brokers) {
-    const read = await kcat(['-b', address, '-C', '-t', BOTH, '-e', '-q'])
-    assert.deepEqual(read.trimEnd().split('\n').sort(), expected, `through ${address}`)
+    assert.deepEqual(await readSorted(address, BOTH), expected, `through ${address}`)
   }
 }
 
@@ -314,10 +313,7 @@ interface Voter {
 }
 
 async function restart(cluster: MixedCluster, transactions: Transactions): Promise<void> {
-  const readAll = async () => {
-    const read = await kcat(['-b', cluster.bootstrap, '-C', '-t', BOTH, '-e', '-q', '-f', '%p %o %s\n'])
-    return read.trimEnd().split('\n').sort()
-  }
+  const readAll = () => readSorted(cluster.bootstrap, BOTH, '%p %o %s\n')
   const before = await readAll()
   assert.equal(before.length, 3 * CODECS.length * 200)
   await cluster.stopAll()

@@ -193,3 +193,8 @@ export async function kcat(args: readonly string[], input?: string): Promise<str
     await run('kcat', args, { timeoutMs: 60_000, ...(input === undefined ? {} : { input }) }),
   )
 }
+
+/** Reads a topic to its end, and returns the lines in sorted order. `format` is that of kcat. */
+export async function readSorted(bootstrap: string, topic: string, format = '%s\n'): Promise<string[]> {
+  return (await kcat(['-b', bootstrap, '-C', '-t', topic, '-e', '-q', '-f', format])).trimEnd().split('\n').sort()
+}

@@ -1,4 +1,4 @@
-import type { MixedPlan } from './node.js'
+import type { Kind, MixedPlan } from './node.js'
 
 /** A cluster of both kinds, and the failures to test. */
 export interface Scenario {
@@ -15,18 +15,21 @@ export interface Scenario {
 const OPTIONS = { 'metadata.log.max.record.bytes.between.snapshots': '6000' }
 const BOTH = 'broker,controller'
 
+const combined = (...kinds: Kind[]) => kinds.map((kind, at) => ({ kind, id: at + 1, roles: BOTH }) as const)
+
+/** Three voters, of which the first is also a broker, and two brokers. */
+const votersAndBrokers = (voter: Kind, broker: Kind): MixedPlan['nodes'] => [
+  ...combined(voter),
+  ...[2, 3].map(id => ({ kind: voter, id, roles: 'controller' }) as const),
+  ...[4, 5].map(id => ({ kind: broker, id, roles: 'broker' }) as const),
+]
+
 export const scenarios: readonly Scenario[] = [
   {
     name: 'a',
     about: 'Ottla brokers and Kafka controllers',
     plan: {
-      nodes: [
-        { kind: 'kafka', id: 1, roles: BOTH },
-        { kind: 'kafka', id: 2, roles: 'controller' },
-        { kind: 'kafka', id: 3, roles: 'controller' },
-        { kind: 'ottla', id: 4, roles: 'broker' },
-        { kind: 'ottla', id: 5, roles: 'broker' },
-      ],
+      nodes: votersAndBrokers('kafka', 'ottla'),
       quorum: { kind: 'static', voters: [1, 2, 3] },
       directories: 2,
       options: OPTIONS,
@@ -38,13 +41,7 @@ export const scenarios: readonly Scenario[] = [
     name: 'b',
     about: 'Kafka brokers and Ottla controllers',
     plan: {
-      nodes: [
-        { kind: 'ottla', id: 1, roles: BOTH },
-        { kind: 'ottla', id: 2, roles: 'controller' },
-        { kind: 'ottla', id: 3, roles: 'controller' },
-        { kind: 'kafka', id: 4, roles: 'broker' },
-        { kind: 'kafka', id: 5, roles: 'broker' },
-      ],
+      nodes: votersAndBrokers('ottla', 'kafka'),
       quorum: { kind: 'dynamic', voters: [1, 2, 3] },
       directories: 2,
       options: OPTIONS,
@@ -56,11 +53,7 @@ export const scenarios: readonly Scenario[] = [
     name: 'c1',
     about: 'two Kafka voters and one Ottla voter',
     plan: {
-      nodes: [
-        { kind: 'kafka', id: 1, roles: BOTH },
-        { kind: 'kafka', id: 2, roles: BOTH },
-        { kind: 'ottla', id: 3, roles: BOTH },
-      ],
+      nodes: combined('kafka', 'kafka', 'ottla'),
       quorum: { kind: 'static', voters: [1, 2, 3] },
       options: OPTIONS,
     },
@@ -74,11 +67,7 @@ export const scenarios: readonly Scenario[] = [
     name: 'c2',
     about: 'one Kafka voter and two Ottla voters',
     plan: {
-      nodes: [
-        { kind: 'kafka', id: 1, roles: BOTH },
-        { kind: 'ottla', id: 2, roles: BOTH },
-        { kind: 'ottla', id: 3, roles: BOTH },
-      ],
+      nodes: combined('kafka', 'ottla', 'ottla'),
       quorum: { kind: 'dynamic', voters: [1, 2, 3] },
       options: OPTIONS,
     },

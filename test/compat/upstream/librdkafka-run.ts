@@ -1,6 +1,7 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { inParallel } from '../../harness/checks.js'
 import { type Finished, run } from '../../harness/process.js'
 import { oracleScript } from '../broker.js'
 import type { Outcome } from './record.js'
@@ -73,14 +74,10 @@ interface Batch {
 /** Runs units of librdkafka's tests. Each has its own process, so that a crash affects no other unit. */
 export async function runUnits(source: string, table: TestTable, context: UnitContext): Promise<void> {
   const scratch = mkdtempSync(join(tmpdir(), 'ottla-librdkafka-'))
-  const waiting = batchesOf(table, context.units)
-  const worker = async () => {
-    for (let batch = waiting.shift(); batch !== undefined; batch = waiting.shift())
-      await runBatch(source, scratch, batch, context)
-  }
+  const batches = batchesOf(table, context.units)
   try {
     writeKafkaTools(scratch)
-    await Promise.all(Array.from({ length: Math.max(1, context.jobs) }, worker))
+    await inParallel(batches, context.jobs, batch => runBatch(source, scratch, batch, context))
   } finally {
     rmSync(scratch, { recursive: true, force: true })
     const tests = join(source, 'tests')

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
+import { inParallel } from '../../../harness/checks.js'
 import { describeEnd, run } from '../../../harness/process.js'
 import { compatDirectory } from '../../broker.js'
 import { newNode } from '../../cache.js'
@@ -61,12 +62,8 @@ async function install(directory: string | undefined): Promise<InstalledSuite | 
     // COMPAT_REGISTRY: host:port of Confluent's registry on this machine, to record the outcomes with Apache Kafka.
     const own = process.env.COMPAT_REGISTRY === undefined ? await startBroker({ registry: true }) : undefined
     const registry = process.env.COMPAT_REGISTRY ?? new URL(own!.registryUrl!).host
-    const waiting = [...context.units]
-    const worker = async () => {
-      for (let file = waiting.shift(); file !== undefined; file = waiting.shift())
-        await runFile(node, directory, file, registry, context)
-    }
-    await Promise.all(Array.from({ length: context.jobs }, worker)).finally(() => own?.close())
+    const runOne = (file: string) => runFile(node, directory, file, registry, context)
+    await inParallel(context.units, context.jobs, runOne).finally(() => own?.close())
   }
   return { version, units, run: runFiles }
 }
