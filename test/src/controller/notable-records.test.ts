@@ -1,13 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTopics } from '#src/controller/topics/create-topics.js'
+import { placedTopic } from '../../support/new-topics.js'
 import { directoryOf, TestController } from './support.js'
-
-function withTopic(controller: TestController, ...replicas: readonly (readonly number[])[]): void {
-  const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds: [...brokerIds] }))
-  const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
-}
 
 /** The log lines since the last call. */
 function told({ notable }: TestController): readonly string[] {
@@ -25,7 +19,7 @@ test('the log reports state changes of brokers and offline partitions', () => {
   assert.deepEqual(told(controller), ['debug broker 1 is registered', 'debug broker 1 is unfenced'])
   controller.register(2)
   told(controller)
-  withTopic(controller, [1], [1])
+  controller.createTopics(placedTopic('t', [[1], [1]]))
   assert.deepEqual(told(controller), [])
   controller.heartbeat(1, { offlineLogDirs: [directoryOf(7)] })
   assert.deepEqual(told(controller), ['info broker 1 has failed log directories'])
@@ -44,7 +38,7 @@ test('offline partitions are no warning if the only broker is stopped, but they 
     const controller = new TestController()
     controller.register(1)
     controller.heartbeat(1)
-    withTopic(controller, [1])
+    controller.createTopics(placedTopic('t', [[1]]))
     controller.heartbeat(1, wish)
     assert.equal(told(controller).at(-1), `${level} partitions are offline: they have no leader 1 t-0`)
   }
@@ -54,7 +48,7 @@ test('the election of the last known leader has its own log line', () => {
   const controller = new TestController()
   controller.register(1)
   controller.heartbeat(1)
-  withTopic(controller, [1], [1])
+  controller.createTopics(placedTopic('t', [[1], [1]]))
   controller.heartbeat(1, { wantShutDown: true })
   controller.heartbeat(1, { wantShutDown: true })
   told(controller)
@@ -74,7 +68,7 @@ test('the log reports unclean leader elections, with the names of ten partitions
     controller.register(id)
     controller.heartbeat(id)
   }
-  withTopic(controller, ...Array.from({ length: 12 }, () => [1, 2]))
+  controller.createTopics(placedTopic('t', Array(12).fill([1, 2])))
   controller.heartbeat(2, { wantFence: true })
   told(controller)
   controller.heartbeat(1, { wantFence: true })

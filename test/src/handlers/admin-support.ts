@@ -6,12 +6,12 @@ import type { Api, Fields, RequestInputOf, ResponseOutputOf } from '#protocol/sc
 import { Writer } from '#protocol/writer.js'
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import type { ControllerRequests, RunOptions } from '#src/controller/controller-driver.js'
-import { createTopics } from '#src/controller/topics/create-topics.js'
 import type { PublishedMetadata } from '#src/metadata/delta.js'
 import { ResourceType } from '#src/metadata/image.js'
 import type { Handler } from '#src/request/handler.js'
 import type { RequestContext } from '#src/request/request-context.js'
 import { anonymousSession } from '#src/security/session.js'
+import { newTopic } from '../../support/new-topics.js'
 import { nodeConfig, TestController, type TestControllerOptions } from '../controller/support.js'
 
 export interface CallOptions {
@@ -80,9 +80,7 @@ export class TestCluster implements ControllerRequests, PublishedMetadata {
   }
 
   createTopic(name: string, numPartitions = 1, configs: Readonly<Record<string, string>> = {}): string {
-    const entries = Object.entries(configs).map(([key, value]) => ({ name: key, value }))
-    const topics = [{ name, numPartitions, replicationFactor: 1, assignments: [], configs: entries }]
-    this.controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
+    this.controller.createTopics(newTopic(name, numPartitions, 1, configs))
     return this.image.topics.byName(name)!.id
   }
 }

@@ -9,6 +9,7 @@ import type { PartitionConfig } from '#src/replication/partition/partition-confi
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log/log-error.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
+import type { ReplicaBroker } from '../../support/replica-broker.js'
 import type { WireClient } from '../../support/wire-client.js'
 import {
   batchOf,
@@ -83,6 +84,20 @@ test('a replica moves to another directory during writes, and loses nothing', as
   for (let i = 0; i < 50; i++) assert.ok(text.includes(`value ${i}`), `value ${i}`)
   for (let i = 0; i < 5; i++) assert.ok(text.includes(`during ${i}`), `during ${i}`)
 })
+
+/** A throttled move between two directories, which has copied 20 of 30 records. */
+async function throttledMove(options: Parameters<ReplicaBroker['createTopic']>[2] = {}) {
+  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
+  const { broker, client, clock } = setting
+  broker.createTopic('t', 1, options)
+  for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
+  const partition = broker.replicas.partitionOf('t', 0)
+  const from = partition.directory
+  const to = broker.directories.find(directory => directory !== from)!
+  move(client, to.path, 't', [0])
+  await clock.settle()
+  return { ...setting, partition, from, to }
+}
 
 test('a replica moves although each sync of the future replica overlaps with a write', async () => {
   const { client, clock, partition, to, copy } = await moving(['0'])
@@ -226,52 +241,30 @@ test('if the move completes during a sync, producers that wait for the sync stil
 })
 
 test('a future replica is dropped when its directory fails, and the log no longer waits for it', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
-  const { broker, client, clock, disk, logger } = setting
-  broker.createTopic('t', 1)
-  for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
-  const partition = broker.replicas.partitionOf('t', 0)
-  const to = broker.directories.find(directory => directory !== partition.directory)!
-  move(client, to.path, 't', [0])
-  await clock.settle()
+  const { client, disk, logger, partition, from, to } = await throttledMove()
   assert.equal(partition.future?.directory, to)
   disk.failAt(1, 'EIO')
   assert.throws(() => to.writeMetaProperties(to.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
   assert.deepEqual([partition.future, partition.isOffline], [null, false])
   const told = logger.lines.find(({ message }) => /cancelling the move of a replica/.test(message))
-  const from = partition.directory.path
-  assert.deepEqual(told?.fields, { partition: 't-0', from, to: to.path, failed: to.path })
+  assert.deepEqual(told?.fields, { partition: 't-0', from: from.path, to: to.path, failed: to.path })
   partition.deleteRecords(20)
   assert.equal(partition.lowWatermark, 20)
   assert.deepEqual(move(client, to.path, 't', [0]), [[0, 'KAFKA_STORAGE_ERROR']])
 })
 
 test('a failure while the future replica is truncated delays neither the replica nor its high watermark', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
-  const { broker, client, clock } = setting
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
-  for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
-  const partition = broker.replicas.partitionOf('t', 0)
-  const to = broker.directories.find(directory => directory !== partition.directory)!
-  move(client, to.path, 't', [0])
-  await clock.settle()
+  const { broker, disk, partition, to } = await throttledMove({ replicas: [1, 2], isr: [1] })
   assert.deepEqual([partition.future!.log.logEndOffset, partition.highWatermark], [20, 30])
   broker.changePartition('t', 0, { leader: 2 })
-  setting.disk.failAt(3, 'EIO')
+  disk.failAt(3, 'EIO')
   partition.truncateTo(7)
   assert.deepEqual([partition.log.logEndOffset, partition.highWatermark], [7, 7])
   assert.deepEqual([partition.future, partition.isOffline, to.offline === null], [null, false, false])
 })
 
 test('records can be deleted during a move, whether or not they are copied', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
-  const { broker, client, clock } = setting
-  broker.createTopic('t', 1)
-  for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
-  const partition = broker.replicas.partitionOf('t', 0)
-  const to = partition.directory.path === '/one' ? '/two' : '/one'
-  move(client, to, 't', [0])
-  await clock.settle()
+  const { client, clock, partition, to } = await throttledMove()
   assert.equal(partition.future!.log.logEndOffset, 20)
   for (const offset of [5, 25]) {
     const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset }] }]
@@ -282,25 +275,17 @@ test('records can be deleted during a move, whether or not they are copied', asy
   }
   await clock.advance(10_000)
   const { directory, log } = partition
-  assert.deepEqual([directory.path, log.logStartOffset, log.logEndOffset], [to, 25, 30])
+  assert.deepEqual([directory.path, log.logStartOffset, log.logEndOffset], [to.path, 25, 30])
 })
 
 test('a move stops with a log line when the directory of the log fails', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
-  const { broker, client, clock, disk, logger } = setting
-  broker.createTopic('t', 1)
-  for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
-  const partition = broker.replicas.partitionOf('t', 0)
-  const { directory: from } = partition
-  const to = from.path === '/one' ? '/two' : '/one'
-  move(client, to, 't', [0])
-  await clock.settle()
+  const { clock, disk, logger, partition, from, to } = await throttledMove()
   disk.failAt(1, 'EIO')
   assert.throws(() => from.writeMetaProperties(from.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
   await clock.advance(5000)
-  assert.deepEqual([partition.future?.directory.path, partition.isOffline], [to, true])
+  assert.deepEqual([partition.future?.directory.path, partition.isOffline], [to.path, true])
   const told = logger.lines.find(({ message }) => /stopping the move of a replica/.test(message))
-  assert.deepEqual(told?.fields, { partition: 't-0', from: from.path, to, failed: from.path })
+  assert.deepEqual(told?.fields, { partition: 't-0', from: from.path, to: to.path, failed: from.path })
 })
 
 test('a copy that fails for another reason is retried with growing pauses, and each failure is logged', async () => {

@@ -4,6 +4,7 @@ import { errorName } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { batchPositions, lastOffset } from '#protocol/records/batch.js'
+import type { Partition } from '#src/replication/partition/partition.js'
 import type { Connection } from '#src/runtime/ports.js'
 import type { WireClient } from '../../support/wire-client.js'
 import { batchOf, produceRequest, produceTo, type ReplicaSetting, replicaSetting } from './replica-support.js'
@@ -311,15 +312,19 @@ test('a closed segment does not end the wait for minBytes before the high waterm
   assert.deepEqual(batchesOf(answersOf(consumer.receive(Fetch, 12))[0]!.records), [1, 2])
 })
 
-test('older segments outside the page cache do not wait for minBytes either', async () => {
-  const { broker, client, clock } = await withSmallSegments(5)
-  const { log } = broker.replicas.partitionOf('t', 0)
+/** Makes all records of the log look as if they were not in the page cache. */
+function leavePageCache({ log }: Partition): void {
   const locate = log.locate.bind(log)
   log.locate = (offset, maxBytes, maxOffset, minOneBatch, into) => {
     const found = locate(offset, maxBytes, maxOffset, minOneBatch, into)
     into.isRecent = false
     return found
   }
+}
+
+test('older segments outside the page cache do not wait for minBytes either', async () => {
+  const { broker, client, clock } = await withSmallSegments(5)
+  leavePageCache(broker.replicas.partitionOf('t', 0))
   client.send(Fetch, 12, fetchRequest([{}], MANY_BYTES))
   await clock.settle()
   assert.deepEqual(batchesOf(answersOf(client.receive(Fetch, 12))[0]!.records), [1, 2])
@@ -485,13 +490,7 @@ test('a session reports a topic that is created, and one that is created again',
 
 test('records outside the page cache are read asynchronously, and responses keep their order', async () => {
   const { broker, dial, clock } = await filled()
-  const { log } = broker.replicas.partitionOf('t', 0)
-  const locate = log.locate.bind(log)
-  log.locate = (offset, maxBytes, maxOffset, minOneBatch, into) => {
-    const found = locate(offset, maxBytes, maxOffset, minOneBatch, into)
-    into.isRecent = false
-    return found
-  }
+  leavePageCache(broker.replicas.partitionOf('t', 0))
   const client = dial()
   client.transport.feed(
     Buffer.concat([

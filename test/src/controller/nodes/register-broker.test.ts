@@ -1,14 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { registerBroker, unregisterBroker } from '#src/controller/nodes/register-broker.js'
-import { createTopics } from '#src/controller/topics/create-topics.js'
+import { placedTopic } from '../../../support/new-topics.js'
 import { directoryOf, registration, TestController } from '../support.js'
-
-function withTopic(controller: TestController, brokerIds: readonly number[]): void {
-  const assignments = [{ partitionIndex: 0, brokerIds: [...brokerIds] }]
-  const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
-  controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
-}
 
 const partition = (controller: TestController) => {
   const { isr, elr, lastKnownElr, leader } = controller.image.topics.partition('t', 0)!
@@ -100,7 +94,7 @@ test('after controlled shutdown, the next process of a broker can register at on
 test('an unregistered broker that returns counts as one after an unclean shutdown', () => {
   const controller = new TestController()
   controller.addBrokers(1, 2)
-  withTopic(controller, [1])
+  controller.createTopics(placedTopic('t', [[1]]))
   controller.run(unregisterBroker(1))
   assert.deepEqual(partition(controller), { isr: [], elr: [1], lastKnownElr: [1], leader: -1 })
   controller.register(1)
@@ -153,7 +147,7 @@ test('after a clean shutdown, a new process can become the leader of its partiti
   const controller = new TestController()
   const epoch = controller.register(1, {}, true)
   controller.heartbeat(1)
-  withTopic(controller, [1])
+  controller.createTopics(placedTopic('t', [[1]]))
   controller.register(1, { previousBrokerEpoch: epoch }, true)
   assert.deepEqual(partition(controller), { isr: [], elr: [1], lastKnownElr: [1], leader: -1 })
   controller.heartbeat(1)
@@ -165,7 +159,7 @@ test('after an unclean shutdown, a new process becomes the leader only as the la
   const controller = new TestController()
   controller.register(1, {}, true)
   controller.heartbeat(1)
-  withTopic(controller, [1])
+  controller.createTopics(placedTopic('t', [[1]]))
   controller.register(1, {}, true)
   assert.deepEqual(partition(controller), { isr: [], elr: [], lastKnownElr: [1], leader: -1 })
   controller.heartbeat(1)
@@ -177,7 +171,7 @@ test('without the ELR feature the last replica stays in the ISR', () => {
   const controller = new TestController({ elr: 0 })
   controller.register(1, {}, true)
   controller.heartbeat(1)
-  withTopic(controller, [1])
+  controller.createTopics(placedTopic('t', [[1]]))
   controller.register(1, {}, true)
   assert.deepEqual(partition(controller), { isr: [1], elr: [], lastKnownElr: [], leader: -1 })
   controller.heartbeat(1)
@@ -187,7 +181,7 @@ test('without the ELR feature the last replica stays in the ISR', () => {
 test('an unregistered broker leaves all partitions', () => {
   const controller = new TestController()
   controller.addBrokers(1, 2)
-  withTopic(controller, [1, 2])
+  controller.createTopics(placedTopic('t', [[1, 2]]))
   controller.run(unregisterBroker(1))
   assert.deepEqual(partition(controller), { isr: [2], elr: [], lastKnownElr: [], leader: 2 })
   assert.equal(controller.image.cluster.broker(1), undefined)

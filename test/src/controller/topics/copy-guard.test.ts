@@ -10,6 +10,7 @@ import { createTopics } from '#src/controller/topics/create-topics.js'
 import { COPY_FEATURE } from '#src/metadata/registration/copy-feature.js'
 import { applyCopyFence, COPY_FENCE_TAG } from '#src/request/copy-fence.js'
 import { ALL_PERMISSIONS } from '#src/security/acl/authorizer.js'
+import { newTopic } from '../../../support/new-topics.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { registration, TestController } from '../support.js'
 
@@ -25,8 +26,7 @@ function setting() {
   const controller = new TestController()
   controller.register(1, { features: [...registration(1).features, COPY_FEATURE] })
   controller.heartbeat(1)
-  const configs = [{ name: COPY_WRITER_OPTION, value: WRITER }]
-  const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
+  const topics = [newTopic('t', 1, 1, { [COPY_WRITER_OPTION]: WRITER })]
   return {
     controller,
     create: () => controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false })),
