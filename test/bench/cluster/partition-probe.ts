@@ -1,15 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
-import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { eventually } from '../../support/wait.js'
-import { connect } from './producer.js'
+import { connect, metadataOf } from './producer.js'
 
-const METADATA_VERSION = 9
 const PRODUCE_VERSION = 8
 const ELECT_LEADERS_VERSION = 2
 const PREFERRED = 0
@@ -51,12 +49,7 @@ export function reach(port: number, requestMsMax = REQUEST_MS_MAX): Promise<Peer
 
 /** Returns the partitions of the named topics, or of all topics, from the metadata of the node. */
 export async function partitionsOf(peer: Peer, topics: readonly string[] | null = null): Promise<PartitionState[]> {
-  const response: MetadataResponse = await peer.send(Metadata, METADATA_VERSION, {
-    topics: topics?.map(name => ({ name })) ?? null,
-    allowAutoTopicCreation: false,
-    includeClusterAuthorizedOperations: false,
-    includeTopicAuthorizedOperations: false,
-  })
+  const response = await metadataOf(peer, topics)
   return response.topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partitionIndex: index, leaderId, errorCode, replicaNodes: replicas, isrNodes: isr }) => ({
       topic: name ?? '',

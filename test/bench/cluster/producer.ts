@@ -46,17 +46,18 @@ export async function createTopic(
   await eventually(create, 120_000, RETRY_MS)
 }
 
+/** Requests the named topics, or all topics. */
+export function metadataOf(peer: Peer, names: readonly string[] | null) {
+  const topics = names?.map(name => ({ name })) ?? null
+  return peer.send(Metadata, METADATA_VERSION, { topics, allowAutoTopicCreation: false })
+}
+
 /** Asks all nodes for the leader of partition 0 and returns its port; null if no node knows one. */
 async function leaderPort(ports: readonly number[], topic: string): Promise<number | null> {
   const ask = async (port: number): Promise<number> => {
     const peer = await connect(port)
     try {
-      const response = await peer.send(Metadata, METADATA_VERSION, {
-        topics: [{ name: topic }],
-        allowAutoTopicCreation: false,
-        includeClusterAuthorizedOperations: false,
-        includeTopicAuthorizedOperations: false,
-      })
+      const response = await metadataOf(peer, [topic])
       const leaderId = response.topics[0]?.partitions[0]?.leaderId ?? -1
       const leader = response.brokers.find(({ nodeId }) => nodeId === leaderId)
       if (leader === undefined) throw new Error('no leader')

@@ -121,7 +121,6 @@ async function writeAndRead(peer: Peer, topic: string, text: string): Promise<vo
   })
   const { errorCode, baseOffset } = await produceBatch(peer, [topic, 0], records)
   assert.equal(errorCode, 0)
-  const fetched = await fetchPartition(peer, [topic, 0], baseOffset, { maxWaitMs: 1000, maxBytes: 1_000_000 })
-  const found = fetched
+  const found = await fetchPartition(peer, [topic, 0], baseOffset, { maxWaitMs: 1000, maxBytes: 1_000_000 })
   assert.ok(found.errorCode === 0 && Buffer.from(found.records!).includes(text), 'a record that was written is read')
 }

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { Metadata } from '#protocol/messages/metadata.js'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { ClusterClient } from '../../chaos/cluster-client.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { produceBatch } from '../../support/partition-requests.js'
 import { eventually } from '../../support/wait.js'
 import { type ClusterPlan, SETTLE_MS, SlowCluster } from './cluster.js'
 import type { SlowNode } from './node.js'
@@ -42,10 +42,9 @@ async function write({ id, address }: SlowNode, outcomes: Outcome[], signal: Abo
   const send = async (): Promise<void> => {
     const key = crypto.randomUUID()
     const records = buildBatch({ records: [{ key: Buffer.from(key), value: null, timestamp: Date.now() }] })
-    const topicData = [{ name: TOPIC, partitionData: [{ index: id - 1, records }] }]
     const sentAt = performance.now()
-    const { responses } = await peer.send(Produce, 9, { acks: 1, timeoutMs: 30_000, topicData })
-    outcomes.push({ ...responses[0]!.partitionResponses[0]!, key, sentAt, answeredAt: performance.now() })
+    const response = await produceBatch(peer, [TOPIC, id - 1], records, { acks: 1 })
+    outcomes.push({ ...response, key, sentAt, answeredAt: performance.now() })
   }
   const sending: Promise<unknown>[] = []
   for (; !signal.aborted; await pause(INTERVAL_MS)) sending.push(send().catch(error => error))

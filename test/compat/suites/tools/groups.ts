@@ -162,45 +162,25 @@ async function resets(context: SuiteContext, tools: Tools): Promise<void> {
   }
   const ends = await committed()
   const both = (of: (end: number) => number) => new Map([...ends].map(([partition, end]) => [partition, of(end)]))
-  const all = ['--topic', topic, '--execute']
+  const expectReset = async (how: readonly string[], of: (end: number) => number) =>
+    assert.deepEqual(await reset(...how, '--topic', topic, '--execute'), both(of))
   assert.deepEqual(
     await reset('--to-earliest', '--topic', topic, '--dry-run'),
     both(() => 0),
   )
   assert.deepEqual(await committed(), ends, 'a dry run changes nothing')
-  assert.deepEqual(
-    await reset('--to-earliest', ...all),
-    both(() => 0),
-  )
+  await expectReset(['--to-earliest'], () => 0)
   assert.deepEqual(
     await committed(),
     both(() => 0),
   )
-  assert.deepEqual(
-    await reset('--to-offset', '9', ...all),
-    both(() => 9),
-  )
-  assert.deepEqual(
-    await reset('--shift-by', '-4', ...all),
-    both(() => 5),
-  )
-  assert.deepEqual(
-    await reset('--shift-by', '100000', ...all),
-    both(end => end),
-  )
-  assert.deepEqual(
-    await reset('--to-datetime', '2001-01-01T00:00:00.000', ...all),
-    both(() => 0),
-  )
+  await expectReset(['--to-offset', '9'], () => 9)
+  await expectReset(['--shift-by', '-4'], () => 5)
+  await expectReset(['--shift-by', '100000'], end => end)
+  await expectReset(['--to-datetime', '2001-01-01T00:00:00.000'], () => 0)
   assert.deepEqual(await reset('--to-latest', '--all-topics', '--execute'), ends)
-  assert.deepEqual(
-    await reset('--by-duration', 'PT1H', ...all),
-    both(() => 0),
-  )
-  assert.deepEqual(
-    await reset('--to-current', ...all),
-    both(() => 0),
-  )
+  await expectReset(['--by-duration', 'PT1H'], () => 0)
+  await expectReset(['--to-current'], () => 0)
   const one = ['--topic', `${topic}:1`, '--execute']
   assert.deepEqual(await reset('--to-offset', '3', ...one), new Map([[1, 3]]))
   const exported = await tools.succeed('consumer-groups', [
