@@ -1,7 +1,4 @@
 /** Topics for CreateTopics requests. */
-import assert from 'node:assert/strict'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
-import { askAddress } from './cluster-client.js'
 
 type Options = Readonly<Record<string, string | number | boolean>>
 
@@ -17,9 +14,3 @@ export function placedTopic(name: string, replicas: readonly (readonly number[])
 }
 
 export type NewTopic = ReturnType<typeof placedTopic>
-
-/** Throws unless the broker creates the topic. */
-export async function createTopicAt(address: string, topic: NewTopic): Promise<void> {
-  const [created] = (await askAddress(address, CreateTopics, { topics: [topic], timeoutMs: 60_000 })).topics
-  assert.equal(created!.errorCode, 0, `CreateTopics of ${topic.name}: ${created!.errorMessage}`)
-}

@@ -1,6 +1,7 @@
 /** Single requests of producers and consumers, for a broker that leads all partitions. */
 
 import assert from 'node:assert/strict'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
@@ -11,6 +12,7 @@ import { SyncGroup } from '#protocol/messages/sync-group.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { TestControls } from '#src/index.js'
 import { askAddress } from './cluster-client.js'
+import type { NewTopic } from './new-topics.js'
 import { until } from './wait.js'
 
 const succeeded = ({ errorCode }: { readonly errorCode: number }): boolean => errorCode === 0
@@ -49,4 +51,10 @@ export async function joinAndCommit(address: string, groupId: string, topic: str
   const topics = [{ name: topic, partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }] }]
   const commit = { groupId, memberId, generationIdOrMemberEpoch: generationId, topics }
   assert.ok(succeeded((await askAddress(address, OffsetCommit, commit, 6)).topics[0]!.partitions[0]!))
+}
+
+/** Throws unless the broker creates the topic. */
+export async function createTopicAt(address: string, topic: NewTopic): Promise<void> {
+  const [created] = (await askAddress(address, CreateTopics, { topics: [topic], timeoutMs: 60_000 })).topics
+  assert.equal(created!.errorCode, 0, `CreateTopics of ${topic.name}: ${created!.errorMessage}`)
 }

@@ -15,7 +15,8 @@ import { parseAddress } from '#src/kafka-client/address.js'
 import type { ExaminedClient } from '#src/tools/doctor/client.js'
 import { examine } from '#src/tools/doctor/examine.js'
 import type { DoctorReport, Finding } from '#src/tools/doctor/finding.js'
-import { createTopicAt, placedTopic } from '../../../support/new-topics.js'
+import { placedTopic } from '../../../support/new-topics.js'
+import { createTopicAt } from '../../../support/plain-requests.js'
 import { expectParses } from '../admin/dry-program.js'
 
 export type Properties = Readonly<Record<string, string>>
