@@ -35,14 +35,13 @@ export function oddSteps(): Step[] {
   ]
 }
 
+const validate = (topics: readonly object[]) =>
+  ask('CreateTopics', 7, { timeoutMs: 10_000, validateOnly: true, topics })
+
 /** A request may create at most 10,000 partitions. */
 function countSteps(): Step[] {
   const create = (...topics: (readonly [name: string, numPartitions: number])[]) =>
-    ask('CreateTopics', 7, {
-      timeoutMs: 10_000,
-      validateOnly: true,
-      topics: topics.map(([name, numPartitions]) => ({ name, numPartitions, replicationFactor: 1 })),
-    })
+    validate(topics.map(([name, numPartitions]) => newTopic(name, numPartitions)))
   const grow = (...topics: (readonly [name: string, count: number, assignments?: readonly object[]])[]) =>
     ask('CreatePartitions', 3, {
       timeoutMs: 10_000,
@@ -160,12 +159,7 @@ function valueSteps(): Step[] {
   const set = (...values: (readonly [string, string])[]) =>
     ['1', ''].map(name => alter(BROKER, name, ...values.map(([option, value]): Change => [option, 0, value])))
   const lag = 'log.remote.copy.lag'
-  const ratio = (value: string) =>
-    ask('CreateTopics', 7, {
-      timeoutMs: 10_000,
-      validateOnly: true,
-      topics: [topicWith('ratio', 'min.cleanable.dirty.ratio', value)],
-    })
+  const ratio = (value: string) => validate([topicWith('ratio', 'min.cleanable.dirty.ratio', value)])
   return [
     ...['max.connections', 'max.connection.creation.rate'].flatMap(option =>
       ['0', '-1', '1'].flatMap(value => [

@@ -89,6 +89,9 @@ export function recordSteps(): Step[] {
 
 function produceSteps(): Step[] {
   const stamped = ['logAppendTimeMs']
+  const ignore = ['errorMessage', 'batchIndexErrorMessage']
+  const mistimed = (about: string, timestamp: number, options: ProduceOptions) =>
+    produce(LATEST, batch(['x'], {}, { timestamp }), options, { about, ignore })
   return [
     ...PRODUCE_VERSIONS.flatMap(v => [
       produce(v, batch([`v${v}`, null, ''])),
@@ -117,18 +120,8 @@ function produceSteps(): Step[] {
     produce(3, batch(['x']), { topic: 'stamped' }, { ignore: stamped }),
     produce(LATEST, batch(['x'.repeat(500), 'y']), { topic: 'squeezed' }),
     produce(LATEST, batch(['x'.repeat(500), 'y'], { compression: 'gzip' }), { topic: 'loose' }),
-    produce(
-      LATEST,
-      batch(['x'], {}, { timestamp: NOW - YEAR_MS }),
-      { topic: 'dated' },
-      { about: 'too old', ignore: ['errorMessage', 'batchIndexErrorMessage'] },
-    ),
-    produce(
-      LATEST,
-      batch(['x'], {}, { timestamp: NOW + YEAR_MS }),
-      {},
-      { about: 'too new', ignore: ['errorMessage', 'batchIndexErrorMessage'] },
-    ),
+    mistimed('too old', NOW - YEAR_MS, { topic: 'dated' }),
+    mistimed('too new', NOW + YEAR_MS, {}),
     produce(LATEST, batch(['x'], {}, { timestamp: -1 })),
     produce(LATEST, batch(['x']), { topic: 'replicas' }, { about: 'not enough replicas' }),
     produce(LATEST, batch(['x']), { topic: 'replicas', acks: 1 }, { about: 'acks=1 does not care' }),
@@ -236,24 +229,17 @@ function badBatches(version: number): Step[] {
 function idempotentSteps(): Step[] {
   const sequence = (baseSequence: number, values: readonly string[] = ['i'], producerEpoch = 0) =>
     batch(values, { producerId: 4_000_000, producerEpoch, baseSequence })
+  const init = (version: number, more: object, step: Step = {}) =>
+    ask(
+      'InitProducerId',
+      version,
+      { transactionalId: null, transactionTimeoutMs: 1000, ...more },
+      { ignore: ['producerId'], ...step },
+    )
   const send = (bytes: Uint8Array, about: string) => produce(LATEST, bytes, { index: 2 }, { about })
   return [
-    ...inVersions(0, 5, v =>
-      ask(
-        'InitProducerId',
-        v,
-        { transactionalId: null, transactionTimeoutMs: 1000 },
-        { ignore: ['producerId'], retry: { pointer: '/errorCode', until: 0 } },
-      ),
-    ),
-    ...inVersions(3, 5, v =>
-      ask(
-        'InitProducerId',
-        v,
-        { transactionalId: null, transactionTimeoutMs: 1000, producerId: 7 },
-        { ignore: ['producerId'] },
-      ),
-    ),
+    ...inVersions(0, 5, v => init(v, {}, { retry: { pointer: '/errorCode', until: 0 } })),
+    ...inVersions(3, 5, v => init(v, { producerId: 7 })),
     send(sequence(0, ['a', 'b']), 'the first'),
     send(sequence(2), 'the next'),
     send(sequence(2), 'once more'),
@@ -336,11 +322,7 @@ function fetchSteps(): Step[] {
         topics: [
           {
             topic: TOPIC,
-            partitions: [
-              { partition: 2, fetchOffset: 0, partitionMaxBytes: 1000 },
-              { partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 },
-              { partition: 1, fetchOffset: 0, partitionMaxBytes: 1000 },
-            ],
+            partitions: [2, 0, 1].map(partition => ({ partition, fetchOffset: 0, partitionMaxBytes: 1000 })),
           },
         ],
       },
