@@ -313,7 +313,7 @@ test('a closed segment does not end the wait for minBytes before the high waterm
 })
 
 /** Makes all records of the log look as if they were not in the page cache. */
-function leavePageCache({ log }: Partition): void {
+function leavePageCache(log: Partition['log']): void {
   const locate = log.locate.bind(log)
   log.locate = (offset, maxBytes, maxOffset, minOneBatch, into) => {
     const found = locate(offset, maxBytes, maxOffset, minOneBatch, into)
@@ -324,7 +324,7 @@ function leavePageCache({ log }: Partition): void {
 
 test('older segments outside the page cache do not wait for minBytes either', async () => {
   const { broker, client, clock } = await withSmallSegments(5)
-  leavePageCache(broker.replicas.partitionOf('t', 0))
+  leavePageCache(broker.replicas.partitionOf('t', 0).log)
   client.send(Fetch, 12, fetchRequest([{}], MANY_BYTES))
   await clock.settle()
   assert.deepEqual(batchesOf(answersOf(client.receive(Fetch, 12))[0]!.records), [1, 2])
@@ -490,7 +490,8 @@ test('a session reports a topic that is created, and one that is created again',
 
 test('records outside the page cache are read asynchronously, and responses keep their order', async () => {
   const { broker, dial, clock } = await filled()
-  leavePageCache(broker.replicas.partitionOf('t', 0))
+  const { log } = broker.replicas.partitionOf('t', 0)
+  leavePageCache(log)
   const client = dial()
   client.transport.feed(
     Buffer.concat([
