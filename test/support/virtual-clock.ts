@@ -12,14 +12,17 @@ const ROUNDS_MAX = 100_000
 /** A clock that only advances when the test tells it to. */
 export class VirtualClock implements Clock {
   #now: Millis
+  readonly #loopTurns: number
   #order = 0
   readonly #timers = new Set<Waiting>()
   #soon: (() => void)[] = []
   /** Milliseconds since 1970 at `now()` 0. */
   epochMs = 1_700_000_000_000
 
-  constructor(now: Millis = 1000) {
+  /** `loopTurns`: how many turns of the event loop `settle` waits for. */
+  constructor(now: Millis = 1000, loopTurns = 1) {
     this.#now = now
+    this.#loopTurns = loopTurns
   }
 
   now(): Millis {
@@ -54,7 +57,8 @@ export class VirtualClock implements Clock {
       for (const task of tasks) task()
       quiet = tasks.length === 0 ? quiet + 1 : 0
       // Promises of Node.js functions need a turn of the event loop.
-      if (quiet === 4) await new Promise<void>(resolve => setImmediate(resolve))
+      for (let turn = 0; quiet === 4 && turn < this.#loopTurns; turn++)
+        await new Promise<void>(resolve => setImmediate(resolve))
     }
   }
 

@@ -21,27 +21,16 @@ import { decodeFrame, encodeFrame } from '#src/metadata/record-frame.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
 import type { Millis, Random } from '#src/runtime/ports.js'
-import type { NewTopic } from '../../support/new-topics.js'
+import type { NewTopic } from '../../support/fixtures/new-topics.js'
 import { SeededRandom } from '../../support/random.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 import { RECORDED_PROPERTIES, started } from '../config/recorded.js'
 
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk'
 
-/** Starts at 0. `soon` tasks wait for `advance`, and the commits of MemoryMetadataLog get their turns. */
-export class TestClock extends VirtualClock {
-  constructor() {
-    super(0)
-  }
-
-  override soon(wake: () => void): void {
-    this.at(this.now(), wake)
-  }
-
-  override settle(): Promise<void> {
-    return settled()
-  }
-}
+/** A clock that starts at 0, and gives the commits of MemoryMetadataLog their turns. */
+export const TestClock = VirtualClock.bind(null, 0, 3)
+export type TestClock = VirtualClock
 
 /** Runs promises that are due. */
 export async function settled(): Promise<void> {

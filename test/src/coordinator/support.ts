@@ -6,12 +6,9 @@ import type { Logger, LogLevel, Random } from '#src/runtime/ports.js'
 import { loggerOf } from '../../support/quiet-logger.js'
 import { VirtualClock as SharedClock } from '../../support/virtual-clock.js'
 
-/** Starts at 0, so that the times in records are round. */
-export class VirtualClock extends SharedClock {
-  constructor() {
-    super(0)
-  }
-}
+/** A clock that starts at 0, so that the times in records are round. */
+export const VirtualClock = SharedClock.bind(null, 0, 3)
+export type VirtualClock = SharedClock
 
 /** A log in memory. Its high watermark follows its end, or is moved by hand. */
 export class MemoryLog implements ShardLog {
