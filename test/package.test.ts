@@ -4,7 +4,7 @@ import { execFileSync, execSync } from 'node:child_process'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { scratchFolder } from './support/scratch-folder.js'
+import { scratchFolder } from './support/system/scratch-folder.js'
 
 function packedPaths(): string[] {
   const output = execSync('npm pack --dry-run --json --ignore-scripts', {

@@ -3,7 +3,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { askAddress, connectTo } from '../support/cluster-client.js'
-import { newTopic } from '../support/new-topics.js'
+import { newTopic } from '../support/fixtures/new-topics.js'
 import { eventually } from '../support/wait.js'
 
 const TOPICS_OF_A_REQUEST = 100

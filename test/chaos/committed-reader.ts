@@ -2,7 +2,7 @@ import { setTimeout as pause, setImmediate } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { PeerError } from '#src/peers/peer.js'
 import { READ_COMMITTED, type ReadRecord, recordsIn } from '../sim/client/reader.js'
-import { fetchPartition } from '../support/partition-requests.js'
+import { fetchPartition } from '../support/clients/partition-requests.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
 import type { ChaosEvent } from './history.js'
 

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { type Peer, PeerError } from '#src/peers/peer.js'
-import { fetchPartition, recordsFrom } from '../support/partition-requests.js'
+import { fetchPartition, recordsFrom } from '../support/clients/partition-requests.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
 import type { ChaosEvent } from './history.js'
 

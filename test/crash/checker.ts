@@ -1,5 +1,5 @@
 import type { Peer } from '#src/peers/peer.js'
-import { fetchPartition, recordsFrom } from '../support/partition-requests.js'
+import { fetchPartition, recordsFrom } from '../support/clients/partition-requests.js'
 import type { NumberedWriter } from './writer.js'
 
 const FETCH_BYTES_MAX = 4 << 20

@@ -1,8 +1,8 @@
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type Peer, PeerError } from '#src/peers/peer.js'
+import { produceBatch } from '../support/clients/partition-requests.js'
 import { connectTo } from '../support/cluster-client.js'
-import { produceBatch } from '../support/partition-requests.js'
 
 /** Kafka remembers the last five batches of a producer, so at most five requests may be in flight. */
 const IN_FLIGHT_MAX = 5

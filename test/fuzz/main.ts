@@ -4,7 +4,7 @@ import { check, part, type SuiteContext, step, temporaryFolder } from '../harnes
 import { type FlagValues, number, text } from '../harness/flags.js'
 import { freePort } from '../harness/ports.js'
 import { defineSuite } from '../harness/suite.js'
-import { readJsonLines } from '../support/json-lines.js'
+import { readJsonLines } from '../support/fixtures/json-lines.js'
 import { SeededRandom, testSeed } from '../support/random.js'
 import { GUARDING_BUFFERS, type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
 import { makeFrame, type RequestVector } from './frames.js'

@@ -1,8 +1,8 @@
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
+import { fetchPartition, produceBatch, recordsFrom } from '../support/clients/partition-requests.js'
 import { connectTo } from '../support/cluster-client.js'
-import { fetchPartition, produceBatch, recordsFrom } from '../support/partition-requests.js'
 
 export const TOPIC = 'client'
 const PAUSE_MS = 2

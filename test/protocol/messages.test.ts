@@ -8,7 +8,7 @@ import { Reader } from '#protocol/reader.js'
 import { inRange } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import { ALL_MESSAGES } from '../support/all-messages.js'
-import { readJsonLines } from '../support/json-lines.js'
+import { readJsonLines } from '../support/fixtures/json-lines.js'
 import { checkMessageVector, type MessageVector } from '../support/message-vectors.js'
 import { SeededRandom, testSeed } from '../support/random.js'
 

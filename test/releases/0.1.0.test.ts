@@ -20,8 +20,8 @@ import {
   startCluster,
 } from '#src/index.js'
 import { freePort } from '../harness/ports.js'
-import { scratchFolder } from '../support/scratch-folder.js'
 import { answers } from '../support/spawned-broker.js'
+import { scratchFolder } from '../support/system/scratch-folder.js'
 import { checkContents, writeContents } from './contents.js'
 
 test('release 0.1.0: startBroker', async context => {

@@ -12,7 +12,7 @@ import { type TestContext, test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker } from '#src/index.js'
 import { commandsFor } from '../src/cli/admin/run.js'
-import { unpackedFolder } from '../support/scratch-folder.js'
+import { unpackedFolder } from '../support/system/scratch-folder.js'
 import { committedOffset, readCommitted } from '../support/transactional-producer.js'
 import { checkContents } from './contents.js'
 

@@ -14,7 +14,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import { compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { askAddress } from '../support/cluster-client.js'
-import { newTopic } from '../support/new-topics.js'
+import { newTopic } from '../support/fixtures/new-topics.js'
 import { createTopicAt } from '../support/plain-requests.js'
 import { until } from '../support/wait.js'
 

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline'
 import { test } from 'node:test'
 import { type Fault, type Snapshot, startBroker, startCluster, type TestControls, type Trace } from '#src/index.js'
 import { joinAndCommit, metadataOf } from '../support/plain-requests.js'
-import { scratchFolder } from '../support/scratch-folder.js'
+import { scratchFolder } from '../support/system/scratch-folder.js'
 
 async function post(url: string | null, control: string, body: object = {}): Promise<string> {
   const response = await fetch(`${url}/test/${control}`, { method: 'POST', body: JSON.stringify(body) })

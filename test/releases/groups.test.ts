@@ -10,7 +10,7 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { startBroker } from '#src/index.js'
 import { connectTo } from '../support/cluster-client.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../support/heartbeat-member.js'
-import { unpackedFolder } from '../support/scratch-folder.js'
+import { unpackedFolder } from '../support/system/scratch-folder.js'
 import { until } from '../support/wait.js'
 
 const MEMBERS = {

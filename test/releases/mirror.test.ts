@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { commandsFor } from '../src/cli/admin/run.js'
-import { unpackedFolder } from '../support/scratch-folder.js'
+import { unpackedFolder } from '../support/system/scratch-folder.js'
 
 for (const hasSource of [true, false]) {
   test(`a mirror of the first release is promoted ${hasSource ? 'with' : 'without'} its source`, async context => {

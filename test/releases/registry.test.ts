@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { unpackedFolder } from '../support/scratch-folder.js'
+import { unpackedFolder } from '../support/system/scratch-folder.js'
 import { webCall } from '../support/web-call.js'
 
 const SCHEMAS = [

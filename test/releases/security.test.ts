@@ -9,8 +9,8 @@ import { test } from 'node:test'
 import { type AclRule, type EmbeddedTls, type SecurityOptions, startBroker } from '#src/index.js'
 import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
-import { creatableTopics } from '../support/creatable-topics.js'
-import { scratchFolder, unpackedFolder } from '../support/scratch-folder.js'
+import { creatableTopics } from '../support/clients/creatable-topics.js'
+import { scratchFolder, unpackedFolder } from '../support/system/scratch-folder.js'
 
 test('release with security: stored users and ACLs apply together with those of the arguments', async t => {
   const directory = unpackedFolder(t, 'test/releases/security.tar.gz')

@@ -15,7 +15,7 @@ import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { startBroker } from '#src/index.js'
 import { askAddress } from '../support/cluster-client.js'
 import { valuesOf } from '../support/plain-requests.js'
-import { unpackedFolder } from '../support/scratch-folder.js'
+import { unpackedFolder } from '../support/system/scratch-folder.js'
 import { until } from '../support/wait.js'
 
 function unpacked(t: TestContext) {

@@ -2,7 +2,7 @@ import type { MetadataSubscriber } from '#src/metadata/delta.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { NO_PARTITION_CHANGE } from '#src/metadata/state/partition-state.js'
-import { brokerRecord, partitionRecord } from './metadata-records.js'
+import { brokerRecord, partitionRecord } from './fixtures/metadata-records.js'
 
 /** The metadata of brokers and topics. The test changes it, and subscribers receive each change. */
 export class ClusterMetadata {

@@ -9,7 +9,7 @@ import * as batch from '#protocol/records/batch.js'
 import { compress, compressionCodeOf, decompressTransient } from '#protocol/records/compression/compression.js'
 import { decompressInPieces } from '#protocol/records/compression/pieces.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { readJsonLines } from './json-lines.js'
+import { readJsonLines } from './fixtures/json-lines.js'
 import { SeededRandom } from './random.js'
 
 export type SampleType = 'gzip' | 'lz4' | 'snappy' | 'zstd'

@@ -12,7 +12,7 @@ import { SyncGroup } from '#protocol/messages/sync-group.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { TestControls } from '#src/index.js'
 import { askAddress } from './cluster-client.js'
-import type { NewTopic } from './new-topics.js'
+import type { NewTopic } from './fixtures/new-topics.js'
 import { until } from './wait.js'
 
 const succeeded = ({ errorCode }: { readonly errorCode: number }): boolean => errorCode === 0

@@ -5,7 +5,7 @@ import { writeNodeOptions } from '#src/cli/container/pod/node-options.js'
 import type { PodPlacement } from '#src/cli/container/pod/placement.js'
 import { Pod, type PodSettings } from '#src/cli/container/pod/settings.js'
 import { loadConfig } from '#src/cli/node/load-config.js'
-import { scratchFolder } from './scratch-folder.js'
+import { scratchFolder } from './system/scratch-folder.js'
 
 export const NOWHERE: PodPlacement = { rack: null, external: null }
 

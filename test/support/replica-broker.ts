@@ -29,7 +29,7 @@ import { type LogDirectory, openLogDirectory } from '#storage/directory/log-dire
 import type { IoMode } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
 import { defaultLogConfig } from '#storage/log/log-config.js'
-import { brokerRecord, partitionRecord, UNASSIGNED } from './metadata-records.js'
+import { brokerRecord, partitionRecord, UNASSIGNED } from './fixtures/metadata-records.js'
 
 /** A broker with only a server and replicas. The test writes its metadata. */
 export interface ReplicaBrokerOptions {

@@ -8,7 +8,7 @@ import {
 } from '#src/kafka-client/admin/mirror-marks.js'
 import { createCopy, newCopyWriter } from '#src/kafka-client/copies/copy-topics.js'
 import { commit } from '../src/services/metrics/requests.js'
-import { clientOf } from './kafka-client.js'
+import { clientOf } from './clients/kafka-client.js'
 
 /** Creates the mirror `east`, with the topic `mirrored`. It has no mark until `report` is called. */
 export async function stageStandby(bootstrapServer: string) {

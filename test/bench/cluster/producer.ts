@@ -7,9 +7,9 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
+import { produceBatch } from '../../support/clients/partition-requests.js'
 import { connectTo } from '../../support/cluster-client.js'
-import { newTopic, placedTopic } from '../../support/new-topics.js'
-import { produceBatch } from '../../support/partition-requests.js'
+import { newTopic, placedTopic } from '../../support/fixtures/new-topics.js'
 import { eventually, until } from '../../support/wait.js'
 
 const clock = createNodeClock()

@@ -8,7 +8,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import { crc32cName } from '#protocol/records/checksum/crc32c.js'
 import { compressionTypes, loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
 import { checkProduceRecords, newValidatedBatch, validateBatch, validateRecords } from '#protocol/records/validate.js'
-import { DEFAULT_POLICY } from '../../support/append-policy.js'
+import { DEFAULT_POLICY } from '../../support/fixtures/append-policy.js'
 import { measure } from './measure.js'
 
 const now = 1_700_000_000_000

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { projectIn } from '../../install/package.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { examplesOf } from './examples.js'
 import { exampleSteps } from './run-examples.js'
 

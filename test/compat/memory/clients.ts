@@ -4,8 +4,8 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
+import { fetchPartition, produceBatch } from '../../support/clients/partition-requests.js'
 import { connectTo } from '../../support/cluster-client.js'
-import { fetchPartition, produceBatch } from '../../support/partition-requests.js'
 import { eventually } from '../../support/wait.js'
 
 const CONNECTIONS = 10

@@ -20,7 +20,7 @@ import {
   type ValidatedBatch,
   validateBatch,
 } from '#protocol/records/validate.js'
-import { DEFAULT_POLICY } from '../../support/append-policy.js'
+import { DEFAULT_POLICY } from '../../support/fixtures/append-policy.js'
 
 await loadCompression('zstd')
 

@@ -4,7 +4,7 @@ import { gateUntilRegistered } from '#src/broker/registered-gate.js'
 import type { MetadataDelta } from '#src/metadata/delta.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
-import { brokerRecord } from '../../support/metadata-records.js'
+import { brokerRecord } from '../../support/fixtures/metadata-records.js'
 
 const NODE_ID = 3
 const TOPIC_ID = 'A78Xluida82UFN_1nVoEXQ'

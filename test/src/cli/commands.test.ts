@@ -19,7 +19,7 @@ import { after, type TestContext, test } from 'node:test'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { freePort } from '../../harness/ports.js'
 import { answers } from '../../support/spawned-broker.js'
-import { watchProcess } from '../../support/watched-process.js'
+import { watchProcess } from '../../support/system/watched-process.js'
 
 const main = resolve('dist/src/main.js')
 /** It is removed after all tests, when no node writes into it any more. */

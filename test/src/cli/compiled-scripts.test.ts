@@ -4,8 +4,8 @@ import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync,
 import { join, resolve } from 'node:path'
 import { after, test } from 'node:test'
 import { type CompiledScript, CompiledScripts } from '#src/cli/compiled-scripts.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
-import { watchProcess } from '../../support/watched-process.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
+import { watchProcess } from '../../support/system/watched-process.js'
 
 const bundle = resolve('dist/bundle')
 const copies = scratchFolder({ after })

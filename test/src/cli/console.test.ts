@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { bearer, webCall } from '../../support/web-call.js'
 
 const COMMAND = ['dist/bundle/main.cjs', 'console']

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { identifyNodeBuild } from '#src/cli/node-build.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 
 test('a build is known by the header and size of its executable, and a launcher also by its time', t => {
   const folder = scratchFolder(t)

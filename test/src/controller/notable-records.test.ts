@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { placedTopic } from '../../support/new-topics.js'
+import { placedTopic } from '../../support/fixtures/new-topics.js'
 import { directoryOf, TestController } from './support.js'
 
 /** The log lines since the last call. */

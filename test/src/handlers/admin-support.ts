@@ -11,7 +11,7 @@ import { ResourceType } from '#src/metadata/image.js'
 import type { Handler } from '#src/request/handler.js'
 import type { RequestContext } from '#src/request/request-context.js'
 import { anonymousSession } from '#src/security/session.js'
-import { newTopic } from '../../support/new-topics.js'
+import { newTopic } from '../../support/fixtures/new-topics.js'
 import { nodeConfig, TestController, type TestControllerOptions } from '../controller/support.js'
 
 export interface CallOptions {

@@ -10,7 +10,7 @@ import { getTopics } from '#src/kafka-client/partitions.js'
 import { Producer } from '#src/kafka-client/producer.js'
 import type { Transport } from '#src/kafka-client/transport.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
-import { clientFor } from '../../support/kafka-client.js'
+import { clientFor } from '../../support/clients/kafka-client.js'
 import { startNodes } from '../../support/registry/schemas-topic.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 

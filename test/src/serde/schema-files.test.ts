@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readSchemaFile, type SchemaFile } from '#src/serde/schema-files.js'
-import { folderWith } from '../../support/scratch-folder.js'
+import { folderWith } from '../../support/system/scratch-folder.js'
 
 /** Writes the files, and returns a function that reads one of them as a schema. */
 function schemasIn(t: TestContext, files: Record<string, string | Buffer | object>) {

@@ -10,7 +10,7 @@ import { ShareFetch, type ShareFetchRequest } from '#protocol/messages/share-fet
 import { startBroker } from '#src/testing/start-broker.js'
 import { deny } from '../../support/acls.js'
 import { askAddress, peerFor } from '../../support/cluster-client.js'
-import { newTopic } from '../../support/new-topics.js'
+import { newTopic } from '../../support/fixtures/new-topics.js'
 import { until } from '../../support/wait.js'
 import { FETCH, type Range, summaryOf, topicsOf } from './support.js'
 

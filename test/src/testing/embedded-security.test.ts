@@ -5,7 +5,7 @@ import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
 import { plainClient } from '#src/security/sasl/plain.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
 
-import { creatableTopics } from '../../support/creatable-topics.js'
+import { creatableTopics } from '../../support/clients/creatable-topics.js'
 
 test('every node of a cluster knows all users and rules as soon as it is started', async t => {
   const [user, password] = ['alice@example.com', 'a "b" \\ c;,=ü\n']

@@ -8,7 +8,7 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { type ClusterNode, type StartClusterOptions, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { until } from '../../support/wait.js'
 
 async function create(node: ClusterNode, name: string): Promise<number> {

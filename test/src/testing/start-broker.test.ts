@@ -9,7 +9,7 @@ import type { BrokerOptions } from '#src/testing/option-texts.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { type StartClusterOptions, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 
 test('a directory without directory.id, as from Kafka before 3.7, gets one', async context => {
   const dataDirectory = scratchFolder(context)

@@ -7,7 +7,7 @@ import { ListTransactions } from '#protocol/messages/list-transactions.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { type ClusterNode, type EmbeddedCluster, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { newTopic } from '../../support/new-topics.js'
+import { newTopic } from '../../support/fixtures/new-topics.js'
 import { createTopicAt } from '../../support/plain-requests.js'
 import { setTransactionVersion, transactionVersionOf } from '../../support/transaction-version.js'
 import {

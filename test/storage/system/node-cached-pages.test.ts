@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
 import { SlowDisk, whyNoSlowDisk } from '../../support/slow/disk.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 
 const skip = process.platform !== 'linux'
 const content = randomBytes(8 << 20)

@@ -6,7 +6,7 @@ import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { checkLog } from '../check.js'
 import { configOf, load, put, startMs, topicId, values } from '../support.js'
 

@@ -6,7 +6,7 @@ import { after, test } from 'node:test'
 import { crcPackageVersions } from '#protocol/records/checksum/crc32c.js'
 import { noteFallback, takeFallbackNotes } from '#protocol/records/native-package.js'
 import { loadFileLocks, lockFile, lockPackageVersions, requireFileLocks } from '#storage/system/node-lock.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 
 const root = scratchFolder({ after })
 

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import type { NodeFile } from '#storage/system/node-file.js'
-import { scratchFolder } from '../../support/scratch-folder.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 
 const root = scratchFolder({ after })
 

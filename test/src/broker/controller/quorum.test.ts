@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker } from '#src/testing/start-broker.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 test('internal.metadata.log.segment.bytes sets the size of a segment of the metadata log', async context => {
   const dataDirectory = scratchFolder(context)

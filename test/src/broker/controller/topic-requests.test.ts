@@ -6,7 +6,7 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { TopicRequests } from '#src/broker/controller/topic-requests.js'
 import { startBroker } from '#src/index.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
-import { clientOf } from '../../../support/kafka-client.js'
+import { clientOf } from '../../../support/clients/kafka-client.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { TestClock } from '../../controller/support.js'
 

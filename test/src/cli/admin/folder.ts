@@ -1,6 +1,6 @@
 import { after } from 'node:test'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-import { writeInto } from '../../../support/scratch-folder.js'
+import { writeInto } from '../../../support/system/scratch-folder.js'
 
 /** A folder that is removed after the tests. `file` writes a text, or any other value as JSON, and returns the path. */
 export function testFolder() {

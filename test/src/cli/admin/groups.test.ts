@@ -5,7 +5,7 @@ import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
 import { startBroker } from '#src/index.js'
-import { clientFor } from '../../../support/kafka-client.js'
+import { clientFor } from '../../../support/clients/kafka-client.js'
 import { commandsFor, numbered } from './run.js'
 
 const kafka = await startBroker()

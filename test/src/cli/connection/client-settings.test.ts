@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { addressText } from '#src/runtime/host-addresses.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 test('the address comes from the option, then from the command config, then from the default', async context => {
   const folder = scratchFolder(context, join('dist', 'settings-'))

@@ -10,7 +10,7 @@ import { after, test } from 'node:test'
 import { runTool } from '#src/cli/container/kafka-tools/run-tool.js'
 import { freePort } from '../../../harness/ports.js'
 import { composeCommands, UNUSUAL_VARIABLES } from '../../../support/compose-commands.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 const withBash = { skip: !existsSync('/bin/bash') }
 /** The image is made of the programs and libraries of a Linux system. */

@@ -11,7 +11,7 @@ import { type DoctorReport, FINDING_IDS } from '#src/tools/doctor/finding.js'
 import { parseReply } from '#src/tools/doctor/probe.js'
 import { run } from '../../../harness/process.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 import { broker, refusing } from './setups.js'
 
 const page = readFileSync('docs/operate/doctor.md', 'utf8')

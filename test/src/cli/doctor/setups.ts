@@ -15,7 +15,7 @@ import { parseAddress } from '#src/kafka-client/address.js'
 import type { ExaminedClient } from '#src/tools/doctor/client.js'
 import { examine } from '#src/tools/doctor/examine.js'
 import type { DoctorReport, Finding } from '#src/tools/doctor/finding.js'
-import { placedTopic } from '../../../support/new-topics.js'
+import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { createTopicAt } from '../../../support/plain-requests.js'
 import { expectParses } from '../admin/dry-program.js'
 

@@ -12,7 +12,7 @@ import { replicaKey } from '#src/metadata/voters.js'
 import { memoryShares } from '#src/runtime/node/memory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 import { record } from '../../metadata/examples.js'
 
 const MIB = 1048576

@@ -8,7 +8,7 @@ import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 const files = [1, 2, 3].map(node => `config/broker-${node}.properties`)
 

@@ -4,8 +4,8 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
 import { freePort } from '../../../harness/ports.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
-import { watchProcess } from '../../../support/watched-process.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
+import { watchProcess } from '../../../support/system/watched-process.js'
 
 type Variables = Readonly<Record<string, string | undefined>>
 

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { type ConfigChoices, loadConfig } from '#src/cli/node/load-config.js'
 import type { NodeConfig } from '#src/config/broker-config.js'
 import { tieringSettingsOf } from '#src/config/tiering/tiering-settings.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 /** Who and where `ottla start` is with these arguments, in one line; or the lines that it prints instead. */
 function started(override: Record<string, string>, choices: Partial<ConfigChoices> = {}, file?: string): string {

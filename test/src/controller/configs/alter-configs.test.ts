@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { incrementalAlterConfigs, legacyAlterConfigs } from '#src/controller/configs/alter-configs.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
-import { newTopic } from '../../../support/new-topics.js'
+import { newTopic } from '../../../support/fixtures/new-topics.js'
 import { TestController, type TestControllerOptions } from '../support.js'
 
 const TOPIC = 2

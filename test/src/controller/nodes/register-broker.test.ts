@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { registerBroker, unregisterBroker } from '#src/controller/nodes/register-broker.js'
-import { placedTopic } from '../../../support/new-topics.js'
+import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { directoryOf, registration, TestController } from '../support.js'
 
 const partition = (controller: TestController) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterPartition } from '#src/controller/partitions/alter-partition.js'
 import { alterPartitionReassignments } from '#src/controller/partitions/reassignment.js'
-import { placedTopic } from '../../../support/new-topics.js'
+import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { TestController } from '../support.js'
 
 /** Topic t on brokers 1 (leader), 2 and 3. */

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { assignReplicasToDirs } from '#src/controller/partitions/assign-replicas-to-dirs.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
-import { placedTopic } from '../../../support/new-topics.js'
+import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { directoryOf, TestController } from '../support.js'
 
 /** Topic t on brokers 1 (two directories) and 2. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { balanceLeaders, electLeaders, electUncleanLeaders } from '#src/controller/partitions/elect-leaders.js'
-import { placedTopic } from '../../../support/new-topics.js'
+import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { TestController, type TestControllerOptions } from '../support.js'
 
 /** Topic t on brokers 1 (preferred) and 2. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterPartitionReassignments, listPartitionReassignments } from '#src/controller/partitions/reassignment.js'
-import { placedTopic } from '../../../support/new-topics.js'
+import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { TestController } from '../support.js'
 
 function ready(...replicas: readonly number[]): TestController {

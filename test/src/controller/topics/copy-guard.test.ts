@@ -10,7 +10,7 @@ import { createTopics } from '#src/controller/topics/create-topics.js'
 import { COPY_FEATURE } from '#src/metadata/registration/copy-feature.js'
 import { applyCopyFence, COPY_FENCE_TAG } from '#src/request/copy-fence.js'
 import { ALL_PERMISSIONS } from '#src/security/acl/authorizer.js'
-import { newTopic } from '../../../support/new-topics.js'
+import { newTopic } from '../../../support/fixtures/new-topics.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { registration, TestController } from '../support.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPartitions } from '#src/controller/topics/create-partitions.js'
-import { newTopic } from '../../../support/new-topics.js'
+import { newTopic } from '../../../support/fixtures/new-topics.js'
 import { TestController } from '../support.js'
 
 function ready(names = ['p1', 'p2']): TestController {

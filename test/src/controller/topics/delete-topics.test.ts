@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { deleteTopics } from '#src/controller/topics/delete-topics.js'
-import { newTopic } from '../../../support/new-topics.js'
+import { newTopic } from '../../../support/fixtures/new-topics.js'
 import { TestController } from '../support.js'
 
 function withTopics(...names: readonly string[]): TestController {

@@ -4,7 +4,7 @@ import { startBroker } from '#src/index.js'
 import { groupLags } from '#src/kafka-client/admin/group-list.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { Survey } from '#src/kafka-client/admin/survey.js'
-import { clientOf } from '../../../support/kafka-client.js'
+import { clientOf } from '../../../support/clients/kafka-client.js'
 
 const kafka = await startBroker()
 const client = await clientOf(kafka.bootstrapServers)

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { loadConfig } from '#src/cli/node/load-config.js'
 import { expectMounted } from '#src/metadata/format/mount-points.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 test('only the top of a file system is a mount point', { skip: process.platform !== 'linux' }, () => {
   const expect = (point: string) => expectMounted(nodeDisk(), [point], `${point}/data`)

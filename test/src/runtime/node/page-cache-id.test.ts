@@ -3,7 +3,7 @@ import { copyFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { pageCacheId } from '#src/runtime/node/page-cache-id.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 test('the id stays until a file is replaced by its copy, and is unknown without the file', context => {
   const folder = scratchFolder(context)

@@ -15,7 +15,7 @@ import { clientTlsSettings } from '#src/security/tls/client-settings.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 import { authority, connectPeer, FIXTURES, fixture, HOSTS, LIFETIME, settingsWith } from './support.js'
 
 test('a broker with the stores of keytool follows a swapped link, and keeps its connections', async t => {

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 import { bearer, webCall } from '../../../support/web-call.js'
 import { commandsFor } from '../../cli/admin/run.js'
 

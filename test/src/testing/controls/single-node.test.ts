@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
 import { joinAndCommit, metadataOf, valuesOf } from '../../../support/plain-requests.js'
-import { scratchFolder } from '../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 async function post(url: string | null, control: string, body: object = {}): Promise<string> {
   const response = await fetch(`${url}/test/${control}`, { method: 'POST', body: JSON.stringify(body) })

@@ -6,7 +6,7 @@ import { Failure, Status } from '#src/kafka-client/failure.js'
 import { runMirror } from '#src/tools/mirror/mirror.js'
 import { promoteMirror } from '#src/tools/mirror/promote.js'
 import type { MirrorSettings, MirrorStatus, PromotionJob } from '#src/tools/mirror/types.js'
-import { clientOf } from '../../../support/kafka-client.js'
+import { clientOf } from '../../../support/clients/kafka-client.js'
 import { until } from '../../../support/wait.js'
 
 const options = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 }

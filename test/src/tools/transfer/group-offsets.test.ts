@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
+import { clientOf } from '../../../support/clients/kafka-client.js'
 import { GROUP_TYPES, joinIdle } from '../../../support/idle-member.js'
-import { clientOf } from '../../../support/kafka-client.js'
 
 const options = { 'offset.metadata.max.bytes': '30000' }
 const kafka = await startBroker({ topics: { t: { partitions: 1 }, wide: { partitions: 40 } }, options })

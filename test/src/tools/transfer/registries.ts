@@ -5,7 +5,7 @@ import { callRegistry, segment } from '#src/serde/registry/registry-calls.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { readRegistry } from '#src/tools/backup/source/registry.js'
 import { listVersionsIn, replayRecords } from '#src/tools/transfer/schema-merge.js'
-import { clientOf } from '../../../support/kafka-client.js'
+import { clientOf } from '../../../support/clients/kafka-client.js'
 import { numberedSchema } from '../../../support/registry/registry-request.js'
 
 /** A schema that refers to version 1 of the subject 'common', which must be a `numberedSchema`. */

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { storeOptionsOf } from '#src/config/tiering/tiering-settings.js'
 import { startBroker } from '#src/index.js'
 import { describeTarget, planTopic } from '#src/tools/transfer/topic-options.js'
-import { clientOf } from '../../../support/kafka-client.js'
+import { clientOf } from '../../../support/clients/kafka-client.js'
 import { testFolder } from '../../cli/admin/folder.js'
 
 const { path } = testFolder()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { reassign } from '#src/kafka-client/admin/reassignments.js'
-import { clientOf } from '../../../../support/kafka-client.js'
+import { clientOf } from '../../../../support/clients/kafka-client.js'
 import { eventually } from '../../../../support/wait.js'
 import { commandsFor, numbered } from '../run.js'
 

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { after, test } from 'node:test'
 import { type AclRule, startBroker } from '#src/index.js'
-import { watchProcess } from '../../../../support/watched-process.js'
+import { watchProcess } from '../../../../support/system/watched-process.js'
 import { testFolder } from '../folder.js'
 import { commandsFor, numbered } from '../run.js'
 

@@ -6,7 +6,7 @@ import { after, test } from 'node:test'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { codecOfFirstBatch } from '../../../../harness/wire.js'
 import { SeededRandom } from '../../../../support/random.js'
-import { scratchFolder } from '../../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../../support/system/scratch-folder.js'
 import { registryWith, SCHEMAS } from '../../../serde/files/topics.js'
 import { commandsFor, numbered } from '../run.js'
 

@@ -10,7 +10,7 @@ import { startBroker } from '#src/index.js'
 import { loadFormat } from '#src/serde/formats/format.js'
 import { framed } from '#src/serde/framing.js'
 import { numberBytes } from '#src/serde/numbers.js'
-import { scratchFolder } from '../../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../../support/system/scratch-folder.js'
 import { commandsFor } from '../run.js'
 
 const kafka = await startBroker({ registry: true })

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { saveFiles } from '#src/testing/controls/lifecycle/saved-files.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { scratchFolder } from '../../../../support/scratch-folder.js'
+import { scratchFolder } from '../../../../support/system/scratch-folder.js'
 
 test('a reset deletes only the files of the broker, and follows no link', async t => {
   const path = scratchFolder(t)

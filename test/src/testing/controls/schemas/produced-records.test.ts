@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
-import { folderWith } from '../../../../support/scratch-folder.js'
+import { folderWith } from '../../../../support/system/scratch-folder.js'
 import { PATIENT, valuesOf } from '../data/own-nodes.js'
 import { askRegistry, COUNT, COUNT_2, hexOf, PAYMENT, PROTO_FILES } from './support.js'
 

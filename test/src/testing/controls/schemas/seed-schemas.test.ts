@@ -9,7 +9,7 @@ import { RecordCodec } from '#src/serde/record-codec.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { lookupIn } from '#src/testing/controls/schemas/own-registry.js'
 import { parseSeedFile } from '#src/testing/controls/seed/seed-file.js'
-import { folderWith } from '../../../../support/scratch-folder.js'
+import { folderWith } from '../../../../support/system/scratch-folder.js'
 import { PATIENT, valuesOf } from '../data/own-nodes.js'
 import { askRegistry, COUNT, COUNT_2, hexOf, PAYMENT, PROTO_FILES } from './support.js'
 

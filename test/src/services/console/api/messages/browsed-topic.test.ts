@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { BrowsedTopic, existingTopic } from '#src/services/console/api/messages/browsed-topic.js'
-import { clientFor } from '../../../../../support/kafka-client.js'
+import { clientFor } from '../../../../../support/clients/kafka-client.js'
 import { fillUntilRemote, storeOptions, TIERED, temporaryStore } from '../../../../../support/tiered-topic.js'
 
 test('remote records are waited for, although each response is empty until the store has answered', async context => {

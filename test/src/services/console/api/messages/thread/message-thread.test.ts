@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { MessageThread } from '#src/services/console/api/messages/thread/message-thread.js'
-import { clientOf } from '../../../../../../support/kafka-client.js'
+import { clientOf } from '../../../../../../support/clients/kafka-client.js'
 import { keepingLogger } from '../../../../../../support/quiet-logger.js'
 
 const kafka = await startBroker({ records: { words: ['one'] } })
