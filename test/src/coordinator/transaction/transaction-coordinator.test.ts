@@ -260,7 +260,7 @@ test('a closed coordinator keeps no timer and no memory', async () => {
   assert(options.budget.bytes > 0)
   coordinator.close()
   await clock.settle()
-  assert.deepEqual([clock.timers, options.budget.bytes], [0, 0])
+  assert.deepEqual([clock.timerCount, options.budget.bytes], [0, 0])
 })
 
 test('timed-out transactions are aborted on demand, which ends when their markers are written', async () => {

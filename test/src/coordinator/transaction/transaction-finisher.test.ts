@@ -222,7 +222,7 @@ test('after close, nothing is sent, recorded or logged, and no timer is left', a
   finisher.finish(decision('late', 7))
   completion.settle(refuse())
   assert.deepEqual(await write(6), [])
-  assert.deepEqual([logger.lines, clock.timers], [[], 0])
+  assert.deepEqual([logger.lines, clock.timerCount], [[], 0])
 })
 
 heapTest('finished transactions, past sweeps and waits that have ended take no memory', async () => {
