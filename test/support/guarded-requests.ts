@@ -34,8 +34,10 @@ const ofGroup = failing('GROUP_AUTHORIZATION_FAILED')
 const ofTransaction = failing('TRANSACTIONAL_ID_AUTHORIZATION_FAILED')
 const ofCluster = failing('CLUSTER_AUTHORIZATION_FAILED')
 
+/** The time of the records. The scripts that compare Ottla with Kafka use it for all their records. */
+export const NOW = Date.now()
 const timeoutMs = 10_000
-const records = [{ timestamp: Date.now(), key: null, value: Buffer.from('guarded') }]
+const records = [{ timestamp: NOW, key: null, value: Buffer.from('guarded') }]
 const first = [{ partitionIndex: 0 }]
 const BROKER = { listener: 'broker' } as const
 const CONTROLLER = { listener: 'controller' } as const

@@ -2,7 +2,7 @@
  * The time of the records, which both brokers accept. Other times in a script must differ from it by whole hours,
  * because a recording recognizes them by that.
  */
-export const NOW = Date.now()
+export { NOW } from '../../support/guarded-requests.js'
 
 /** One step of the script: one line of JSON for `kafka ask`. */
 export interface Step {
