@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { spawn, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, test } from 'node:test'
@@ -24,12 +24,17 @@ function bundleWith(change: (cache: Buffer) => Uint8Array | null): string {
 
 const cachesOf = (folder: string) => readdirSync(folder).filter(name => name.endsWith('.cache'))
 
-function loaded(folder: string) {
-  const compiled: CompiledScript[] = []
-  const scripts = new CompiledScripts(folder, folder, script => compiled.push(script))
-  assert.equal(typeof scripts.load('program.cjs').run, 'function')
-  assert.equal(typeof scripts.load('library.cjs').startBroker, 'function')
-  return compiled
+/** Runs in a new process, because bytecode is valid only for the flags of V8 with which it was made. */
+function loaded(folder: string): Pick<CompiledScript, 'isFromCache' | 'cachePath'>[] {
+  const script = `
+    import assert from 'node:assert/strict'
+    import { CompiledScripts } from './dist/src/cli/compiled-scripts.js'
+    const [folder, compiled] = [process.argv[1], []]
+    const scripts = new CompiledScripts(folder, folder, script => compiled.push(script))
+    assert.equal(typeof scripts.load('program.cjs').run, 'function')
+    assert.equal(typeof scripts.load('library.cjs').startBroker, 'function')
+    console.log(JSON.stringify(compiled, ['isFromCache', 'cachePath']))`
+  return JSON.parse(execFileSync(process.execPath, ['--input-type=module', '-e', script, folder], { encoding: 'utf8' }))
 }
 
 test('scripts start from the bytecode that the build kept', () => {
