@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import type { Times } from './running-step.js'
 
-interface Passed {
-  readonly seconds: number
+interface Passed extends Times {
   readonly summary: string
   /** What `git describe` said when the command ran. */
   readonly version: string

@@ -36,7 +36,7 @@ test('a failed suite shows its output and its command, the others still run, and
   const { status, text } = await start(steps)
   assert.equal(status, 1)
   assert.match(text, /FAIL +bad .*\n {2}\| the reason\n.*\n {2}repeat it: npm run bad/)
-  assert.match(text, /ok +good +\d+ s {2}3 passed, 0 failed/)
+  assert.match(text, /ok +good +\d+ s, CPU +\d+ s {2}3 passed, 0 failed/)
   assert.match(text, /commands: 1 passed, 1 failed$/)
 
   await start([stepOf('fix', `touch ${folder}/fixed`)], { resumes: true })

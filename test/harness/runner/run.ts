@@ -1,7 +1,7 @@
 import { cpus } from 'node:os'
 import { join } from 'node:path'
 import type { Journal } from './journal.js'
-import { RunningStep, type StepResult } from './running-step.js'
+import { RunningStep, type StepResult, type Times } from './running-step.js'
 import { inStartOrder, nextJob } from './schedule.js'
 import type { Step } from './steps.js'
 
@@ -47,7 +47,7 @@ export class Run {
       if (earlier === undefined) continue
       this.#passed.add(step)
       const when = earlier.version === version ? 'earlier' : `on ${earlier.version}`
-      print(this.#line('ok', step, earlier.seconds, `${earlier.summary} (${when})`))
+      print(this.#line('ok', step, earlier, `${earlier.summary} (${when})`))
     }
 
     this.#waiting = inStartOrder(this.#steps.filter(step => !this.#passed.has(step)))
@@ -80,12 +80,12 @@ export class Run {
     this.#running.delete(step)
     if (this.#isInterrupted) return
 
-    const { hasPassed, seconds, summary, output, logFile } = result
+    const { hasPassed, seconds, cpuSeconds, summary, output, logFile } = result
     this.#results.set(step, result)
-    print(this.#line(hasPassed ? 'ok' : 'FAIL', step, seconds, summary))
+    print(this.#line(hasPassed ? 'ok' : 'FAIL', step, result, summary))
     if (hasPassed) {
       this.#passed.add(step)
-      journal.add(step.command, { seconds, summary, version })
+      journal.add(step.command, { seconds, cpuSeconds, summary, version })
       return
     }
     const shown = output.replace(PASSED_TEST, '').trimEnd().split('\n').slice(-OUTPUT_LINES_SHOWN)
@@ -118,8 +118,9 @@ export class Run {
     return this.#isInterrupted ? 130 : failed.length > 0 ? 1 : 0
   }
 
-  #line(mark: string, step: Step, seconds: number, summary: string): string {
-    return `${this.#clock()} ${mark.padEnd(5)} ${step.name.padEnd(16)}${String(seconds).padStart(5)} s  ${summary}`
+  #line(mark: string, step: Step, { seconds, cpuSeconds }: Times, summary: string): string {
+    const times = `${String(seconds).padStart(5)} s, CPU${String(cpuSeconds).padStart(5)} s`
+    return `${this.#clock()} ${mark.padEnd(5)} ${step.name.padEnd(16)}${times}  ${summary}`
   }
 
   #clock(): string {

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
 import { removeUnlessMounted } from '../folders.js'
@@ -9,9 +9,14 @@ import type { Step } from './steps.js'
 const CLEAN_UP_MS_MAX = 120_000
 const LOWEST_PRIORITY = 19
 
-export interface StepResult {
-  readonly hasPassed: boolean
+export interface Times {
   readonly seconds: number
+  /** Of the suite and the processes that it has waited for. */
+  readonly cpuSeconds: number
+}
+
+export interface StepResult extends Times {
+  readonly hasPassed: boolean
   /** The counts of its checks, or why it has none. */
   readonly summary: string
   readonly output: string
@@ -22,6 +27,7 @@ export interface StepResult {
 export class RunningStep {
   readonly result: Promise<StepResult>
   readonly #program: Program
+  readonly #timesFile: string
   #isLate = false
 
   constructor(step: Step, logs: string, timeoutMs: number) {
@@ -32,7 +38,10 @@ export class RunningStep {
     chmodSync(temporary, 0o1777)
 
     const PATH = `${resolve('node_modules/.bin')}${delimiter}${process.env.PATH}`
-    this.#program = new Program(step.name, ['bash', '-c', `exec ${step.shellLine} < /dev/null`], {
+    // With the trap, the shell waits for an interrupted suite to clean up.
+    const script = `trap : TERM; ${step.shellLine} < /dev/null; status=$?; times > "$0"; exit $status`
+    this.#timesFile = join(logs, 'times.txt')
+    this.#program = new Program(step.name, ['bash', '-c', script, this.#timesFile], {
       logFile: join(logs, 'output.txt'),
       env: { PATH, TMPDIR: temporary, OTTLA_TEST_LOGS: logs },
       niceness: 0,
@@ -62,11 +71,18 @@ export class RunningStep {
     return {
       hasPassed: status === 0 && !this.#isLate,
       seconds: Math.round((performance.now() - startedAt) / 1000),
+      cpuSeconds: readCpuSeconds(this.#timesFile),
       summary: this.#isLate ? 'did not end in time' : summaryOf(output),
       output,
       logFile: this.#program.logFile,
     }
   }
+}
+
+/** Adds up the output of the shell's command `times`. A shell that was killed has left none. */
+function readCpuSeconds(file: string): number {
+  const times = [...(existsSync(file) ? readFileSync(file, 'utf8') : '').matchAll(/(\d+)m(\d+)[.,](\d+)s/g)]
+  return Math.round(times.reduce((sum, [, minutes, whole, part]) => sum + 60 * +minutes! + +`${whole}.${part}`, 0))
 }
 
 /** Reads the counts of our report or of Node's test runner. Other programs say in their last line what they did. */
