@@ -18,7 +18,7 @@ import { serverSteps } from './server.js'
 import { securedShareFetchSteps, shareFetchSteps } from './share-fetch/script.js'
 import { shareGroupAclSteps, shareGroupSteps } from './share-groups.js'
 import { shareStateSteps } from './share-state.js'
-import type { Step } from './step.js'
+import { markers, type Step } from './step.js'
 import { securedStreamsSteps, streamsSteps } from './streams/script.js'
 import { telemetrySteps } from './telemetry.js'
 import { deletionSteps, topicSteps } from './topics.js'
@@ -71,6 +71,7 @@ export const PART_NAMES = Object.keys({ ...scripts, ...parts, ...securedParts })
 
 /** Returns the chosen parts of a script: valid and invalid requests of every API at every version boundary. */
 export function script(name: ScriptName, chosen: readonly string[], isShort: boolean): Step[] {
+  Object.assign(markers, { acl: 0, streams: 0 })
   const own = scripts[name]
   const names = chosen.flatMap(one => (one === name ? Object.keys(own) : [one]))
   const steps = withBarriers(names.flatMap(one => own[one]?.(isShort) ?? []))

@@ -75,3 +75,6 @@ export function untilLed(topic: string, partitions = 1): Step[] {
 
 /** The part of a step that repeats it until a field of its response has a value. */
 export const retryUntil = (pointer: string, value: unknown): Step => ({ retry: { pointer, until: value } })
+
+/** The next numbers of marker changes. `script` resets them, so that a script does not depend on an earlier one. */
+export const markers = { acl: 0, streams: 0 }

@@ -2,7 +2,7 @@
 import { ANY, MATCH, PatternType } from '#src/metadata/acl/acl-codes.js'
 import { ALL_ACLS, allow, type Creation, deny, filterOf, RANDOM_NAMES, randomAcl } from '../../../support/acls.js'
 import { SeededRandom } from '../../../support/random.js'
-import { ask, inVersions, type Step } from '../step.js'
+import { ask, inVersions, markers, type Step } from '../step.js'
 
 /** Unlike `ask`, these steps compare hosts. */
 const aclStep = (api: string, version: number, request: object, more: Step = {}): Step => ({
@@ -17,11 +17,9 @@ const describe = (filter: object, more: Step = {}) => aclStep('DescribeAcls', 3,
 const remove = (...filters: object[]) =>
   aclStep('DeleteAcls', 3, { filters: filters.map(filter => ({ ...ALL_ACLS, ...filter })) })
 
-let markers = 0
-
 /** Waits until broker and controller have all changes of ACLs. Kafka responds before they do. */
 export function untilApplied(): Step[] {
-  const marker = allow('marker', 'DESCRIBE', 'DELEGATION_TOKEN', `marker-${markers++}`)
+  const marker = allow('marker', 'DESCRIBE', 'DELEGATION_TOKEN', `marker-${markers.acl++}`)
   const retry = { pointer: '/resources/0/resourceName', until: marker.resourceName }
   return [create([marker]), ...[false, true].map(controller => describe(filterOf(marker), { retry, controller }))]
 }

@@ -1,7 +1,7 @@
 import type { Subtopology } from '#src/coordinator/group/streams/topology.js'
 import { joining } from '../../../support/streams-topologies.js'
 import { configureGroup } from '../requests.js'
-import { ask, type Step, untilLed } from '../step.js'
+import { ask, markers, type Step, untilLed } from '../step.js'
 
 const GROUP_RESOURCE = 32
 const MARKER = 'streams-marker'
@@ -50,11 +50,9 @@ export function configure(groupId: string, options: Readonly<Record<string, stri
   return [...configureGroup(groupId, configs), ...untilPublished()]
 }
 
-let markers = 0
-
 /** Kafka shows a change before its coordinator has it. It has it when the next change shows. */
 export function untilPublished(): Step[] {
-  return configureGroup(MARKER, [{ name: 'streams.acceptable.recovery.lag', value: String(markers++) }])
+  return configureGroup(MARKER, [{ name: 'streams.acceptable.recovery.lag', value: String(markers.streams++) }])
 }
 
 export function resetOptions(groupIds: readonly string[]): Step {
