@@ -34,12 +34,18 @@ export function endAllProcesses(): void {
   for (const child of running) child.kill('SIGKILL')
 }
 
+/** Node.js reads extra certificates at each start, which triples its start time. Only package managers need them. */
+export function environmentOf(command: string, added: RunOptions['env']): NodeJS.ProcessEnv {
+  const isOwnScript = command === process.execPath && process.platform !== 'win32'
+  return { ...process.env, ...(isOwnScript ? { NODE_EXTRA_CA_CERTS: undefined } : {}), ...added }
+}
+
 /** Runs a program and waits until it ends. Rejects only if it cannot be started. */
 export function run(command: string, args: readonly string[], options: RunOptions = {}): Promise<Finished> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, {
       cwd: options.cwd,
-      env: { ...process.env, ...options.env },
+      env: environmentOf(command, options.env),
       stdio: ['pipe', 'pipe', 'pipe'],
     })
     running.add(child)

@@ -5,6 +5,7 @@ import { setPriority } from 'node:os'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
 import { logPath } from './folders.js'
+import { environmentOf } from './process.js'
 import { responds } from './wire.js'
 
 const START_MS_MAX = 240_000
@@ -51,7 +52,7 @@ export class Program {
     this.#logStart = statSync(this.logFile).size
     const child = spawn(command[0]!, command.slice(1), {
       cwd,
-      env: { ...process.env, ...env },
+      env: environmentOf(command[0]!, env),
       stdio: ['pipe', onLine === undefined ? log : 'pipe', log, ...(options.hasChannel ? ['ipc' as const] : [])],
       detached: true,
     })
