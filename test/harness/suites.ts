@@ -14,7 +14,10 @@ export interface SuiteRow {
   readonly short?: readonly string[]
   /** The same for the long form. Default: one command without arguments. */
   readonly long?: readonly string[]
-  /** What the longest command of the short form may take beside other suites, in seconds. */
+  /**
+   * The seconds that the longest command of the short form may take beside other suites. For a suite in the background,
+   * which gets the CPU last, these are seconds of CPU time.
+   */
   readonly budget?: number
   readonly load: Load
   /** It uses the ports that the manual and the compose files name, so only one such suite runs at a time. */
@@ -42,13 +45,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       folder: 'install',
       question: 'Does the package work in other projects, with their test runners and compilers?',
       short: ["'git URL' 'the tarball on' 'newer native' nodenext 'Jest, CommonJS' forks Mocha node:test"],
-      budget: 150,
+      budget: 200,
       load: 'cpu',
     },
     tutorials: {
       question: "Do the README's test and the tutorials work word for word?",
       short: [''],
-      budget: 70,
+      budget: 90,
       load: 'cpu',
       hasFixedPorts: true,
     },
@@ -75,7 +78,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Do the slow tests pass that need no real time?',
       short: ['--simulated'],
       long: ['--simulated $NEW_SEEDS'],
-      budget: 120,
+      budget: 200,
       load: 'background',
     },
     sim: {
@@ -83,7 +86,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Does a cluster keep its promises under any combination of faults?',
       short: ['--seed $SEED --runs 20 --brief'],
       long: ['--seed $SEED --runs 200 --brief'],
-      budget: 100,
+      budget: 130,
       load: 'background',
     },
     'sim-kept': {
@@ -91,7 +94,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Do the seeds pass that once found a fault?',
       short: ['--kept'],
       long: ['--kept'],
-      budget: 150,
+      budget: 200,
       load: 'background',
     },
     'sim-mutants': {
@@ -99,7 +102,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Can the simulator still find bugs?',
       short: ['--mutants --every 4'],
       long: ['--mutants'],
-      budget: 150,
+      budget: 120,
       load: 'background',
     },
     'sim-backup': {
@@ -107,7 +110,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Does each successful backup restore what the source had?',
       short: ['--from $SEED --runs 10', '--kept', '--mutants --every 4'],
       long: ['--from $SEED --runs 300', '--kept', '--mutants'],
-      budget: 60,
+      budget: 20,
       load: 'background',
     },
     'sim-mirror': {
@@ -115,7 +118,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Does a promoted mirror have what its source had?',
       short: ['--from $SEED --runs 12', '--episode restore --from $SEED --runs 3', '--kept', '--mutants --every 5'],
       long: ['--from $SEED --runs 200', '--episode restore --from $SEED --runs 50', '--kept', '--mutants'],
-      budget: 100,
+      budget: 30,
       load: 'background',
     },
   },
@@ -144,7 +147,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       budget: 30,
       load: 'cpu',
     },
-    ask: { question: "Are responses equal to Kafka's?", short: ['--short'], budget: 100, load: 'cpu' },
+    ask: { question: "Are responses equal to Kafka's?", short: ['--short'], budget: 60, load: 'cpu' },
     disk: {
       question: "Can Kafka read our files, and can we read Kafka's?",
       short: ['--short'],
@@ -164,7 +167,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       folder: 'compat/suites',
       question: 'Do real clients work?',
       short: ['--only kafkajs,platformatic,kcat,confluent,franz-go'],
-      budget: 60,
+      budget: 70,
       load: 'cpu',
     },
     upstream: { question: "Do the clients' own test suites pass?", load: 'all-cpus', hasFixedPorts: true },
@@ -187,13 +190,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: "Do committed records survive an operator's mistakes, and upgrades from each release?",
       short: [''],
       long: ['--long'],
-      budget: 60,
+      budget: 100,
       load: 'cpu',
     },
     mixed: {
       question: 'Do Ottla and Kafka nodes form one cluster?',
       short: ['--only c2 --short'],
-      budget: 120,
+      budget: 130,
       load: 'cpu',
     },
     lifecycle: {
@@ -209,7 +212,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Do real processes and clients keep their promises under faults?',
       short: ['--minutes 0.5 --seed $SEED'],
       long: ['--minutes 2 --seed $SEED'],
-      budget: 90,
+      budget: 60,
       load: 'cpu',
     },
     soak: {
@@ -217,7 +220,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Do memory, descriptors and files stay level while clients, groups and topics come and go?',
       short: ['--seed $SEED'],
       long: ['--seed $SEED', '--mutants', '--minutes 6 --seed $SEED'],
-      budget: 50,
+      budget: 60,
       load: 'cpu',
     },
   },
@@ -225,7 +228,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     security: {
       question: 'Do TLS, SASL, ACLs and quotas work with real clients, tools and clusters?',
       short: ['--only clients,tools,embedded,guide,cluster'],
-      budget: 100,
+      budget: 130,
       load: 'cpu',
     },
     setups: {
@@ -253,7 +256,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       folder: 'compat/tiered/cluster',
       question: 'Is a tiered topic complete while nodes and the store fail, and is its bucket emptied afterwards?',
       short: ['--short --server minio --only failures'],
-      budget: 60,
+      budget: 90,
       load: 'cpu',
     },
     tiered: {
@@ -264,14 +267,14 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Does a lost cluster or a deleted topic come back from its backup?',
       short: [''],
       long: ['--long', '--kafka --only state,lost-cluster,streams'],
-      budget: 60,
+      budget: 90,
       load: 'cpu',
     },
     mirror: {
       question: 'Do transactions and Kafka Streams continue exactly on a promoted mirror of Apache Kafka?',
       short: [''],
       long: ['--long'],
-      budget: 60,
+      budget: 80,
       load: 'cpu',
     },
   },
@@ -281,13 +284,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       short: [
         "--match={round-trip,restart,tls,command-start,'test with',permissions,'import.mjs esm','webpack require','Node.js 24'}",
       ],
-      budget: 90,
+      budget: 120,
       load: 'cpu',
     },
     cli: {
       question: 'Do the commands for topics, groups and users work with Apache Kafka?',
       short: ['--short'],
-      budget: 60,
+      budget: 70,
       load: 'cpu',
     },
     chart: {
@@ -306,7 +309,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     registry: {
       question: 'Does the schema registry answer like others, and work with real serializers?',
       short: ['--only answers,topic,serializers,avro,protobuf'],
-      budget: 40,
+      budget: 55,
       load: 'cpu',
     },
     'registry-nodes': { question: 'Does a failover of the registry lose or repeat an id?', load: 'cpu' },
@@ -314,7 +317,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Does each task of the console work in a browser, without findings of axe?',
       short: ["--only shop --match 'avro: a payment'"],
       long: ['', '--kafka'],
-      budget: 60,
+      budget: 45,
       load: 'cpu',
     },
     spreadsheets: { question: 'Do files keep their types to and from pandas, DuckDB and LibreOffice?', load: 'cpu' },
@@ -363,7 +366,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Do the container image and Docker Compose work?',
       short: ['--short --no-pull'],
       long: ['$NO_PULL'],
-      budget: 120,
+      budget: 180,
       load: 'cpu',
       hasFixedPorts: true,
     },
@@ -382,7 +385,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Do the tests pass that start nodes and processes?',
       short: ['--slow'],
       long: ['--slow $NEW_SEEDS'],
-      budget: 400,
+      budget: 480,
       load: 'all-cpus',
     },
   },

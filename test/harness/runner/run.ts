@@ -104,9 +104,9 @@ export class Run {
       print(`${part}: ${own.filter(step => this.#passed.has(step)).length} of ${own.length} commands passed`)
     }
 
-    // Background steps get the CPU last, so their time says nothing about them.
-    for (const [{ name, budget = Number.POSITIVE_INFINITY, load }, { seconds }] of results) {
-      if (seconds > budget && load !== 'background') print(`over budget: ${name} took ${seconds} s of ${budget} s`)
+    for (const [{ name, budget = Number.POSITIVE_INFINITY, load }, times] of results) {
+      const seconds = load === 'background' ? times.cpuSeconds : times.seconds
+      if (seconds > budget) print(`over budget: ${name} took ${seconds} s of ${budget} s`)
     }
     for (const [{ command }, { logFile }] of failed) print(`failed: ${command}\n        ${logFile}`)
     if (failed.length + notRun > 0) print('To run only what has not passed, repeat this command with --resume.')
