@@ -578,3 +578,12 @@ test('nothing is appended if the producer state cannot be loaded, even by a batc
   assert.throws(() => put(log, ['a']), offline)
   assert.deepEqual([log.logEndOffset, device.takeChanges()], [1, []])
 })
+
+test('the first append to a new log has its topic id synced in the background', async () => {
+  const { log, device } = watched()
+  await settled()
+  device.takeChanges()
+  put(log, ['a'])
+  await settled()
+  assert.ok(device.takeChanges().includes('sync partition.metadata'))
+})
