@@ -98,7 +98,7 @@ export class LeaderState {
     this.update(image, now)
     for (const [id, state] of this.#followers) {
       const isInSync = this.isr.has(id)
-      state.leaderEndAtFetch = isInSync ? leaderEnd : -1
+      state.leaderEndAtFetch = leaderEnd
       state.lastFetchAt = isInSync ? now : -Infinity
       state.caughtUpAt = isInSync ? now : -Infinity
     }

@@ -273,6 +273,14 @@ test('after a new leader epoch, a member of the ISR is judged as if it had just 
   assert.equal(state.follower(3)!.lastFetchAt, -Infinity)
 })
 
+test('after a new leader epoch, a follower outside of the ISR is not caught up while it is behind', () => {
+  const state = leader([1, 2, 3], [1, 2])
+  state.onFollowerFetch(3, fetch(50), 100, 10)
+  state.renew(image([1, 2, 3], [1, 2], 1), 100, 5000)
+  state.onIdleFollower(3, 6000)
+  assert.equal(state.follower(3)!.caughtUpAt, -Infinity)
+})
+
 test('the slowest member of the ISR decides the high watermark, wherever it is in the list of replicas', () => {
   for (const slowest of [2, 3]) {
     const state = leader([1, 2, 3], [1, 2, 3])
