@@ -60,7 +60,11 @@ function select({ paths, since, only, seed, sample }: Flags) {
     }
     const mutants = files.flatMap(file => sources.get(file)!.mutants).filter(isChanged)
     const wanted = mutants.filter(({ id }) => only?.includes(id) ?? true)
-    return { path, total: mutants.length, sample: shuffle(wanted, seed).slice(0, sample) }
+    return {
+      path,
+      total: mutants.length,
+      sample: shuffle(wanted, seed).slice(0, only === undefined ? sample : Infinity),
+    }
   })
   const unknown = only?.find(id => !groups.some(group => group.sample.some(mutant => mutant.id === id)))
   if (unknown !== undefined) throw new UsageError(`No mutant there has the id "${unknown}". Its code may have changed.`)
@@ -106,7 +110,8 @@ async function judgeAll(flags: Flags, { sources, groups }: ReturnType<typeof sel
     if (outcomes.size < new Set(turns.map(({ mutant }) => mutant)).size)
       console.log('Stopped before all mutants were judged.')
     for (const group of groups) console.log(summarize(group, outcomes))
-    process.exit(status ?? ([...outcomes.values()].includes('survived') ? 1 : 0))
+    const hasJudgedNothing = turns.length > 0 && outcomes.size === 0
+    process.exit(status ?? (hasJudgedNothing || [...outcomes.values()].includes('survived') ? 1 : 0))
   }
   process.on('exit', () => {
     for (const sandbox of sandboxes) sandbox.remove()

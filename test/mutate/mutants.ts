@@ -107,33 +107,25 @@ function listSites(node: Node, text: string): Site[] {
 export function findMutants(path: string, text: string): Mutant[] {
   const { program, errors } = parseSync(path, text, { preserveParens: false })
   if (errors.length > 0) throw new Error(`${path}: ${errors[0]!.message}`)
-  const mutants: Mutant[] = []
-  const counts = new Map<string, number>()
+  const found: (Site & { name: string })[] = []
   const lineOf = (offset: number) => text.slice(0, offset).split('\n').length
   const visit = (node: Node, owner: string): void => {
     if (isIgnored(node, text)) return
     if (/^(FunctionDeclaration|MethodDefinition)$/.test(node.type)) owner = (node.id ?? node.key)?.name ?? owner
-    for (const { node: part, change, edits, probe } of listSites(node, text)) {
-      const name = `${path} | ${owner} | ${change}`
-      const count = (counts.get(name) ?? 0) + 1
-      counts.set(name, count)
-      const key = count === 1 ? name : `${name} #${count}`
-      const id = hashOf(key)
-      mutants.push({
-        id,
-        key,
-        path,
-        line: lineOf(part.start),
-        lastLine: lineOf(part.end),
-        change,
-        edits,
-        probe: probe(id),
-      })
+    for (const site of listSites(node, text)) {
+      found.push({ ...site, name: `${path} | ${owner} | ${site.change}` })
     }
     for (const child of Object.values(node).flat()) if (typeof child?.type === 'string') visit(child, owner)
   }
   visit(program as Node, '-')
-  return mutants
+  return found.map(site => {
+    const { name, node, change, edits, probe } = site
+    // With the count in the key, a new guard cannot inherit the note of an equal one in the same function.
+    const equal = found.filter(other => other.name === name)
+    const key = equal.length === 1 ? name : `${name} #${equal.indexOf(site) + 1} of ${equal.length}`
+    const id = hashOf(key)
+    return { id, key, path, line: lineOf(node.start), lastLine: lineOf(node.end), change, edits, probe: probe(id) }
+  })
 }
 
 function compile(path: string, text: string, edits: readonly Edit[]): string {

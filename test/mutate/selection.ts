@@ -38,16 +38,20 @@ export function parseDiff(diff: string): Changes {
 /** Includes changes that are not committed, and files that Git does not know yet. */
 export function readChanges(revision: string): Changes {
   const git = (...args: string[]) => {
-    const { status, stdout, stderr } = spawnSync('git', [...args, '--', ...PRODUCT_FOLDERS], {
-      encoding: 'utf8',
-      maxBuffer: 2 ** 30,
-    })
+    const { status, stdout, stderr } = spawnSync(
+      'git',
+      ['-c', 'core.quotePath=false', ...args, '--', ...PRODUCT_FOLDERS],
+      {
+        encoding: 'utf8',
+        maxBuffer: 2 ** 30,
+      },
+    )
     if (status !== 0)
       throw new UsageError(`Cannot list the changes since "${revision}": ${stderr?.trim() ?? 'Git is missing.'}`)
     return stdout
   }
   const changes = parseDiff(
-    git('diff', '-U0', '--no-prefix', '--no-color', '--no-ext-diff', '--end-of-options', revision),
+    git('diff', '-U0', '--no-prefix', '--no-color', '--no-ext-diff', '--merge-base', '--end-of-options', revision),
   )
   for (const path of git('ls-files', '--others', '--exclude-standard').match(/.+/g) ?? [])
     changes.set(path, [[1, Infinity]])

@@ -1,11 +1,21 @@
 /** The test files, what each of them can load, and what earlier runs have learnt about them. */
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { homedir } from 'node:os'
 import { join, posix } from 'node:path'
 import { hashOf } from './mutants.js'
 import { compiledPathOf, type Times } from './sandbox.js'
 
 const CACHE = process.env.OTTLA_MUTATE_CACHE ?? join(homedir(), '.cache', 'ottla-mutate')
+const NO_TEST_DATA = /\.c?tsx?$|node_modules|^(mutate|compat|bench|install)\/|^slow-tests\.txt$/
 
 /** A run with probes that has passed. `probed` names the list of all mutants that had a probe. */
 export interface Recording extends Times {
@@ -25,7 +35,7 @@ export interface TestFile {
   readonly path: string
   /** The compiled files and the built-in modules that it imports, directly or not. */
   readonly imports: ReadonlySet<string>
-  /** The hash of all these files. */
+  /** The hash of all these files, and of the data of all tests. */
   readonly version: string
   /** The cache has a file of JSON lines for each content of a test file. Several runs can append to it at once. */
   readonly cachePath: string
@@ -52,6 +62,9 @@ function readModule(path: string): { hash: string; imports: string[] } {
 export function listTestFiles(): TestFile[] {
   mkdirSync(CACHE, { recursive: true })
   const names = readdirSync('test', { recursive: true, encoding: 'utf8' })
+  // Nothing tells which transcripts and samples a test reads, so a change of one is a change of all tests.
+  const dataFiles = names.filter(name => !NO_TEST_DATA.test(name) && statSync(`test/${name}`).isFile()).sort()
+  const data = hashOf(...dataFiles.map(name => hashOf(name, readFileSync(`test/${name}`, 'latin1'))))
   return names
     .filter(name => name.endsWith('.test.ts') && !name.includes('node_modules/'))
     .sort()
@@ -59,7 +72,7 @@ export function listTestFiles(): TestFile[] {
       const path = `test/${name}`
       const imports = new Set([compiledPathOf(path)])
       for (const file of imports) for (const next of readModule(file).imports) imports.add(next)
-      const version = hashOf(...[...imports].map(file => readModule(file).hash))
+      const version = hashOf(data, ...[...imports].map(file => readModule(file).hash))
       const cachePath = join(CACHE, `${hashOf(path, readModule(compiledPathOf(path)).hash)}.jsonl`)
       const lines = existsSync(cachePath) ? (readFileSync(cachePath, 'utf8').match(/^\{[^{]*\}$/gm) ?? []) : []
       const entries = lines.map(line => JSON.parse(line))
