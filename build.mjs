@@ -47,6 +47,16 @@ function tsc(...args) {
   node([join(createRequire(import.meta.url).resolve('typescript/package.json'), '../bin/tsc'), ...args])
 }
 
+/** The compiler keeps the output of a source that was moved or deleted, and a test could still import it. */
+function removeOrphans() {
+  for (const folder of ['protocol', 'storage', 'src'].filter(folder => existsSync(`dist/${folder}`))) {
+    for (const name of readdirSync(`dist/${folder}`, { recursive: true })) {
+      const source = join(folder, name.replace(/js$/, 'ts'))
+      if (name.endsWith('.js') && !existsSync(source)) rmSync(join('dist', folder, name))
+    }
+  }
+}
+
 const [target = 'all'] = process.argv.slice(2)
 if (!['package', 'tests', 'all'].includes(target)) throw new Error('usage: node build.mjs [package | tests | all]')
 mkdirSync('dist', { recursive: true })
@@ -58,6 +68,7 @@ if (target !== 'package') {
   const projects = ['.', 'test/web']
   if (target === 'all') for (const project of [...projects, 'web']) tsc('-p', project)
   await step('tests', input, 'dist/test', () => {
+    removeOrphans()
     if (target === 'tests') for (const project of projects) tsc('-p', project, '--noCheck')
   })
 }

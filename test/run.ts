@@ -36,7 +36,7 @@ const options = process.argv.slice(2).filter(word => word.startsWith('--') && !O
 const patterns = process.argv
   .slice(2)
   .filter(word => !word.startsWith('--'))
-  .map(word => word.replace(/^test\//, '').replace(/(\.test)?\.[jt]s$/, ''))
+  .map(word => word.replace(/^(\.\/)?test\//, '').replace(/(\.test)?\.[jt]s$/, ''))
 
 // The sources name the tests: dist may still have tests that were moved or deleted.
 const allFiles = readdirSync('test', { recursive: true, encoding: 'utf8' })
@@ -59,8 +59,11 @@ function chooseFiles(): string[] {
 }
 
 const files = chooseFiles()
-if (files.length === 0) {
-  console.error(`No test file has a path with ${patterns.map(pattern => `"${pattern}"`).join(' or ')} in it.`)
+const unused = patterns.find(pattern => !files.some(path => path.includes(pattern)))
+// Such an option would take a test file as its value. Without files, Node.js would run every script that it finds.
+const lacksValue = options.find(word => /^--test-(?!only|force-exit|update-snapshots)[\w-]+$/.test(word))
+if (lacksValue !== undefined || unused !== undefined) {
+  console.error(lacksValue ? `Write ${lacksValue}=VALUE.` : `No test file has a path with "${unused}" in it.`)
   process.exit(1)
 }
 // By default, Node.js runs one file at a time on two cores.
@@ -71,13 +74,14 @@ const run = spawn(process.execPath, [...flags, ...options, ...scripts], {
   stdio: ['inherit', process.stdout.isTTY ? 'inherit' : 'pipe', 'inherit'],
   env,
 })
+process.on('SIGTERM', () => run.kill())
 let output = ''
 run.stdout?.setEncoding('utf8').on('data', text => {
   output += text
   process.stdout.write(text)
 })
 const [status] = await once(run, 'close')
-process.exitCode = status ?? 1
+process.exitCode = /^# pass 0$/m.test(output) ? 1 : (status ?? 1)
 // TAP has a failure only where it happened, and some systems keep only the end of a long log.
 const failures = output.match(/^ *not ok [\s\S]*?^ *\.\.\.$/gm) ?? []
 for (const failure of failures.slice(0, REPEATED_MAX)) console.error(failure.slice(0, REPEATED_LENGTH_MAX))
