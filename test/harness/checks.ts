@@ -36,6 +36,9 @@ class StepFailed extends Error {}
 /** The functions that run the clean-ups of all open scopes, oldest scope first. */
 const openScopes = new Set<() => Promise<void>>()
 
+/** The checks that have begun and not ended. */
+export const openChecks = new Set<{ readonly name: string }>()
+
 /** Runs a check and reports the result. If `body` resolves with a text, that is the remark. */
 export async function check(context: SuiteContext, name: string, body: () => unknown): Promise<void> {
   if (name.includes(context.match)) await attempt(context, name, body)
@@ -48,6 +51,8 @@ export async function step(context: SuiteContext, name: string, body: () => unkn
 
 async function attempt(context: SuiteContext, name: string, body: () => unknown): Promise<boolean> {
   const startedAt = Date.now()
+  const open = { name }
+  openChecks.add(open)
   try {
     const remark = await body()
     context.report({ check: name, tookMs: Date.now() - startedAt, ...(typeof remark === 'string' ? { remark } : {}) })
@@ -55,6 +60,8 @@ async function attempt(context: SuiteContext, name: string, body: () => unknown)
   } catch (error) {
     context.report({ check: name, tookMs: Date.now() - startedAt, error: describeError(error) })
     return false
+  } finally {
+    openChecks.delete(open)
   }
 }
 

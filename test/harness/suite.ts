@@ -1,6 +1,7 @@
 /** What all suites share: the command line, the help text, the report, interrupts and the exit status. */
 import { existsSync } from 'node:fs'
-import { type CheckResult, cleanUpAllParts, part, type SuiteContext } from './checks.js'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { type CheckResult, cleanUpAllParts, openChecks, part, type SuiteContext } from './checks.js'
 import {
   choices,
   describeFlags,
@@ -40,6 +41,8 @@ export interface SuiteDefinition<Declared extends Flags> {
 /** Runs a suite with its arguments, and ends the process: 0 if there were checks and all passed, 2 for bad usage. */
 export type SuiteMain = (command: string, args: readonly string[]) => Promise<never>
 
+let hasEndedInOrder = false
+
 export function defineSuite<const Declared extends Flags = Record<never, never>>(
   definition: SuiteDefinition<Declared>,
 ): SuiteMain {
@@ -78,7 +81,7 @@ async function runSuite<Declared extends Flags>(
   const only = partNames.length > 0 ? (flags.only as string[] | undefined) : undefined
   const selection = { flags: flags as FlagValues<Declared>, operands, parts: only ?? partNames, isNarrowed: !!only }
   const report = new Report()
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interrupt(report))
+  watchProcess(report)
   await definition.install?.(selection)
   if (definition.install !== undefined && flags.install) return 0
 
@@ -92,18 +95,43 @@ async function runSuite<Declared extends Flags>(
     }),
   )
   if (misuse !== undefined) throw misuse
+
+  // A promise that the last check has left rejected shows only in the next turn of the event loop.
+  await nextTurn()
+  for (const { name } of openChecks) report.fail(name, 'the suite has ended without waiting for this check')
+  if (match !== '' && !report.names.some(name => name.includes(match))) {
+    report.fail('--match selects a check', `no check has "${match}" in its name`)
+  }
   return report.end()
 }
 
-async function interrupt(report: Report): Promise<void> {
+/** Cleans up after a signal or an uncaught error, and lets no other end of the process pass as a success. */
+function watchProcess(report: Report): void {
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => abort(report, 130))
+  process.on('uncaughtException', error => {
+    report.fail('no error is left uncaught', error?.stack ?? String(error))
+    void abort(report, 1)
+  })
+  process.once('exit', () => {
+    if (hasEndedInOrder || report.names.length + openChecks.size === 0) return
+    console.error(
+      ['FAIL the process has ended early', ...[...openChecks].map(({ name }) => name)].join('\n       in: '),
+    )
+    process.exitCode ||= 1
+  })
+}
+
+async function abort(report: Report, status: number): Promise<void> {
+  if (report.isInterrupted) return
   report.isInterrupted = true
   endAllProcesses()
   await cleanUpAllParts()
-  process.exit(130)
+  await exitAfterOutput(status)
 }
 
 /** Exits although clients of a failed check may still be trying to reach their nodes. */
-async function exitAfterOutput(status: number): Promise<never> {
+export async function exitAfterOutput(status: number): Promise<never> {
+  hasEndedInOrder = true
   for (const stream of [process.stdout, process.stderr]) await new Promise(resolve => stream.write('', resolve))
   process.exit(status)
 }
@@ -112,21 +140,27 @@ async function exitAfterOutput(status: number): Promise<never> {
 class Report {
   /** Checks fail when their processes are killed, which says nothing about the product. */
   isInterrupted = false
+  readonly names: string[] = []
   readonly #startedAt = Date.now()
   readonly #failed: string[] = []
   #passed = 0
 
   readonly add = ({ check, tookMs, error, remark }: CheckResult): void => {
     if (this.isInterrupted) return
+    this.names.push(check)
     if (error === undefined) this.#passed++
     else this.#failed.push(check)
     console.log(`${error === undefined ? 'ok  ' : 'FAIL'} ${check} (${Math.round(tookMs)} ms)`)
     for (const details of [remark, error]) if (details) console.log(details.replace(/^/gm, '       '))
   }
 
+  fail(check: string, error: string): void {
+    this.add({ check, tookMs: 0, error })
+  }
+
   /** Returns the exit status. */
   end(): number {
-    if (this.isInterrupted) return 130
+    if (this.isInterrupted) return this.#failed.length > 0 ? 1 : 130
     const failed = this.#failed
     if (failed.length > 0) console.log(`\nfailed:\n${failed.map(name => `  ${name}`).join('\n')}`)
     if (failed.length > 0 && existsSync(logDirectory)) console.log(`logs: ${logDirectory}`)

@@ -28,7 +28,7 @@ test('each suite is in the manual and in .ci/run --long, and the nightly workflo
 
   // GitHub's runners have no cgroup v1, which Kubernetes needs here. Another job runs the tests on each Node.js.
   const nightly = Object.keys(PARTS).filter(part => part !== 'kubernetes')
-  const eachChange = nightly.filter(part => part !== 'tests' && commandsOf({ names: [part] }).length > 0)
+  const eachChange = nightly.filter(part => part !== 'tests' && SUITES.some(one => one.part === part && one.short))
   expectGenerated('.github/workflows/nightly.yml', /(part: \[).*(\])/, nightly.join(', '))
   expectGenerated('.github/workflows/test.yml', /(part: \[).*(\])/, eachChange.join(', '))
 })
@@ -61,5 +61,6 @@ test('names choose parts and suites, and the commands get the seed', () => {
 
 test('an unknown name is refused, and so is a suite without a short form', () => {
   assert.throws(() => commandsOf({ names: ['mirrors'] }), /no part or suite mirrors\. The parts are: package /)
+  assert.throws(() => commandsOf({ names: ['system'] }), /system has no short form/)
   assert.throws(() => commandsOf({ names: ['connect'] }), /connect has no short form: add --long/)
 })

@@ -3,7 +3,7 @@ import { basename } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { check } from '../harness/checks.js'
 import { UsageError } from '../harness/flags.js'
-import { defineSuite } from '../harness/suite.js'
+import { defineSuite, exitAfterOutput } from '../harness/suite.js'
 import { checkMessageVector, type MessageVector } from '../support/message-vectors.js'
 import { checkRecordVector, type RecordVector } from '../support/record-vectors.js'
 
@@ -51,7 +51,7 @@ await defineSuite({
     }
 
     // Scripts read this line, which counts vectors. So it replaces the usual summary, which counts checks.
-    await new Promise(resolve => process.stdout.write(`${passed} passed, ${failed} failed\n`, resolve))
-    process.exit(failed > 0 || passed === 0 ? 1 : 0)
+    console.log(`${passed} passed, ${failed} failed`)
+    await exitAfterOutput(failed > 0 || passed === 0 ? 1 : 0)
   },
 })('npm run vectors --', process.argv.slice(2))

@@ -4,7 +4,7 @@ import type { Times } from './running-step.js'
 
 interface Passed extends Times {
   readonly summary: string
-  /** What `git describe` said when the command ran. */
+  /** The commit on which the command ran, with a hash of the changes to it. */
   readonly version: string
 }
 
@@ -15,12 +15,18 @@ export class Journal {
   readonly #file: string
   readonly #passed: Record<string, Passed>
 
-  /** With `resumes`, it continues the file if there is one. Otherwise `save` replaces the file. */
+  /** With `resumes`, the seed is that of the file, if there is one. */
   constructor(file: string, seed: number, resumes: boolean) {
-    const earlier = resumes && existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : { seed, passed: {} }
+    const earlier = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : { seed, passed: {} }
     this.#file = file
-    this.seed = earlier.seed
+    this.seed = resumes ? earlier.seed : seed
     this.#passed = earlier.passed
+  }
+
+  /** A new run forgets only its own commands, so that repeating one suite keeps the progress of a whole run. */
+  forget(commands: readonly string[]): void {
+    for (const command of commands) delete this.#passed[command]
+    this.#save()
   }
 
   passed(command: string): Passed | undefined {
@@ -29,10 +35,10 @@ export class Journal {
 
   add(command: string, result: Passed): void {
     this.#passed[command] = result
-    this.save()
+    this.#save()
   }
 
-  save(): void {
+  #save(): void {
     mkdirSync(dirname(this.#file), { recursive: true })
     writeFileSync(`${this.#file}.new`, JSON.stringify({ seed: this.seed, passed: this.#passed }, null, 2))
     renameSync(`${this.#file}.new`, this.#file)

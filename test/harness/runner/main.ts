@@ -1,5 +1,5 @@
 /** The program behind `.ci/run`, which has installed and built everything. */
-import { randomInt } from 'node:crypto'
+import { createHash, randomInt } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
 import { describeFlags, describeList, number, parseFlags, toggle, UsageError } from '../flags.js'
@@ -12,7 +12,7 @@ import { stepsOf } from './steps.js'
 const FLAGS = {
   long: toggle('run the suites in full; the tests with random input get new seeds'),
   'new-seeds': toggle('give the simulators, chaos and the soak a random seed'),
-  resume: toggle('leave out the commands that have passed since the last run without --resume'),
+  resume: toggle('leave out the commands that passed when they last ran'),
   cores: number('how many cores the suites share', availableParallelism()),
   'no-pull': toggle('do not pull the base image for the long form of the suite docker'),
   list: toggle('print the commands instead of running them'),
@@ -41,14 +41,20 @@ async function main(): Promise<number> {
   const steps = stepsOf({ names: operands, isLong: flags.long, seed: journal.seed, mayPull: !flags['no-pull'] })
   if (flags.list) return print(describeList(steps.map(({ name, command }) => [name, command])))
 
-  journal.save()
-  const described = await run('git', ['describe', '--always', '--dirty']).catch(() => undefined)
-  const version = described?.stdout.trim() ?? ''
+  if (!flags.resume) journal.forget(steps.map(({ command }) => command))
+  const version = await describeCheckout()
   const timeoutMs = TIMEOUT_MINUTES[form] * 60_000
   print(`${steps.length} commands on ${flags.cores} cores. Their output and logs are in ${folder}`)
   const suites = new Run(steps, { cores: flags.cores, folder, timeoutMs, journal, version, print })
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => suites.interrupt())
   return await suites.complete()
+}
+
+async function describeCheckout(): Promise<string> {
+  const git = async (...args: string[]) => (await run('git', args).catch(() => undefined))?.stdout.trim() ?? ''
+  const changes = (await git('status', '--porcelain')) + (await git('diff', 'HEAD'))
+  const commit = await git('rev-parse', '--short', 'HEAD')
+  return changes === '' ? commit : `${commit}+${createHash('sha256').update(changes).digest('hex').slice(0, 6)}`
 }
 
 function print(text: string): number {

@@ -18,6 +18,7 @@ function setUp(t: TestContext) {
   const start = (steps: readonly Step[], { resumes = false, timeoutMs = 60_000 } = {}) => {
     const lines: string[] = []
     const journal = new Journal(join(folder, 'passed.json'), 1, resumes)
+    if (!resumes) journal.forget(steps.map(({ command }) => command))
     const run = new Run(steps, { cores: 2, folder, timeoutMs, journal, version: 'v', print: line => lines.push(line) })
     return Object.assign(
       run.complete().then(status => ({ status, text: lines.join('\n') })),

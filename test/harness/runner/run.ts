@@ -94,7 +94,7 @@ export class Run {
   }
 
   #summarize(): number {
-    const { print } = this.#settings
+    const { print, journal, version } = this.#settings
     const results = [...this.#results]
     const failed = results.filter(([, { hasPassed }]) => !hasPassed)
     const notRun = this.#steps.length - this.#passed.size - failed.length
@@ -114,6 +114,8 @@ export class Run {
     const [now, before] = [cpuTimes(), this.#cpuAtStart]
     const busyPercent = Math.round((100 * (now.busy - before.busy)) / Math.max(1, now.all - before.all))
     print(`\nThe suites took ${this.#clock().trim()} min, and the cores were ${busyPercent} % busy.`)
+    const outdated = [...this.#passed].filter(({ command }) => journal.passed(command)!.version !== version)
+    if (outdated.length > 0) print(`${outdated.length} of the commands passed on other code than this.`)
     print(`commands: ${this.#passed.size} passed, ${failed.length} failed${notRun > 0 ? `, ${notRun} skipped` : ''}`)
     return this.#isInterrupted ? 130 : failed.length > 0 ? 1 : 0
   }

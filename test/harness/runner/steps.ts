@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { UsageError } from '../flags.js'
 import { PARTS, SUITES } from '../suites.js'
@@ -27,19 +28,27 @@ export interface RunPlan {
 
 /** Throws if a name is unknown, or if it names a suite that has no such form. */
 export function stepsOf({ names, isLong, seed, mayPull }: RunPlan): Step[] {
-  for (const name of names.filter(name => !Object.hasOwn(PARTS, name))) {
-    const suite = SUITES.find(suite => suite.name === name)
-    if (suite === undefined) {
+  for (const name of names) {
+    const named = SUITES.filter(suite => suite.name === name || suite.part === name)
+    if (named.length === 0) {
       throw new UsageError(`There is no part or suite ${name}. The parts are: ${Object.keys(PARTS).join(' ')}`)
     }
-    if (!isLong && suite.short === undefined) throw new UsageError(`${name} has no short form: add --long`)
+    if (!isLong && named.every(({ short }) => short === undefined))
+      throw new UsageError(`${name} has no short form: add --long`)
   }
-  const variables = { SEED: String(seed), NEW_SEEDS: '--new-seeds', NO_PULL: mayPull ? '' : '--no-pull' }
+  const variables: Record<string, string> = {
+    SEED: String(seed),
+    NEW_SEEDS: '--new-seeds',
+    NO_PULL: mayPull ? '' : '--no-pull',
+  }
   const scripts: Record<string, string> = JSON.parse(readFileSync('package.json', 'utf8')).scripts
   const chosen = SUITES.filter(({ name, part }) => names.length === 0 || names.includes(name) || names.includes(part))
   return chosen.flatMap(({ name, part, script, short = [], long = [''], budget, load, hasFixedPorts = false }) =>
     (isLong ? long : short).map((line, index, lines) => {
-      const own = line.replace(/\$(\w+)/g, (_, variable: keyof typeof variables) => variables[variable])
+      const own = line.replace(
+        /\$(\w+)/g,
+        (word, variable) => variables[variable] ?? assert.fail(`${name}: what is ${word}?`),
+      )
       const args = `${script === undefined ? name : ''} ${own}`.trim()
       const command = commandOf(script ?? 'compat', args)
       return {
