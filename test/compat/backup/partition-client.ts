@@ -2,7 +2,7 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { batchPositions, lastOffset, sizeInBytes } from '#protocol/records/batch.js'
+import { batchPositions, hasValidCrc, lastOffset, sizeInBytes } from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
 import { ClusterClient, RefusedError } from '../../chaos/cluster-client.js'
 
@@ -65,10 +65,23 @@ export class PartitionClient {
       before = next
       const bytes = await this.fetch(topic, partition, next)
       for (const at of batchPositions(bytes)) {
+        if (!hasValidCrc(bytes, at) || lastOffset(bytes, at) < next) {
+          throw await this.#explainDamage(topic, partition, before, bytes, at)
+        }
         yield bytes.subarray(at, at + sizeInBytes(bytes, at))
         next = lastOffset(bytes, at) + 1
       }
     }
+  }
+
+  /** Fetches again, which tells whether the damage is in the node's file or only in one response. */
+  async #explainDamage(topic: string, partition: number, offset: number, bytes: Buffer, at: number): Promise<Error> {
+    const again = await this.fetch(topic, partition, offset)
+    const first = bytes.findIndex((byte, index) => index < again.length && byte !== again[index])
+    const last = bytes.findLastIndex((byte, index) => index < again.length && byte !== again[index])
+    const second = first === -1 ? 'has the same bytes' : `differs from byte ${first} to byte ${last}`
+    const where = `at byte ${at} of ${bytes.length}, fetched from offset ${offset}`
+    return new Error(`${topic}-${partition} has a damaged or misplaced batch ${where}. A second fetch ${second}.`)
   }
 
   offset(name: string, partitionIndex: number, which: keyof typeof TIMESTAMPS): Promise<number> {
