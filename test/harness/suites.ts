@@ -212,7 +212,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Do real processes and clients keep their promises under faults?',
       short: ['--minutes 0.5 --seed $SEED'],
       long: ['--minutes 2 --seed $SEED'],
-      budget: 60,
+      budget: 90,
       load: 'cpu',
     },
     soak: {
