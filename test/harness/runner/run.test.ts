@@ -50,6 +50,11 @@ test('a failed suite shows its output and its command, the others still run, and
   assert.equal(again.status, 0)
 })
 
+test('the line of a suite that could not run on this machine says so', async t => {
+  const { text } = await setUp(t).start([stepOf('docker', 'echo SKIPPED: no daemon; echo the details')])
+  assert.match(text, /docker .* SKIPPED: no daemon/)
+})
+
 test('a failure of a first step ends the run', async t => {
   const { status, text } = await setUp(t).start([stepOf('later', 'true'), stepOf('lint', 'false', { load: 'first' })])
   assert.equal(status, 1)

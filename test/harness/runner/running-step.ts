@@ -87,7 +87,7 @@ function readCpuSeconds(file: string): number {
 
 /** Reads the counts of our report or of Node's test runner. Other programs say in their last line what they did. */
 function summaryOf(output: string): string {
-  const ours = output.match(/^\d+ passed, \d+ failed/gm)?.at(-1)
+  const ours = output.match(/^\d+ passed, \d+ failed|^SKIPPED: .*/gm)?.at(-1)
   const [, passed, failed] = /^[#ℹ] pass (\d+)\n[#ℹ] fail (\d+)$/m.exec(output) ?? []
   return passed !== undefined ? `${passed} passed, ${failed} failed` : (ours ?? output.trimEnd().split('\n').at(-1)!)
 }
