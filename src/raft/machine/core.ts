@@ -323,7 +323,7 @@ export class RaftCore {
       else if (role.election.isLost) this.loseProspective(role)
     } else if (role.name === 'candidate' && role.election.isWon) {
       this.#becomeLeader(role)
-    } else if (role.name === 'candidate' && role.election.isLost && this.config.quickElections) {
+    } else if (role.name === 'candidate' && role.election.isSplit && this.config.quickElections) {
       role.electionDeadline = Math.min(role.electionDeadline, this.#soon())
     }
   }

@@ -6,6 +6,8 @@ import type { ElectionState } from './log-queries.js'
 /** One election. Each voter counts once; a majority decides. */
 export class Election {
   readonly #votes = new Map<number, 'granted' | 'rejected' | null>()
+  /** Voters that have refused a connection. They are still asked. */
+  readonly #down = new Set<number>()
 
   /** Starts an election in which `localId` has voted for itself. */
   constructor(voters: VoterSet, localId: number) {
@@ -18,6 +20,13 @@ export class Election {
     if (this.#votes.has(voterId)) this.#votes.set(voterId, granted ? 'granted' : 'rejected')
   }
 
+  /** Returns whether this is news. */
+  recordDown(voterId: number): boolean {
+    const isNew = !this.#down.has(voterId)
+    this.#down.add(voterId)
+    return isNew
+  }
+
   get isWon(): boolean {
     return this.#count('granted') >= this.#majority
   }
@@ -25,6 +34,12 @@ export class Election {
   /** Whether a majority is impossible, even if all missing votes are granted. */
   get isLost(): boolean {
     return this.#count('granted') + this.#count(null) < this.#majority
+  }
+
+  /** Whether a voter has rejected this node, and a majority needs a voter that is down or has rejected it. */
+  get isSplit(): boolean {
+    const possible = this.#count('granted') + this.missing.filter(id => !this.#down.has(id)).length
+    return this.#count('rejected') > 0 && possible < this.#majority
   }
 
   /** Voters that have not responded. */

@@ -37,7 +37,7 @@ export interface RaftConfig {
    *
    * - a voter that starts without a leader sends pre-votes immediately;
    * - a former leader that restarts names preferred candidates;
-   * - a candidate that lost tries again soon;
+   * - a candidate that lost, or that could only win with voters that are down, tries again soon;
    * - a follower sends changes of its voter entry to a new leader sooner.
    */
   readonly quickElections: boolean

@@ -339,6 +339,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     const isGoing = core.shutdownDeadline !== null
     if (failure === 'refused' && role.name === 'resigned' && isGoing) role.unacknowledged.delete(call.nodeId)
     if (failure === 'refused' && role.name === 'follower' && role.leaderId === call.nodeId) this.#leaderRefused(role)
+    if (failure === 'refused' && role.name === 'candidate' && role.election.recordDown(call.nodeId)) core.afterVote()
   }
 
   /** Schedules an early pre-vote, because the leader refuses connections and is probably down. */

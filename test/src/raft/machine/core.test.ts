@@ -184,6 +184,23 @@ test('with quick elections, a candidate tries again soon, but only when it has l
   assert.equal(slow.dueIn, 1500)
 })
 
+test('after a split vote beside a dead voter, a candidate tries again soon', () => {
+  const stateAfter = (...events: ('rejects' | 'refused' | 'disconnected')[]) => {
+    const node = unattached({ ...quick, election: { voted: keyOf(1) } })
+    for (const [at, event] of events.entries()) {
+      if (event === 'rejects') node.respond(2 + at, { granted: false })
+      else node.fail(2 + at, event)
+    }
+    node.wait(120)
+    return node.raft.role
+  }
+  assert.deepEqual([stateAfter('rejects', 'refused'), stateAfter('refused', 'rejects')], ['prospective', 'prospective'])
+  assert.deepEqual(
+    [stateAfter('rejects', 'disconnected'), stateAfter('refused', 'refused')],
+    ['candidate', 'candidate'],
+  )
+})
+
 test('a new leader writes the voters only if they are not in the log, or if its own entry is out of date', () => {
   const firstBatch = (setup: Setup) => newLeader(setup).replica.disk.batches.at(-1)!.text
   const [plain, withVoters] = ['leader 1 of 1,2,3 by 1,2', 'leader 1 of 1,2,3 by 1,2, kraft.version 1, voters 1,2,3']
