@@ -1,3 +1,4 @@
+import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
@@ -50,12 +51,15 @@ export class PartitionClient {
     return this.#send(topic, index, buildBatch({ records: stamp(records), compression, ...producer }))
   }
 
+  /** Returns no bytes only at the end of the log. Before it, an empty response means that the disk is slow. */
   fetch(topic: string, partition: number, fetchOffset: number): Promise<Buffer> {
     const topics = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 4_000_000 }] }]
     return this.#retry(`a fetch from ${topic}`, async () => {
       const leader = await this.#client.leader(topic, partition)
       const { responses } = await leader.send(Fetch, 12, { maxWaitMs: 0, minBytes: 1, topics })
-      return Buffer.from(checked('Fetch', responses[0]!.partitions[0]!).records ?? [])
+      const { records, highWatermark } = checked('Fetch', responses[0]!.partitions[0]!)
+      if (records?.length || fetchOffset >= highWatermark) return Buffer.from(records ?? [])
+      throw new RefusedError('Fetch', ErrorCode.OFFSET_NOT_AVAILABLE)
     })
   }
 
@@ -66,22 +70,12 @@ export class PartitionClient {
       const bytes = await this.fetch(topic, partition, next)
       for (const at of batchPositions(bytes)) {
         if (!hasValidCrc(bytes, at) || lastOffset(bytes, at) < next) {
-          throw await this.#explainDamage(topic, partition, before, bytes, at)
+          throw new Error(`${topic}-${partition} has a damaged or misplaced batch at offset ${next}`)
         }
         yield bytes.subarray(at, at + sizeInBytes(bytes, at))
         next = lastOffset(bytes, at) + 1
       }
     }
-  }
-
-  /** Fetches again, which tells whether the damage is in the node's file or only in one response. */
-  async #explainDamage(topic: string, partition: number, offset: number, bytes: Buffer, at: number): Promise<Error> {
-    const again = await this.fetch(topic, partition, offset)
-    const first = bytes.findIndex((byte, index) => index < again.length && byte !== again[index])
-    const last = bytes.findLastIndex((byte, index) => index < again.length && byte !== again[index])
-    const second = first === -1 ? 'has the same bytes' : `differs from byte ${first} to byte ${last}`
-    const where = `at byte ${at} of ${bytes.length}, fetched from offset ${offset}`
-    return new Error(`${topic}-${partition} has a damaged or misplaced batch ${where}. A second fetch ${second}.`)
   }
 
   offset(name: string, partitionIndex: number, which: keyof typeof TIMESTAMPS): Promise<number> {
