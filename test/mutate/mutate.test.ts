@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -74,7 +74,9 @@ test('a sample depends on the seed, but not on other code', () => {
     shuffle(findMutants('src/a.ts', text), seed).flatMap(({ id, key }) => (key.includes('| take |') ? [id] : []))
   assert.deepEqual(sample(`function other() {\n  list.push(0)\n}\n${SOURCE}`, 1), sample(SOURCE, 1))
   assert.notDeepEqual(sample(SOURCE, 2), sample(SOURCE, 1))
-  assert.equal(new Set(findMutants('src/a.ts', 'f()\nf()').map(({ id }) => id)).size, 2)
+  // A second, equal guard must not inherit the note of the first.
+  const mutants = [...findMutants('src/a.ts', 'f()'), ...findMutants('src/a.ts', 'f()\nf()')]
+  assert.equal(new Set(mutants.map(({ id }) => id)).size, 3)
 })
 
 test('a diff gives the lines that are new', () => {
@@ -100,17 +102,26 @@ test('a run tells kills from survivors, and does not count a test that always fa
     'test/src/broken.test.ts': '',
     'test/mutate/equivalent/a.txt': 'src/a.ts | - | never `n < 0`\n  Why.\nsrc/a.ts | - | gone\n  Why.',
     'dist/src/a.js': source,
-    'dist/test/src/a.test.js': `${start}if (sign(1) !== 1) throw new Error()`,
+    'dist/test/src/a.test.js': `${start}import fs from 'node:fs'
+      if (sign(+fs.readFileSync('test/sample.txt')) !== 1) throw new Error()`,
     'dist/test/src/broken.test.js': `${start}throw sign(0)`,
     'dist/test/support/buffer-guard.cjs': '',
+    'test/sample.txt': '1',
+    'dist/cache/0123456789ab.ids': '',
   })
+  utimesSync(join(cwd, 'dist/cache/0123456789ab.ids'), 0, 0)
   const env = { ...process.env, OTTLA_MUTATE_CACHE: join(cwd, 'dist/cache') }
   const args = [resolve('dist/test/mutate/main.js'), 'src', '--jobs', '1']
-  const { status, stdout } = spawnSync(process.execPath, args, { cwd, env, encoding: 'utf8' })
+  const run = () => spawnSync(process.execPath, args, { cwd, env, encoding: 'utf8' })
+  const { status, stdout } = run()
   assert.match(stdout, /^SURVIVED src\/a.ts:1 use <= in `n < 0` \(no test file infects it\)$/m)
   assert.match(stdout, /^STALE .*gone$/m)
   assert.match(stdout, /fails without a mutant: test\/src\/broken.test.ts/)
   assert.match(stdout, /^src: judged 4 of 4 mutants, 2 killed, 1 survived, 1 equivalent: 66.7 % killed$/m)
   assert.equal(status, 1)
   assert.equal(readFileSync(join(cwd, 'dist/src/a.js'), 'utf8'), source)
+  assert(!existsSync(join(cwd, 'dist/cache/0123456789ab.ids')))
+
+  writeFileSync(join(cwd, 'test/sample.txt'), '0')
+  assert.match(run().stdout, /3 killed, 0 survived/)
 })

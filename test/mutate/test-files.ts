@@ -6,6 +6,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs'
@@ -15,6 +16,7 @@ import { hashOf } from './mutants.js'
 import { compiledPathOf, type Times } from './sandbox.js'
 
 const CACHE = process.env.OTTLA_MUTATE_CACHE ?? join(homedir(), '.cache', 'ottla-mutate')
+const CACHE_MS = 30 * 24 * 60 * 60 * 1000
 const NO_TEST_DATA = /\.c?tsx?$|node_modules|^(mutate|compat|bench|install)\/|^slow-tests\.txt$/
 
 /** A run with probes that has passed. `probed` names the list of all mutants that had a probe. */
@@ -59,8 +61,16 @@ function readModule(path: string): { hash: string; imports: string[] } {
   return modules.get(path)!
 }
 
-export function listTestFiles(): TestFile[] {
+function pruneCache(): void {
   mkdirSync(CACHE, { recursive: true })
+  for (const name of readdirSync(CACHE).filter(name => /^[0-9a-f]{12}\.(jsonl|ids)$/.test(name))) {
+    const file = statSync(join(CACHE, name), { throwIfNoEntry: false })
+    if (file !== undefined && file.mtimeMs < Date.now() - CACHE_MS) rmSync(join(CACHE, name), { force: true })
+  }
+}
+
+export function listTestFiles(): TestFile[] {
+  pruneCache()
   const names = readdirSync('test', { recursive: true, encoding: 'utf8' })
   // Nothing tells which transcripts and samples a test reads, so a change of one is a change of all tests.
   const dataFiles = names.filter(name => !NO_TEST_DATA.test(name) && statSync(`test/${name}`).isFile()).sort()
