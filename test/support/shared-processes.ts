@@ -41,7 +41,7 @@ export function scriptsOf(paths: readonly string[], cores: number): string[] {
 }
 
 /** `runInTurn` relies on the moments at which node:test runs its hooks, and these differ between releases. */
-function canRunInTurn(text: string): boolean {
+export function canRunInTurn(text: string): boolean {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
   if (major > 24) return !/^(await|(const|let) .*\bawait) /m.test(text)
   return major === 24 || (major === 22 && minor >= 23) || (major === 20 && minor >= 19)
@@ -51,6 +51,6 @@ function writeScript(kind: string, members: readonly string[]): string {
   const script = `dist/test/shared/${kind}-${members[0]!.replace(/\W/g, '-')}-${members.length}.js`
   const list = JSON.stringify(members.map(compiledPath), null, 2)
   mkdirSync('dist/test/shared', { recursive: true })
-  writeFileSync(script, `import { runInTurn } from '../run-in-turn.js'\nawait runInTurn(${list})\n`)
+  writeFileSync(script, `import { runInTurn } from '../harness/run-in-turn.js'\nawait runInTurn(${list})\n`)
   return script
 }

@@ -2,7 +2,7 @@
 import asyncHooks, { type AsyncHook } from 'node:async_hooks'
 import { pathToFileURL } from 'node:url'
 
-/** After an uncaught error, a test may wait for something that never happens. The process then ends after this time. */
+/** After an uncaught error or the last test, a process that has not ended within this time fails. */
 const GRACE_MS = 60_000
 
 /**
@@ -12,7 +12,7 @@ const GRACE_MS = 60_000
  * promises. We enable that hook only while a file loads, because `describe` needs it. An uncaught error still fails the
  * run, but the report does not name its test. An `after` inside a test runs at the end of the file.
  */
-export async function runInTurn(paths: readonly string[]): Promise<void> {
+export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): Promise<void> {
   const { createHook } = asyncHooks
   let tracking: AsyncHook | undefined
   asyncHooks.createHook = callbacks => {
@@ -27,14 +27,16 @@ export async function runInTurn(paths: readonly string[]): Promise<void> {
     process.on(event, error => {
       console.error(`${event} during ${current}:`, error)
       process.exitCode = 1
-      setTimeout(() => process.exit(1), GRACE_MS).unref()
+      setTimeout(() => process.exit(1), graceMs).unref()
     })
   }
   // Otherwise a `process.exit(0)` would leave out the remaining tests unnoticed.
   const onEarlyExit = () => (process.exitCode ||= 1)
   process.once('exit', onEarlyExit)
 
+  const suspects: string[] = []
   for (current of paths) {
+    const earlier = new Set(process.getActiveResourcesInfo())
     // node:test runs the `after` hooks whenever no test is left, so the first test must wait for the end of the file.
     let startTests = () => {}
     const loaded = new Promise<void>(resolve => (startTests = resolve))
@@ -47,6 +49,15 @@ export async function runInTurn(paths: readonly string[]): Promise<void> {
       after(() => after(() => resolve()))
       startTests()
     })
+    const added = process.getActiveResourcesInfo().filter(kind => !earlier.has(kind))
+    if (added.length > 0) suspects.push(`${current}: ${added}`)
   }
   process.off('exit', onEarlyExit)
+  setTimeout(() => {
+    console.error(
+      `The process still has ${process.getActiveResourcesInfo()}. These files left something open:`,
+      suspects,
+    )
+    process.exit(1)
+  }, graceMs).unref()
 }

@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { canRunInTurn } from '../support/shared-processes.js'
+
+for (const [fault, body, message] of [
+  ['an early exit', 'process.exit(0)', /^$/],
+  ['a server that stays open', "(await import('node:net')).createServer().listen(0)", /a\.mjs: .*TCPServerWrap/],
+] as const) {
+  test(`${fault} fails a shared process`, { skip: !canRunInTurn('') }, t => {
+    const cwd = mkdtempSync(join(tmpdir(), 'ottla-turns-'))
+    t.after(() => rmSync(cwd, { recursive: true }))
+    for (const [name, code] of Object.entries({ 'a.mjs': body, 'b.mjs': '' })) {
+      writeFileSync(join(cwd, name), `import { test } from 'node:test'\ntest('t', async () => { ${code} })`)
+    }
+    const script = `import('${new URL('./run-in-turn.js', import.meta.url)}').then(m => m.runInTurn(['a.mjs', 'b.mjs'], 50))`
+    const { status, stderr } = spawnSync(process.execPath, ['-e', script], { cwd, env: {}, encoding: 'utf8' })
+    assert.match(stderr, message)
+    assert.equal(status, 1)
+  })
+}
