@@ -19,6 +19,7 @@ def session():
         SparkSession.builder.master("local[2]")
         .config("spark.jars", ",".join(jars))
         .config("spark.driver.memory", "512m")
+        .config("spark.driver.extraJavaOptions", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
         .config("spark.driver.host", "localhost")
         .config("spark.driver.bindAddress", "127.0.0.1")
         .config("spark.ui.enabled", "false")
@@ -60,7 +61,7 @@ def copy(bootstrap, source, target, folder):
 
 def read(folder):
     # Spark reads only files of completed batches.
-    for row in session().read.json(f"{folder}/files").collect():
+    for row in session().read.schema("key STRING, value STRING").json(f"{folder}/files").collect():
         print(f"{row.key} {row.value}")
 
 

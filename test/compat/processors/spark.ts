@@ -14,7 +14,7 @@ import { copyLetters, GO_ON_MS, sourceFolder } from './letters.js'
 export async function installSpark(): Promise<string[]> {
   const python = await pythonPackages('spark', { pyspark: versions.pyspark })
   const jars = await mavenPackages('spark', [`org.apache.spark:spark-sql-kafka-0-10_2.13:${versions.pyspark}`])
-  return ['env', `SPARK_KAFKA_JARS=${jars}`, python, join(sourceFolder, 'letters.py')]
+  return ['env', 'SPARK_LOCAL_IP=127.0.0.1', `SPARK_KAFKA_JARS=${jars}`, python, join(sourceFolder, 'letters.py')]
 }
 
 /** Copies a topic into another one and, as Spark promises for files, exactly once into files. */
