@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../../harness/ports.js'
+import { eventually } from '../../../support/wait.js'
 import { installCommit } from '../../lifecycle/earlier-version.js'
 import type { Site } from '../site.js'
 import { LATEST_RELEASE } from '../upgrades.js'
@@ -179,7 +180,8 @@ export const maintenanceProcedures: readonly Procedure[] = [
     sections: ['quorum.md: New addresses'],
     async prepare(operator: Operator) {
       await startCluster(operator)
-      await operator.confirm('features upgrade kraft.version=1')
+      // The leader refuses this until all voters have reported their directory ids.
+      await eventually(() => operator.confirm('features upgrade kraft.version=1'), operator.patienceMs, 500)
       return operator
     },
     steps: {
