@@ -73,7 +73,7 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
     await tab.submit('Save')
     await expectOwn('broker', '1', option, null)
     await tab.fill({ 'Filter options': option })
-    await tab.seeRows('Options', [[/./, 'hidden', 'broker']])
+    await tab.seeRows('Options', [[/./, /^hidden ?no effect$/, 'broker']])
     await tab.click(`Reset ${option}`)
     assert.doesNotMatch(await tab.page.content(), /hunter2/)
     await tab.submit('Reset')
