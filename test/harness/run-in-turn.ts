@@ -1,5 +1,7 @@
 /** Runs test files in one process, one after the other. support/shared-processes.ts writes the scripts that call it. */
 import asyncHooks, { type AsyncHook } from 'node:async_hooks'
+// The tests of the console replace the global function.
+import { setTimeout } from 'node:timers'
 import { pathToFileURL } from 'node:url'
 
 /** After an uncaught error or the last test, a process that has not ended within this time fails. */

@@ -40,6 +40,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'consumer group: loses its offsets in a migration',
+    seed: 2,
     file: 'src/coordinator/group/group-table.js',
     find: 'tables.groups.delete(groupId);',
     put: 'tables.groups.delete(groupId); tables.offsets.of(groupId).clear();',
