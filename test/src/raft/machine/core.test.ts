@@ -201,6 +201,17 @@ test('after a split vote beside a dead voter, a candidate tries again soon', () 
   )
 })
 
+test('further refusals of a dead voter do not draw the delay again, which would make all candidates equally quick', () => {
+  const node = unattached({ ...quick, election: { voted: keyOf(1) } })
+  node.respond(2, { granted: false })
+  node.fail(3, 'refused')
+  node.chance = 0
+  node.wait(50)
+  node.fail(3, 'refused')
+  node.wait(69)
+  assert.equal(node.raft.role, 'candidate')
+})
+
 test('a new leader writes the voters only if they are not in the log, or if its own entry is out of date', () => {
   const firstBatch = (setup: Setup) => newLeader(setup).replica.disk.batches.at(-1)!.text
   const [plain, withVoters] = ['leader 1 of 1,2,3 by 1,2', 'leader 1 of 1,2,3 by 1,2, kraft.version 1, voters 1,2,3']

@@ -83,13 +83,15 @@ export class ScriptedNode {
   /** The ticket of the last request. */
   ticket = 0
   holdsSyncs: boolean
+  /** The next random numbers, as a share of their bound. */
+  chance = 0.5
   readonly #calls: SentCall[] = []
   readonly #syncTokens: number[] = []
 
   constructor(setup: Setup = {}) {
     const staticVoters = setup.isStatic ? (setup.voters ?? [1, 2, 3]).map(id => voterOf(id, false)) : []
     const config = raftConfig(setup.config?.nodeId ?? 1, { staticVoters, ...setup.config })
-    this.replica = new Replica(config, diskOf(setup), bound => Math.floor(bound / 2))
+    this.replica = new Replica(config, diskOf(setup), bound => Math.floor(bound * this.chance))
     this.raft = this.replica.raft
     this.holdsSyncs = setup.holdsSyncs ?? false
     this.step({ type: 'start' })
