@@ -22,8 +22,9 @@ const REPEATED_LENGTH_MAX = 2000
 /**
  * Tests keep all cores busy, and run most code only briefly. So V8 should collect garbage less often and without helper
  * threads, and optimize only very hot functions. Newer versions of Node.js do not have the last flag.
+ * A compiler thread can also deadlock a process that is ending: https://github.com/nodejs/node/issues/54918
  */
-const V8_FLAGS = ['--min-semi-space-size=16', '--single-threaded-gc']
+const V8_FLAGS = ['--min-semi-space-size=16', '--single-threaded-gc', '--no-concurrent-recompilation']
 if (process.version.startsWith('v20.')) V8_FLAGS.push('--interrupt-budget=1000000')
 
 // No test may depend on the authorities that this machine trusts, and reading them delays each new process.

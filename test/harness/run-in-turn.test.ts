@@ -7,7 +7,12 @@ import { test } from 'node:test'
 import { canRunInTurn } from '../support/shared-processes.js'
 
 for (const [fault, body, message] of [
-  ['an early exit', 'process.exit(0)', /^$/],
+  ['an early exit', 'process.exit(0)', /^(.*has not ended yet.*\n)*$/],
+  [
+    'a hook that hangs',
+    "(await import('node:test')).after(() => new Promise(() => setTimeout(process.exit, 1000)))",
+    /a\.mjs has not ended yet.*Timeout/,
+  ],
   ['a server that stays open', "(await import('node:net')).createServer().listen(0)", /a\.mjs: .*TCPServerWrap/],
 ] as const) {
   test(`${fault} fails a shared process`, { skip: !canRunInTurn('') }, t => {

@@ -1,7 +1,7 @@
 /** Runs test files in one process, one after the other. support/shared-processes.ts writes the scripts that call it. */
 import asyncHooks, { type AsyncHook } from 'node:async_hooks'
 // The tests of the console replace the global function.
-import { setTimeout } from 'node:timers'
+import { setInterval, setTimeout } from 'node:timers'
 import { pathToFileURL } from 'node:url'
 
 /** After an uncaught error or the last test, a process that has not ended within this time fails. */
@@ -36,8 +36,14 @@ export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): P
   const onEarlyExit = () => (process.exitCode ||= 1)
   process.once('exit', onEarlyExit)
 
+  const stall = setInterval(
+    () => console.error(`${current} has not ended yet. The process has ${process.getActiveResourcesInfo()}.`),
+    5 * graceMs,
+  ).unref()
+
   const suspects: string[] = []
   for (current of paths) {
+    stall.refresh()
     const earlier = new Set(process.getActiveResourcesInfo())
     // node:test runs the `after` hooks whenever no test is left, so the first test must wait for the end of the file.
     let startTests = () => {}
@@ -54,6 +60,7 @@ export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): P
     const added = process.getActiveResourcesInfo().filter(kind => !earlier.has(kind))
     if (added.length > 0) suspects.push(`${current}: ${added}`)
   }
+  stall.close()
   process.off('exit', onEarlyExit)
   setTimeout(() => {
     console.error(
