@@ -6,16 +6,20 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { canRunInTurn } from '../support/shared-processes.js'
 
-for (const [fault, body, message] of [
-  ['an early exit', 'process.exit(0)', /^(.*has not ended yet.*\n)*$/],
+for (const [title, body, message] of [
+  ['an early exit fails a shared process', 'process.exit(0)', /^(.*has not ended yet.*\n)*$/],
   [
-    'a hook that hangs',
+    'a file whose hook hangs is named',
     "(await import('node:test')).after(() => new Promise(() => setTimeout(process.exit, 1000)))",
     /a\.mjs has not ended yet.*Timeout/,
   ],
-  ['a server that stays open', "(await import('node:net')).createServer().listen(0)", /a\.mjs: .*TCPServerWrap/],
+  [
+    'an open server fails a shared process',
+    "(await import('node:net')).createServer().listen(0)",
+    /a\.mjs: .*TCPServerWrap/,
+  ],
 ] as const) {
-  test(`${fault} fails a shared process`, { skip: !canRunInTurn('') }, t => {
+  test(title, { skip: !canRunInTurn('') }, t => {
     const cwd = mkdtempSync(join(tmpdir(), 'ottla-turns-'))
     t.after(() => rmSync(cwd, { recursive: true }))
     for (const [name, code] of Object.entries({ 'a.mjs': body, 'b.mjs': '' })) {

@@ -1,6 +1,6 @@
 /** Runs test files in one process, one after the other. support/shared-processes.ts writes the scripts that call it. */
 import asyncHooks, { type AsyncHook } from 'node:async_hooks'
-// The tests of the console replace the global function.
+// The tests of the console replace the global timers.
 import { setInterval, setTimeout } from 'node:timers'
 import { pathToFileURL } from 'node:url'
 
