@@ -158,6 +158,17 @@ export async function fetchFromLeader(
   return positions.map(position => results.get(nameOf(position)) ?? nothingFetched(errorCode))
 }
 
+/** Fetches the batch that has `offset`, or the next one, without waiting. Raise `partitionBytes` to get more. */
+export async function fetchOne(
+  transport: LeaderTransport,
+  { topic, topicId, partition, leader, leaderEpoch = UNKNOWN }: Omit<FetchPosition, 'offset'>,
+  offset: number,
+  partitionBytes = 1,
+): Promise<LeaderFetch> {
+  const position = { topic, topicId, partition, leader, leaderEpoch, offset }
+  return (await fetchFromLeader(transport, [position], { isCommitted: false, waitMs: 0, partitionBytes }))[0]!
+}
+
 function nothingFetched(errorCode: number): LeaderFetch {
   const offsets = { highWatermark: UNKNOWN, lastStableOffset: UNKNOWN }
   return { errorCode, records: new Uint8Array(), abortedTransactions: null, ...offsets, hasDiverged: false }

@@ -115,6 +115,9 @@ export function dateOf(value: string | Millis): Date {
   return new Date(value)
 }
 
+/** The time of this process, for the commands that take a clock. */
+export const REAL_TIME = { now: () => now(), wallTime: () => wallTime(), pause } as const
+
 /** Resolves after `delayMs` of real time, or when `signal` aborts. Keeps the process alive until then. */
 export function pause(delayMs: Millis, signal?: AbortSignal): Promise<void> {
   return new Promise(resolve => {

@@ -3,6 +3,8 @@ import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
+import { Report } from '../transfer/report.js'
+import { isSelected } from '../transfer/source/selection.js'
 import { BackupRun } from './backup-run.js'
 import { Chain } from './chain.js'
 import { MANIFESTS, manifestKey, sequenceOf } from './format/keys.js'
@@ -10,8 +12,6 @@ import type { BackupManifest, SavedSelection } from './format/manifest.js'
 import { findInterruptedRuns } from './interrupted-runs.js'
 import { Lease } from './lease.js'
 import { findMark } from './mark.js'
-import { BackupReport } from './source/report.js'
-import { isSelected } from './source/selection.js'
 import { StartingPoint } from './starting-point.js'
 
 const RUNS_MAX = 20
@@ -75,7 +75,7 @@ async function runOnce(client: Client, store: ObjectStore, options: RunOptions) 
     if (base !== null && !isGuarded && (isBaseOlder || (await chain.hasGrown(sequence)))) {
       if ((await chain.findHead(selection)).base?.id !== base.id) return { manifest: null, isBehind: false }
     }
-    const report = new BackupReport()
+    const report = new Report()
     for (const note of notes) report.note(note)
     const from = new StartingPoint(lease, base, report, wallTime())
     await from.resume(progress.runs)

@@ -4,11 +4,15 @@ import { HttpError } from '../../base/http.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
+import type { Report } from '../transfer/report.js'
+import type { SavedTopic } from '../transfer/saved.js'
+import { UNLISTED_NOTE } from '../transfer/source/registry.js'
+import { isSelected } from '../transfer/source/selection.js'
 import type { BackupOptions } from './back-up.js'
 import type { Chain, ConcurrentBackup } from './chain.js'
 import { findOmissions, omissionsText, selectionText } from './coverage.js'
 import { sequenceOf } from './format/keys.js'
-import type { BackupManifest, SavedTopic } from './format/manifest.js'
+import type { BackupManifest } from './format/manifest.js'
 import { startOffsetsOf } from './format/read-batches.js'
 import type { RunStart } from './format/receipt.js'
 import { IndexWriter } from './index-writer.js'
@@ -19,10 +23,8 @@ import { addedTo, reportMirroredCommits, savedGroups, savedTopics } from './save
 import { reportAbsentTopics } from './source/absent-topics.js'
 import { readClusterOptions } from './source/cluster-options.js'
 import { Partitions } from './source/partitions.js'
-import { saveRegistry, UNLISTED_NOTE } from './source/registry.js'
-import type { BackupReport } from './source/report.js'
+import { saveRegistry } from './source/registry.js'
 import { readSecurity } from './source/security.js'
-import { isSelected } from './source/selection.js'
 import { SourceSnapshotter } from './source/snapshot.js'
 import type { StartingPoint } from './starting-point.js'
 
@@ -36,7 +38,7 @@ export interface RunParts {
   readonly options: BackupOptions
   readonly chain: Chain
   readonly lease: Lease
-  readonly report: BackupReport
+  readonly report: Report
   readonly start: RunStart
   readonly from: StartingPoint
   /** The backup on which an incremental run would build. It is set for a full run too. */
@@ -124,6 +126,7 @@ export class BackupRun {
       hasExactOffsets: snapshot.hasExactOffsets && partitions.unavailable.size === 0,
       ...security,
       problems: report.problems,
+      problemDetails: report.details,
       notes: report.notes,
       addedBytes: this.#writer.bytes,
     }
@@ -141,7 +144,8 @@ export class BackupRun {
       return [topic]
     } catch (error) {
       if (!(error instanceof HttpError)) throw error
-      report.problem(`The schemas are ${before ? 'those of the previous backup' : 'left out'}: ${error.message}`)
+      const extent = before ? 'those of the previous backup' : 'left out'
+      report.problem('schemas-not-copied', `The schemas are ${extent}: ${error.message}`)
       return before === undefined ? [] : [before]
     }
   }

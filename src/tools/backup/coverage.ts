@@ -2,8 +2,9 @@
 
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { abridged } from '../../runtime/text.js'
-import type { BackupManifest, SavedPartition, SavedSelection } from './format/manifest.js'
-import { isSelected, matches } from './source/selection.js'
+import type { SavedPartition } from '../transfer/saved.js'
+import { isSelected, matches } from '../transfer/source/selection.js'
+import type { BackupManifest, SavedSelection } from './format/manifest.js'
 
 const NAMES_SHOWN_MAX = 10
 const EVERYTHING: SavedSelection = { topics: [], exclude: [], without: [] }

@@ -1,13 +1,13 @@
 import { allFinished } from '../../base/concurrency.js'
 import { entryOf, groupBy } from '../../base/lists.js'
 import { SpareBuffers } from '../../base/spare-buffers.js'
+import type { SavedPartition } from '../transfer/saved.js'
+import type { SavedLog, TakenBatches } from '../transfer/source/saved-log.js'
 import { encodeDocument } from './format/document.js'
 import { checksumOf, type DataObject, type SavedChunk } from './format/index-pages.js'
 import { dataKey, receiptKey } from './format/keys.js'
-import type { SavedPartition } from './format/manifest.js'
 import type { Receipt, RunStart } from './format/receipt.js'
 import type { Lease } from './lease.js'
-import type { CopiedBatches, LogCopy } from './log-copy.js'
 
 export const OBJECT_BYTES = 16 * 1024 * 1024
 /**
@@ -24,7 +24,7 @@ interface Draft {
   readonly buffer: Buffer
   readonly chunks: SavedChunk[]
   /** The state of each partition after its last chunk. */
-  readonly ends: Map<LogCopy, SavedPartition>
+  readonly ends: Map<SavedLog, SavedPartition>
   size: number
 }
 
@@ -60,7 +60,7 @@ export class ObjectWriter {
    * Adds batches to an object, and resolves when their bytes are copied. Rejects if an upload has failed. Only batches
    * with an `origin` appear in receipts, from which a later run can resume.
    */
-  add(lifetime: string, taken: CopiedBatches, origin?: LogCopy): Promise<void> {
+  add(lifetime: string, taken: TakenBatches, origin?: SavedLog): Promise<void> {
     const added = this.#lastAdd.then(() => this.#add(lifetime, taken, origin))
     this.#lastAdd = added.catch(() => {})
     return added
@@ -79,7 +79,7 @@ export class ObjectWriter {
     await Promise.all(this.#uploads)
   }
 
-  async #add(lifetime: string, { bytes, after, ...range }: CopiedBatches, origin: LogCopy | undefined): Promise<void> {
+  async #add(lifetime: string, { bytes, after, ...range }: TakenBatches, origin: SavedLog | undefined): Promise<void> {
     if (this.#failure !== null) throw this.#failure.error
     const current = this.#drafts.get(lifetime)
     if (current !== undefined && current.size + bytes.length > current.buffer.length) await this.#upload(lifetime)
@@ -143,14 +143,14 @@ export class HeldChunks {
   /** Whether the buffer has filled up at any time since the last `flush`. */
   hasOverflowed = false
   readonly #writer: ObjectWriter
-  readonly #held = new Map<LogCopy, CopiedBatches[]>()
+  readonly #held = new Map<SavedLog, TakenBatches[]>()
   #bytes = 0
 
   constructor(writer: ObjectWriter) {
     this.#writer = writer
   }
 
-  async hold(log: LogCopy, taken: CopiedBatches): Promise<void> {
+  async hold(log: SavedLog, taken: TakenBatches): Promise<void> {
     if (this.#bytes + taken.bytes.length > HELD_BYTES_MAX) {
       this.hasOverflowed = true
       return this.write(log, taken)
@@ -159,7 +159,7 @@ export class HeldChunks {
     entryOf(this.#held, log, () => []).push({ ...taken, bytes: Buffer.from(taken.bytes) })
   }
 
-  async write(log: LogCopy, taken: CopiedBatches): Promise<void> {
+  async write(log: SavedLog, taken: TakenBatches): Promise<void> {
     await this.#release(log)
     await this.#writer.add(log.lifetime, taken, log)
   }
@@ -169,7 +169,7 @@ export class HeldChunks {
     this.hasOverflowed = false
   }
 
-  async #release(log: LogCopy): Promise<void> {
+  async #release(log: SavedLog): Promise<void> {
     for (const taken of this.#held.get(log) ?? []) {
       await this.#writer.add(log.lifetime, taken, log)
       this.#bytes -= taken.bytes.length

@@ -2,19 +2,19 @@
 import { sortedBy } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
-import type { DataObject, SavedChunk } from './format/index-pages.js'
+import { partitionOf, type Report } from '../transfer/report.js'
 import {
-  type BackupManifest,
   limitOffset,
   mayRedeliver,
   type SavedGroup,
   type SavedOffset,
   type SavedPartition,
   type SavedTopic,
-} from './format/manifest.js'
-import { LogCopy } from './log-copy.js'
+} from '../transfer/saved.js'
+import { SavedLog } from '../transfer/source/saved-log.js'
+import type { DataObject, SavedChunk } from './format/index-pages.js'
+import type { BackupManifest } from './format/manifest.js'
 import type { Partitions } from './source/partitions.js'
-import type { BackupReport } from './source/report.js'
 import type { SourceSnapshot } from './source/snapshot.js'
 
 const MIRRORED_COMMITS =
@@ -28,13 +28,15 @@ export function savedTopics(
   { topics, cut, timeMs }: SourceSnapshot,
   { unavailable, refusedOptions }: Partitions,
   hasUncutCommits: boolean,
-  report: BackupReport,
+  report: Report,
 ): SavedTopic[] {
   const hasCommits = hasUncutCommits || topics.some(({ logs }) => logs.some(log => log.hasCommits))
   return sortedBy(topics, ({ name }) => name).map(({ logs, previous: before, ...topic }) => {
-    if (refusedOptions.has(topic.name)) report.problem(refusedOptions.get(topic.name)!)
+    const refusal = refusedOptions.get(topic.name)
+    if (refusal !== undefined) report.problem('configs-not-copied', refusal, { topic: topic.name })
     const partitions = logs.map(log => {
       const { name, unread, holes } = log
+      const subject = partitionOf(log)
       const skipped = unread === null ? undefined : `offsets ${unread.startOffset} to ${unread.endOffset - 1}`
       const reason = unavailable.get(log) ?? skipped
       if (reason !== undefined && hasCommits) {
@@ -43,12 +45,16 @@ export function savedTopics(
       }
       if (unavailable.has(log)) {
         const { saved, extent } = salvage(log, before?.partitions[log.partition])
-        report.problem(`${name} cannot be read, and is ${extent} (${reason}).`)
+        report.problem('partition-unreadable', `${name} cannot be read, and is ${extent} (${reason}).`, subject)
         return saved
       }
-      if (skipped !== undefined) report.problem(`${name} cannot be read at ${skipped}, and lacks records there.`)
+      if (skipped !== undefined) {
+        const text = `${name} cannot be read at ${skipped}, and lacks records there.`
+        report.problem('records-unread', text, { ...subject, ...unread })
+      }
       if (holes.isInDoubt) {
-        report.problem(`${name} may have deleted keys: its delete.retention.ms is too short for the time of a copy.`)
+        const text = `${name} may have deleted keys: its delete.retention.ms is too short for the time of a copy.`
+        report.problem('unproven-tombstones', text, subject)
       }
       const isRight = skipped === undefined && !holes.isInDoubt && !holes.areNew && !log.isOvertaken
       return isRight ? log.saved(cut.late, timeMs) : log.savedAsStale(cut.late)
@@ -67,23 +73,23 @@ export function reportMirroredCommits(
   { mirrored }: Partitions,
   base: BackupManifest | null,
   hasUncutCommits: boolean,
-  report: BackupReport,
+  report: Report,
 ): void {
   const mayHaveEarlier = hasUncutCommits || base?.problems.includes(MIRRORED_COMMITS)
   const logs = topics.flatMap(({ name, logs }) => (mirrored.has(name) ? logs : []))
-  if (logs.some(log => log.hasCommits || mayHaveEarlier)) report.problem(MIRRORED_COMMITS)
+  if (logs.some(log => log.hasCommits || mayHaveEarlier)) report.problem('unproven-transaction', MIRRORED_COMMITS)
 }
 
 /**
  * Builds the manifest entry for a partition that has become unavailable. If it was never copied completely, we keep
  * what this run has added. Otherwise we keep the previous backup's entry.
  */
-function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedPartition; extent: string } {
+function salvage(log: SavedLog, old: SavedPartition | undefined): { saved: SavedPartition; extent: string } {
   const { after } = log
   if (log.isFirstCopy && after !== null && after.endOffset > (old?.endOffset ?? 0)) {
     return { saved: after, extent: `saved only before offset ${after.endOffset}` }
   }
-  const copy = new LogCopy(log, old ?? null)
+  const copy = new SavedLog(log, old ?? null)
   copy.holes.limitTombstones(log.holes.progress.tombstoneMs)
   return { saved: copy.savedAsStale(new Set()), extent: old === undefined ? 'empty' : 'as in the previous backup' }
 }
@@ -100,7 +106,7 @@ export function savedGroups(
   snapshot: SourceSnapshot,
   topics: readonly SavedTopic[],
   previous: BackupManifest | null,
-  report: BackupReport,
+  report: Report,
 ): SavedGroup[] {
   const found = new Set(snapshot.groups.map(({ id }) => id))
   const continued = new Set(snapshot.topics.flatMap(topic => topic.previous?.name ?? []))

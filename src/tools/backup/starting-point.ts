@@ -1,17 +1,18 @@
 /** The records that a run need not copy: those of its base backup, and those uploaded by interrupted runs. */
 import { sum } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
+import type { Report } from '../transfer/report.js'
+import type { SavedPartition, SavedTopic } from '../transfer/saved.js'
+import { SavedLog } from '../transfer/source/saved-log.js'
 import { isDamage } from './format/document.js'
 import { type DataObject, neededPart } from './format/index-pages.js'
 import { chunkEnd, listDataSizes } from './format/listing.js'
-import type { BackupManifest, SavedPartition, SavedTopic } from './format/manifest.js'
+import type { BackupManifest } from './format/manifest.js'
 import { neededObjects, startOffsetsOf } from './format/read-batches.js'
 import type { Receipt, RunPrefix } from './format/receipt.js'
 import { readReceipts } from './interrupted-runs.js'
 import type { Lease } from './lease.js'
-import { LogCopy } from './log-copy.js'
 import { reportUnsaved } from './source/copier.js'
-import type { BackupReport } from './source/report.js'
 
 export class StartingPoint {
   /** The data objects of interrupted runs. No index lists them yet. */
@@ -24,11 +25,11 @@ export class StartingPoint {
   index: Pick<BackupManifest, 'index' | 'indexChunksMax'> | null
   readonly #lease: Lease
   readonly #base: BackupManifest | null
-  readonly #report: BackupReport
+  readonly #report: Report
   readonly #nowMs: number
   readonly #topics: Map<string, SavedTopic & { readonly partitions: SavedPartition[] }>
 
-  constructor(lease: Lease, base: BackupManifest | null, report: BackupReport, nowMs: number) {
+  constructor(lease: Lease, base: BackupManifest | null, report: Report, nowMs: number) {
     this.#lease = lease
     this.#base = base
     this.#report = report
@@ -120,7 +121,7 @@ export class StartingPoint {
   }
 
   #uncopied(topic: string, partition: number): SavedPartition {
-    const empty = new LogCopy({ topic, partition }, null).saved(new Set(), this.#nowMs)
+    const empty = new SavedLog({ topic, partition }, null).saved(new Set(), this.#nowMs)
     return { ...empty, isStale: true, isUnfinished: true }
   }
 }

@@ -16,7 +16,7 @@ import {
   WILDCARD,
   WILDCARD_PRINCIPAL,
 } from '../../metadata/acl/acl-codes.js'
-import type { TopicSelection } from '../backup/source/selection.js'
+import type { TopicSelection } from '../transfer/source/selection.js'
 import { findLockouts, isDeny, restricts, selectAcls } from './acl-selection.js'
 import { explainRefusal, limitProblems } from './refusals.js'
 

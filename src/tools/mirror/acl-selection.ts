@@ -10,7 +10,7 @@ import {
   WILDCARD,
   WILDCARD_PRINCIPAL,
 } from '../../metadata/acl/acl-codes.js'
-import { isSelected, matches, type TopicSelection } from '../backup/source/selection.js'
+import { isSelected, matches, type TopicSelection } from '../transfer/source/selection.js'
 
 const { TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID } = AclResourceType
 

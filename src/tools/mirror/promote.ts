@@ -15,7 +15,7 @@ import { claimCopies, newCopyWriter, releaseCopies, requireCopySupport } from '.
 import { Failure, hasCode } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
 import { dateOf, now } from '../../runtime/node/real-time.js'
-import { BackupReport } from '../backup/source/report.js'
+import { Report } from '../transfer/report.js'
 import { catchUp } from './catch-up.js'
 import { explainRefusal } from './refusals.js'
 import { RECOPY_ADVICE } from './reporter.js'
@@ -152,36 +152,39 @@ function describePlan(
   ends?: ReadonlyMap<string, number>,
 ): PromotionPlan {
   const { checkpoint, problems = [] } = state.values
-  const report = new BackupReport()
+  const report = new Report()
   const time = (ms: number) => dateOf(ms).toISOString()
   if (checkpoint !== undefined && !isCaughtUp) {
     report.problem(
+      'other',
       `What the source got after ${time(checkpoint.timeMs)} may be missing. Transactions that committed later are aborted.`,
     )
   }
   const topics = [...state.topics].filter(([, { id }]) => id !== null)
   const effect = 'Transactions that wrote to it may be there in part.'
   for (const [topic, { isUnfinished, leftOutSinceMs }] of topics) {
-    if (isUnfinished) report.problem(`The first copy of topic '${topic}' is unfinished. ${effect}`)
+    if (isUnfinished) report.problem('other', `The first copy of topic '${topic}' is unfinished. ${effect}`)
     else if (leftOutSinceMs !== null)
-      report.problem(`Topic '${topic}' may lack records since ${time(leftOutSinceMs)}. ${effect}`)
+      report.problem('other', `Topic '${topic}' may lack records since ${time(leftOutSinceMs)}. ${effect}`)
   }
   for (const topic of checkpoint?.absentTopics ?? [])
-    report.problem(`Topic '${topic}' was not mirrored, or not completely. ${effect}`)
+    report.problem('other', `Topic '${topic}' was not mirrored, or not completely. ${effect}`)
   for (const [key, { endOffset }] of state.cuts) {
     const end = ends === undefined ? endOffset : (ends.get(key) ?? 0)
-    if (end < endOffset) report.problem(`${key}: the target has lost offsets ${end} to ${endOffset - 1}, which it had.`)
+    if (end < endOffset)
+      report.problem('other', `${key}: the target has lost offsets ${end} to ${endOffset - 1}, which it had.`)
   }
   for (const [key, { stopped, mayLackTombstones }] of state.histories) {
-    if (stopped !== null) report.problem(`${key} was stopped: ${stopped}.`)
-    if (mayLackTombstones) report.problem(`${key} may lack tombstones, and so have keys that the source has deleted.`)
+    if (stopped !== null) report.problem('other', `${key} was stopped: ${stopped}.`)
+    if (mayLackTombstones)
+      report.problem('other', `${key} may lack tombstones, and so have keys that the source has deleted.`)
   }
   // Leave out the mirror's advice to delete a topic, because its copy may be the last one now.
-  for (const problem of problems) report.problem(`The mirror has reported: ${problem.split(RECOPY_ADVICE)[0]}`)
+  for (const problem of problems) report.problem('other', `The mirror has reported: ${problem.split(RECOPY_ADVICE)[0]}`)
   for (const [key, { endOffset, sourceEndOffset }] of state.progress) {
     const end = ends?.get(key) ?? Math.max(endOffset, state.cuts.get(key)?.endOffset ?? 0)
     if (end < sourceEndOffset)
-      report.problem(`${key}: offsets ${end} to at least ${sourceEndOffset - 1} have not arrived.`)
+      report.problem('other', `${key}: offsets ${end} to at least ${sourceEndOffset - 1} have not arrived.`)
   }
   return {
     name,

@@ -2,8 +2,8 @@ import { now } from '../../runtime/node/real-time.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { RegistryState } from '../../serde/registry/state/registry-state.js'
 import { qualify } from '../../serde/registry/state/subject-name.js'
-import { readRegistry } from '../backup/source/registry.js'
 import { replayRecords } from '../transfer/schema-merge.js'
+import { readRegistry } from '../transfer/source/registry.js'
 
 const PAUSE_MS_MIN = 5000
 /** Hosted registries limit the rate of requests. This pause keeps the average below 20 per second. */

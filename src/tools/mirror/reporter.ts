@@ -3,7 +3,7 @@ import { groupBy } from '../../base/lists.js'
 import { encodeMirrorMark, mirrorGroupOf, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { now, wallTime } from '../../runtime/node/real-time.js'
-import { BackupReport } from '../backup/source/report.js'
+import { Report } from '../transfer/report.js'
 import { type MirrorSession, PATIENCE_MS } from './session.js'
 import type { SourceLog } from './source/source-log.js'
 import { describeStatus } from './status.js'
@@ -81,10 +81,11 @@ function progressOf(
 }
 
 function listProblems(session: MirrorSession, isSourceReachable: boolean): string[] {
-  const report = new BackupReport()
-  if (!isSourceReachable) report.problem(`The source ${session.job.settings.source} does not answer.`)
+  const report = new Report()
+  if (!isSourceReachable) report.problem('other', `The source ${session.job.settings.source} does not answer.`)
   if (session.stagingFill >= 0.5) {
     report.problem(
+      'other',
       'Partitions with transactions may wait, because staged batches fill over half of --staging-limit. Bring all ' +
         'partitions of the source online, or raise the limit if the mirror is far behind.',
     )
@@ -94,17 +95,17 @@ function listProblems(session: MirrorSession, isSourceReachable: boolean): strin
     for (const [stopped, some] of groupBy(logs, log => log.stopped)) {
       const subject = some.length === logs.length ? `Topic '${topic}'` : some.map(({ name }) => name).join(', ')
       if (stopped === null) continue
-      report.problem(`${subject} is stopped: ${stopped}. Its copy is kept.${remedy}.`)
+      report.problem('other', `${subject} is stopped: ${stopped}. Its copy is kept.${remedy}.`)
     }
     for (const { name, history, hasDeletedKeys, trouble, stopped } of logs) {
       if (history.mayLackTombstones && hasDeletedKeys) {
         const cause = 'the source may have removed tombstones before they were copied (delete.retention.ms)'
-        report.problem(`${name} may have keys that the source has deleted: ${cause}.${remedy}.`)
+        report.problem('other', `${name} may have keys that the source has deleted: ${cause}.${remedy}.`)
       }
       const isStuck = isSourceReachable && stopped === null && trouble !== null && now() - trouble.since > PATIENCE_MS
-      if (isStuck) report.problem(`${name} cannot be read: ${trouble.message}`)
+      if (isStuck) report.problem('other', `${name} cannot be read: ${trouble.message}`)
     }
   }
-  for (const problem of [...session.problems.values()].flat()) report.problem(problem)
+  for (const problem of [...session.problems.values()].flat()) report.problem('other', problem)
   return report.problems
 }

@@ -1,7 +1,7 @@
 import type { Client } from '../../kafka-client/client.js'
 import type { TopicPartition } from '../../kafka-client/partitions.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
-import type { TopicSelection } from '../backup/source/selection.js'
+import type { TopicSelection } from '../transfer/source/selection.js'
 
 /** What a mirror copies. The target stores this, so that a promotion can finish the work of a stopped mirror. */
 export interface MirrorSettings {

@@ -10,10 +10,11 @@ import { abridged } from '../../runtime/text.js'
 import { readEntries, SEARCHED_BACKUPS_MAX } from '../backup/chain.js'
 import { findOmissions, omissionsText, selectionOf } from '../backup/coverage.js'
 import { type BackupName, isNamedBy } from '../backup/format/keys.js'
-import { type BackupManifest, listSequences, type SavedTopic } from '../backup/format/manifest.js'
+import { type BackupManifest, listSequences } from '../backup/format/manifest.js'
 import { ahead } from '../backup/format/read-batches.js'
 import { type ChosenBackup, describeBackup, isWider } from '../backup/restore/choice.js'
-import { isSelected, matches } from '../backup/source/selection.js'
+import type { SavedTopic } from '../transfer/saved.js'
+import { isSelected, matches } from '../transfer/source/selection.js'
 import type { TopicRestoreJob } from './job.js'
 
 /** The look at earlier backups ends when their manifests have listed this many partitions in total. */

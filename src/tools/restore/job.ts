@@ -1,6 +1,6 @@
 import type { Client } from '../../kafka-client/client.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
-import type { TopicSelection } from '../backup/source/selection.js'
+import type { TopicSelection } from '../transfer/source/selection.js'
 import type { TransferChoices } from '../transfer/topic-options.js'
 
 export interface TopicRestoreJob extends TransferChoices {

@@ -8,10 +8,10 @@ import { lastOffsetAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 import { batches, entryOf, sum } from '../../base/lists.js'
 import type { CopyAppender, CopyEnd, CopyWrite } from '../../kafka-client/copies/copy-appender.js'
 import { now, pause } from '../../runtime/node/real-time.js'
-import type { SavedPartition, SavedTopic } from '../backup/format/manifest.js'
 import { readBatches } from '../backup/format/read-batches.js'
 import { hasNoRecords } from '../backup/restore/log-writer.js'
 import { measure, noteTimestamp, type Source } from '../backup/restore/source.js'
+import type { SavedPartition, SavedTopic } from '../transfer/saved.js'
 import type { TopicRestoreJob } from './job.js'
 
 const ROUND_BYTES = 4 * 1024 * 1024

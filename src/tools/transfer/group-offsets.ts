@@ -6,7 +6,7 @@ import { fetchOffsets, groupOffsets } from '../../kafka-client/admin/group-offse
 import type { Client } from '../../kafka-client/client.js'
 import { fallback } from '../../kafka-client/failure.js'
 import { byTopic, inOrder } from '../../kafka-client/partitions.js'
-import type { SavedGroup, SavedOffset } from '../backup/format/manifest.js'
+import type { SavedGroup, SavedOffset } from './saved.js'
 
 /** The coordinator stores a commit as one batch, which may have 1 MiB by default. */
 const COMMIT_BYTES_MAX = 512 * 1024

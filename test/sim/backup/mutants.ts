@@ -49,7 +49,9 @@ export const MUTANTS: readonly (EpisodeMutant<Episode, Check> | TestedMutant)[] 
     breaks: 'records',
     episode: 'lost-tail',
     seed: 1,
-    edits: [{ file: 'src/tools/backup/same-history.js', find: "? 'same' : 'unproven'", put: "? 'same' : 'same'" }],
+    edits: [
+      { file: 'src/tools/transfer/source/same-history.js', find: "? 'same' : 'unproven'", put: "? 'same' : 'same'" },
+    ],
   },
   {
     name: 'ignores the backups that have overtaken it',
@@ -110,7 +112,7 @@ export const MUTANTS: readonly (EpisodeMutant<Episode, Check> | TestedMutant)[] 
     edits: [
       { file: 'src/tools/backup/restore/cluster-defaults.js', find: 'minIsr > 1', put: 'false' },
       {
-        file: 'src/tools/backup/restore/topic-options.js',
+        file: 'src/tools/transfer/adapt-options.js',
         find: 'wasChosen && !isWeaker',
         put: "name !== 'min.insync.replicas'",
       },
@@ -178,7 +180,9 @@ export const MUTANTS: readonly (EpisodeMutant<Episode, Check> | TestedMutant)[] 
     breaks: 'tables',
     episode: 'tombstone',
     seed: 1,
-    edits: [{ file: 'src/tools/backup/holes.js', find: 'this.#holeAgeMs >= this.#tombstoneMs / 2', put: 'false' }],
+    edits: [
+      { file: 'src/tools/transfer/source/holes.js', find: 'this.#holeAgeMs >= this.#tombstoneMs / 2', put: 'false' },
+    ],
   },
   {
     name: 'restores commits from after the cut',

@@ -1,6 +1,7 @@
 /** Compares the groups of the promoted target with the history of the source. */
-import type { SavedOffset } from '#src/tools/backup/format/manifest.js'
+
 import { readTargetOffsets } from '#src/tools/transfer/group-offsets.js'
+import type { SavedOffset } from '#src/tools/transfer/saved.js'
 import { findMarkers } from '../backup/batches.js'
 import { passing } from '../backup/compare-topics.js'
 import type { Commit, SourceGroup } from '../backup/source/cluster.js'

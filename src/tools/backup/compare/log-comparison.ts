@@ -1,6 +1,6 @@
 import * as batch from '#protocol/records/batch.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
-import type { SavedPartition } from '../format/manifest.js'
+import type { SavedPartition } from '../../transfer/saved.js'
 import { type Context, type DifferenceKind, OffsetTally, offsetsText } from './findings.js'
 import { FETCH_BYTES_MAX, type LiveLog } from './live-log.js'
 import { isSameBytes, isSameEntry, type LogEntry, readEntries, readProducer } from './log-entries.js'

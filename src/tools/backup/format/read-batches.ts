@@ -1,12 +1,12 @@
 /** Reads the records of a backup. Each data object is requested once, however many partitions it has. */
 
-import * as batch from '#protocol/records/batch.js'
-import { buildEndTransactionMarker, coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { SpareBuffers } from '../../../base/spare-buffers.js'
 import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
+import { withCommitsAborted } from '../../transfer/markers.js'
+import type { SavedPartition, SavedTopic } from '../../transfer/saved.js'
 import { damaged } from './document.js'
 import { checksumOf, type DataObject, neededPart, readPage, type SavedChunk, walkIndex } from './index-pages.js'
-import type { BackupManifest, SavedPartition, SavedTopic } from './manifest.js'
+import type { BackupManifest } from './manifest.js'
 
 /** How many objects are read ahead. With objects of 16 MiB, a reader holds 80 MiB in all. */
 const OBJECTS_AHEAD = 4
@@ -125,23 +125,4 @@ export async function* ahead<T, R>(
 function withLateCommitsAborted(bytes: Buffer, chunk: SavedChunk, { lateCommits }: SavedPartition): Buffer {
   const offsets = new Set(lateCommits.filter(offset => offset >= chunk.baseOffset && offset < chunk.endOffset))
   return withCommitsAborted(bytes, offsets)
-}
-
-/** Replaces the COMMIT markers at `offsets` by ABORT markers. */
-export function withCommitsAborted(bytes: Buffer, offsets: ReadonlySet<number>): Buffer {
-  if (offsets.size === 0) return bytes
-  const batches = [...batch.batchPositions(bytes)].map(at => {
-    const baseOffset = batch.baseOffset(bytes, at)
-    if (!offsets.has(baseOffset)) return bytes.subarray(at, at + batch.sizeInBytes(bytes, at))
-    return buildEndTransactionMarker({
-      type: 'ABORT',
-      baseOffset,
-      coordinatorEpoch: coordinatorEpochOf(readControlMarker(bytes, at)?.value ?? null),
-      producerId: batch.producerId(bytes, at),
-      producerEpoch: batch.producerEpoch(bytes, at),
-      timestamp: batch.maxTimestamp(bytes, at),
-      partitionLeaderEpoch: batch.partitionLeaderEpoch(bytes, at),
-    })
-  })
-  return Buffer.concat(batches)
 }

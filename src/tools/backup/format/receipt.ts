@@ -3,9 +3,10 @@
  * number. Receipts let the next run resume an interrupted backup (see interrupted-runs.ts).
  */
 import type { ObjectStore } from '../../../object-store/object-store.js'
+import type { SavedPartition, SavedTopic } from '../../transfer/saved.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument } from './document.js'
 import { DATA_OBJECT, type DataObject } from './index-pages.js'
-import { PARTITION, type SavedPartition, type SavedSelection, type SavedTopic, SELECTION } from './manifest.js'
+import { PARTITION, type SavedSelection, SELECTION } from './manifest.js'
 import { count, flag, listOf, mapOf, nullable, recordOf, text } from './shape.js'
 
 export interface Receipt {

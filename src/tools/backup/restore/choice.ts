@@ -2,11 +2,11 @@
 import { Failure } from '../../../kafka-client/failure.js'
 import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
 import { dateOf } from '../../../runtime/node/real-time.js'
+import { isSelected, type TopicSelection } from '../../transfer/source/selection.js'
 import { type ChainEntry, readChain, SEARCHED_BACKUPS_MAX } from '../chain.js'
 import { covers, findOmissions, omissionsText, selectionOf, selectionText } from '../coverage.js'
 import { type BackupName, isNamedBy } from '../format/keys.js'
 import { type BackupManifest, readManifest } from '../format/manifest.js'
-import { isSelected, type TopicSelection } from '../source/selection.js'
 
 /** An older backup with more topics is chosen automatically only if it is within this time of the newest. */
 const OLDER_MS_MAX = 26 * 3_600_000

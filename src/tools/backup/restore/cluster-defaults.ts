@@ -6,7 +6,7 @@ import type { BrokerConfig } from '../../../config/broker-config.js'
 import { type ConfigMap, EMPTY_CONFIG } from '../../../config/layers.js'
 import { type BrokerOptionName, brokerSynonyms, findOption } from '../../../config/options.js'
 import { parseValue } from '../../../config/values.js'
-import { brokerDefaultNames } from '../format/broker-defaults.js'
+import { brokerDefaultNames } from '../../transfer/broker-defaults.js'
 import type { BackupManifest } from '../format/manifest.js'
 
 const MIN_ISR = 'min.insync.replicas'

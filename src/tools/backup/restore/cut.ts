@@ -18,7 +18,7 @@ import { readControlMarker } from '#protocol/records/control.js'
 import { baseOffsetAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 import { entryOf, groupBy } from '../../../base/lists.js'
 import { Failure } from '../../../kafka-client/failure.js'
-import type { SavedPartition, SavedTopic } from '../format/manifest.js'
+import type { SavedPartition, SavedTopic } from '../../transfer/saved.js'
 import type { SavedBatches } from '../format/read-batches.js'
 
 /** How many recent commits are remembered for each producer and partition. */

@@ -11,7 +11,7 @@ import { snapshotRecord } from '../../../coordinator/share/records.js'
 import { coordinatorKeyOf } from '../../../coordinator/share/share-state.js'
 import type { Random } from '../../../runtime/ports.js'
 import { InFlight } from '../../../share-delivery/partition/in-flight.js'
-import type { SavedGroup } from '../format/manifest.js'
+import type { SavedGroup } from '../../transfer/saved.js'
 import type { RestoredPartition, UnplacedTopic } from './plan-types.js'
 
 const INT32_MAX = 2 ** 31 - 1

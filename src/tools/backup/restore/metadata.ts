@@ -25,8 +25,9 @@ import type { MetadataRecord } from '../../../metadata/record.js'
 import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { LeaderRecovery } from '../../../metadata/state/partition-state.js'
 import type { Random } from '../../../runtime/ports.js'
+import type { Changes } from '../../transfer/changes.js'
 import type { BackupManifest, SavedAcl } from '../format/manifest.js'
-import type { Changes, RestoredBroker, RestoredTopic } from './plan-types.js'
+import type { RestoredBroker, RestoredTopic } from './plan-types.js'
 
 /** The broker epoch of a restored broker. Its first registration gives it a higher one. */
 export const RESTORED_BROKER_EPOCH = 0

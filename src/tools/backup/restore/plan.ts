@@ -11,7 +11,10 @@ import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { plan } from '../../../planner/plan.js'
 import type { Random } from '../../../runtime/ports.js'
 import { counted } from '../../../runtime/text.js'
-import { type BackupManifest, mayRedeliver, type SavedTopic } from '../format/manifest.js'
+import { adaptGroupOptions, adaptSubscriptionOptions, adaptTopicOptions } from '../../transfer/adapt-options.js'
+import { Changes } from '../../transfer/changes.js'
+import { mayRedeliver, type SavedTopic } from '../../transfer/saved.js'
+import type { BackupManifest } from '../format/manifest.js'
 import { restoreDefaults } from './cluster-defaults.js'
 import { buildGroupTopics } from './group-topics.js'
 import { controllerAddresses, seededRandom } from './identity.js'
@@ -23,16 +26,8 @@ import {
   topicRecords,
   unusedProducerId,
 } from './metadata.js'
-import {
-  Changes,
-  type RestoredBroker,
-  type RestoredPartition,
-  type RestoredTopic,
-  type RestorePlan,
-  type UnplacedTopic,
-} from './plan-types.js'
+import type { RestoredBroker, RestoredPartition, RestoredTopic, RestorePlan, UnplacedTopic } from './plan-types.js'
 import type { Source } from './source.js'
-import { adaptGroupOptions, adaptSubscriptionOptions, adaptTopicOptions } from './topic-options.js'
 
 export interface PlanChoices {
   /** All brokers of the new cluster. */

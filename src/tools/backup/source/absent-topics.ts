@@ -1,16 +1,14 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { Metadata } from '#protocol/messages/metadata.js'
-import { allFinished } from '../../../base/concurrency.js'
 import { unique } from '../../../base/lists.js'
 import { hiddenTopics } from '../../../kafka-client/admin/brokers.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
-import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
+import type { Client } from '../../../kafka-client/client.js'
 import { nullIfFailure } from '../../../kafka-client/failure.js'
-import type { SavedTopic } from '../format/manifest.js'
+import type { Report } from '../../transfer/report.js'
+import type { SavedTopic } from '../../transfer/saved.js'
+import { isSelected, matches, type TopicSelection } from '../../transfer/source/selection.js'
 import type { Partitions } from './partitions.js'
-import type { BackupReport } from './report.js'
-import { isSelected, matches, type TopicSelection } from './selection.js'
 
 /** Reports expected topics that are missing from `saved`. Returns those that the user may not read. */
 export async function reportAbsentTopics(
@@ -18,7 +16,7 @@ export async function reportAbsentTopics(
   selection: TopicSelection,
   saved: readonly SavedTopic[],
   previous: readonly string[],
-  report: BackupReport,
+  report: Report,
 ): Promise<string[]> {
   const names = new Set(saved.map(({ name }) => name))
   const isAbsent = (name: string) => !names.has(name) && isSelected(selection, name)
@@ -28,13 +26,14 @@ export async function reportAbsentTopics(
   const refused = unique([...forbidden, ...hidden]).filter(isAbsent)
   for (const name of refused) {
     const hint = name === SCHEMAS_TOPIC ? ' To read the schemas from their registry, add --registry URL.' : ''
-    report.problem(`Topic '${name}' is left out: TOPIC_AUTHORIZATION_FAILED.${hint}`)
+    const text = `Topic '${name}' is left out: TOPIC_AUTHORIZATION_FAILED.${hint}`
+    report.problem('topic-not-copied', text, { topic: name })
   }
   for (const name of lost.filter(one => !refused.includes(one))) report.note(`Topic '${name}' was deleted.`)
   for (const name of restoring) report.note(`Topic '${name}' is left out, because its restore has not finished.`)
   for (const pattern of selection.topics) {
     if ([...names, ...refused].some(name => matches(pattern, name))) continue
-    report.problem(`No topic that can be saved matches '${pattern}'.`)
+    report.problem('topic-not-copied', `No topic that can be saved matches '${pattern}'.`)
   }
   return refused
 }
@@ -50,32 +49,4 @@ async function findHidden(
   const onDisks = await hiddenTopics(new Survey(client), ids, visible).catch(nullIfFailure)
   const refused = topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
   return [...(onDisks ?? []), ...refused.map(({ name }) => name!)]
-}
-
-/** How many brokers are asked. With two, at least one differs from the client's usual broker. */
-const WITNESSES = 2
-
-/** Lists the topics on several brokers, because a broker cut off from the controller misses new topics. */
-export class TopicWitnesses {
-  readonly #client: Client
-  readonly #unreachable = new Set<number>()
-
-  constructor(client: Client) {
-    this.#client = client
-  }
-
-  /** Returns the concatenated topic lists of the brokers, including duplicates. */
-  async listTopics(): Promise<ClusterMetadata['topics']> {
-    const { brokers } = await this.#client.metadata([])
-    if (brokers.length < 2) return []
-    const asked = brokers.filter(({ nodeId }) => !this.#unreachable.has(nodeId)).slice(0, WITNESSES)
-    return (await allFinished(asked.map(({ nodeId }) => this.#ask(nodeId)))).flat()
-  }
-
-  async #ask(broker: number): Promise<ClusterMetadata['topics']> {
-    const request = { topics: null, allowAutoTopicCreation: false }
-    const response = await this.#client.toBroker(broker, Metadata, request).catch(nullIfFailure)
-    if (response === null) this.#unreachable.add(broker)
-    return response?.topics ?? []
-  }
 }

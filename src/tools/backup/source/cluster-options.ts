@@ -9,10 +9,11 @@ import { type ConfigEntry, configResource, SECRET_NAME } from '../../../kafka-cl
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary } from '../../../kafka-client/failure.js'
 import { ResourceType } from '../../../metadata/image.js'
-import { brokerDefaultNames } from '../format/broker-defaults.js'
-import type { BackupManifest, SavedBrokerOptions, SavedGroup } from '../format/manifest.js'
-import { readOptions } from './options.js'
-import type { BackupReport } from './report.js'
+import { brokerDefaultNames } from '../../transfer/broker-defaults.js'
+import type { Report } from '../../transfer/report.js'
+import type { SavedGroup } from '../../transfer/saved.js'
+import { readOptions } from '../../transfer/source/options.js'
+import type { BackupManifest, SavedBrokerOptions } from '../format/manifest.js'
 
 /** This option holds the internal state of the balancer, so it is not saved. */
 const BALANCER_STATE = 'auto.balance.state'
@@ -33,12 +34,12 @@ export async function readClusterOptions(
   client: Client,
   groups: readonly SavedGroup[] | null,
   previous: BackupManifest | null,
-  report: BackupReport,
+  report: Report,
 ): Promise<Pick<BackupManifest, 'groups' | 'brokerOptions' | 'clientMetrics'>> {
   const listing = await listResources(client, report)
   const brokerOptions = await readBrokerOptions(client, report)
   const { found, refusals } = await readOptions(client, 'subscription', listing.subscriptions)
-  for (const sentence of refusals.values()) report.problem(sentence)
+  for (const sentence of refusals.values()) report.problem('configs-not-copied', sentence)
   return {
     groups: groups === null ? [] : await addGroupOptions(client, groups, listing, previous?.groups ?? [], report),
     ...(brokerOptions && { brokerOptions }),
@@ -46,7 +47,7 @@ export async function readClusterOptions(
   }
 }
 
-async function listResources(client: Client, report: BackupReport): Promise<Listing> {
+async function listResources(client: Client, report: Report): Promise<Listing> {
   const { BROKER, CLIENT_METRICS, GROUP } = ResourceType
   try {
     const request = { resourceTypes: [BROKER, CLIENT_METRICS, GROUP] }
@@ -69,7 +70,7 @@ async function listResources(client: Client, report: BackupReport): Promise<List
   }
 }
 
-async function readBrokerOptions(client: Client, report: BackupReport): Promise<SavedBrokerOptions | null> {
+async function readBrokerOptions(client: Client, report: Report): Promise<SavedBrokerOptions | null> {
   const toValues = (entries: readonly ConfigEntry[]) =>
     Object.fromEntries(
       entries.flatMap(({ name, value }) => (value === null || SECRET_NAME.test(name) ? [] : [[name, value]])),
@@ -93,10 +94,10 @@ async function readBrokerOptions(client: Client, report: BackupReport): Promise<
   }
 }
 
-function reportUnread(subject: string, error: unknown, report: BackupReport): void {
+function reportUnread(subject: string, error: unknown, report: Report): void {
   if (!(error instanceof Failure) || error.code === ErrorCode.NONE) throw error
   const sentence = `The options of ${subject} cannot be read: ${errorName(error.code)}.`
-  if (isTemporary(error)) report.problem(sentence)
+  if (isTemporary(error)) report.problem('configs-not-copied', sentence)
   else report.note(sentence)
 }
 
@@ -109,7 +110,7 @@ async function addGroupOptions(
   groups: readonly SavedGroup[],
   listing: Listing,
   previous: readonly SavedGroup[],
-  report: BackupReport,
+  report: Report,
 ): Promise<SavedGroup[]> {
   const hasOptions = ({ options }: SavedGroup): boolean => Object.keys(options).length > 0
   const before = new Map(previous.filter(hasOptions).map(({ id, options }) => [id, options]))
@@ -119,7 +120,7 @@ async function addGroupOptions(
   const asked = unique([...expected, ...(listing.groups === null && !listing.isOld ? byId.keys() : [])])
   const { found, refusals } = await readOptions(client, 'group', asked)
   for (const [id, sentence] of refusals) {
-    if (expected.has(id)) report.problem(sentence)
+    if (expected.has(id)) report.problem('configs-not-copied', sentence, { group: id })
     else report.note('Some classic or unused groups may have options that this user may not read.')
   }
   const all = unique([...byId.keys(), ...asked]).map(id => ({

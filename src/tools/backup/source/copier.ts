@@ -6,11 +6,11 @@ import { Failure, refusal } from '../../../kafka-client/failure.js'
 import { EARLIEST, fetchFromLeader, LATEST, type LeaderFetch } from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { recycleFrame } from '../../../peers/spare-frames.js'
-import { type CopiedBatches, LogCopy } from '../log-copy.js'
+import { partitionOf, type Report } from '../../transfer/report.js'
+import type { OtherHistory } from '../../transfer/source/same-history.js'
+import { SavedLog, type TakenBatches } from '../../transfer/source/saved-log.js'
 import { HeldChunks, type ObjectWriter } from '../object-writer.js'
-import type { OtherHistory } from '../same-history.js'
 import type { Partitions } from './partitions.js'
-import type { BackupReport } from './report.js'
 import { skipUnreadable } from './unreadable.js'
 
 const MIB = 1024 * 1024
@@ -27,13 +27,13 @@ const SKIPS_MAX = 4
 /** Kafka Streams deletes the records of these topics as soon as it has processed them. */
 const REPARTITION_TOPIC = /-(repartition|subscription-(registration|response)(-\d+)?-topic)$/i
 
-type Fail = (log: LogCopy, error: unknown) => void
-type Store = (log: LogCopy, taken: CopiedBatches) => Promise<void>
+type Fail = (log: SavedLog, error: unknown) => void
+type Store = (log: SavedLog, taken: TakenBatches) => Promise<void>
 
 export interface CopierParts {
   readonly partitions: Partitions
   readonly writer: ObjectWriter
-  readonly report: BackupReport
+  readonly report: Report
   wallTime(): number
   onProgress(): void
 }
@@ -43,8 +43,8 @@ export class Copier {
   readonly #parts: CopierParts
   readonly #chunks: HeldChunks
   /** Counts each partition's consecutive empty fetches, but only those in which it was listed first. */
-  readonly #emptyFetches = new WeakMap<LogCopy, number>()
-  readonly #mismatches = new Map<LogCopy, number>()
+  readonly #emptyFetches = new WeakMap<SavedLog, number>()
+  readonly #mismatches = new Map<SavedLog, number>()
   readonly #volatileTopics = new Set<string>()
   #responseBytes = MIB
 
@@ -54,18 +54,18 @@ export class Copier {
   }
 
   /** The partitions whose records may be gone soon after they were written. */
-  get volatileLogs(): LogCopy[] {
+  get volatileLogs(): SavedLog[] {
     return this.#parts.partitions.logs.filter(
       ({ topic }) => this.#volatileTopics.has(topic) || REPARTITION_TOPIC.test(topic),
     )
   }
 
-  markVolatile({ topic }: LogCopy): void {
+  markVolatile({ topic }: SavedLog): void {
     this.#volatileTopics.add(topic)
   }
 
   /** Copies the partitions up to their targets, and then writes the chunks that `copyUrgently` has buffered. */
-  async copy(logs: readonly LogCopy[]): Promise<void> {
+  async copy(logs: readonly SavedLog[]): Promise<void> {
     const { partitions } = this.#parts
     for (let pending = logs, skips = 0; pending.length > 0; skips++) {
       await this.#copy(pending, (log, taken) => this.#chunks.write(log, taken))
@@ -77,7 +77,7 @@ export class Copier {
   }
 
   /** Copies the partitions into memory. It waits for the store only if the buffer is full. */
-  copyUrgently(logs: readonly LogCopy[]): Promise<void> {
+  copyUrgently(logs: readonly SavedLog[]): Promise<void> {
     return this.#copy(logs, (log, taken) => this.#chunks.hold(log, taken))
   }
 
@@ -94,7 +94,7 @@ export class Copier {
   }
 
   /** Updates the log start offsets and begins a snapshot attempt. Resolves with the attempt's time. */
-  async beginCut(logs: readonly LogCopy[]): Promise<number> {
+  async beginCut(logs: readonly SavedLog[]): Promise<number> {
     for (const [log, start] of await this.#parts.partitions.offsets(logs, EARLIEST)) this.#startAt(log, start)
     const timeMs = this.#parts.wallTime()
     for (const log of logs) log.beginCut(timeMs)
@@ -102,22 +102,22 @@ export class Copier {
   }
 
   /** Records the high watermarks as sample number `slot`. Partitions that missed an earlier sample are skipped. */
-  async sample(logs: readonly LogCopy[], slot: number): Promise<void> {
+  async sample(logs: readonly SavedLog[], slot: number): Promise<void> {
     for (const [log, end] of await this.#parts.partitions.offsets(logs, LATEST)) {
       if (end < Math.max(log.offset, log.target)) this.#copyAnew(log, 'diverged')
       else if (log.sampleCount >= slot) log.setSample(slot, end)
     }
   }
 
-  async #copy(logs: readonly LogCopy[], store: Store): Promise<void> {
+  async #copy(logs: readonly SavedLog[], store: Store): Promise<void> {
     const { partitions } = this.#parts
-    const hasArrived = (log: LogCopy) => partitions.isUsable(log) && log.sampleCount > 0 && log.isDone
+    const hasArrived = (log: SavedLog) => partitions.isUsable(log) && log.sampleCount > 0 && log.isDone
     await this.#read(logs, store)
     await this.#settleDoubts(logs.filter(log => log.holes.isInDoubt && hasArrived(log)))
     for (const log of logs) if (!log.holes.isInDoubt && hasArrived(log)) log.complete()
   }
 
-  async #read(logs: readonly LogCopy[], store: Store): Promise<void> {
+  async #read(logs: readonly SavedLog[], store: Store): Promise<void> {
     const pending = logs.filter(log => !log.isDone)
     const leaders = new Set(pending.map(({ leader }) => leader)).size
     this.#responseBytes = Math.max(MIB, Math.min(4 * MIB, Math.floor(RESPONSES_BYTES / leaders)))
@@ -125,8 +125,8 @@ export class Copier {
   }
 
   /** Verifies copies that may have missed tombstones by reading them again, and restarts those that differ. */
-  async #settleDoubts(logs: readonly LogCopy[]): Promise<void> {
-    const readings = new Map<LogCopy, LogCopy>()
+  async #settleDoubts(logs: readonly SavedLog[]): Promise<void> {
+    const readings = new Map<SavedLog, SavedLog>()
     for (const log of logs) {
       if (log.holes.digest === null) this.#restartInDoubt(log)
       else if ((this.#mismatches.get(log) ?? 0) <= MISMATCHES_MAX) readings.set(log, newReading(log))
@@ -144,20 +144,20 @@ export class Copier {
     }
   }
 
-  #restartInDoubt(log: LogCopy): void {
+  #restartInDoubt(log: SavedLog): void {
     if (log.isFirstCopy) this.markVolatile(log)
     log.restart()
   }
 
   /** Moves a copy to the source's log start offset, and reports records that were deleted before they were saved. */
-  #startAt(log: LogCopy, offset: number): void {
+  #startAt(log: SavedLog, offset: number): void {
     if (offset > log.offset && log.offset > 0) this.markVolatile(log)
     if (!log.isFirstCopy) reportUnsaved(this.#parts.report, log, log.offset, offset)
     log.startAt(offset)
   }
 
   /** Restarts a copy because the source's log may have diverged, as after an unclean election. */
-  #copyAnew(log: LogCopy, reason: OtherHistory): void {
+  #copyAnew(log: SavedLog, reason: OtherHistory): void {
     const verb = reason === 'diverged' ? 'no longer has' : 'is copied again, because nothing proves that it still has'
     const hasSaved = log.offset > 0 && log.topic !== OFFSETS_TOPIC
     if (hasSaved)
@@ -166,14 +166,14 @@ export class Copier {
   }
 
   /** Copies one leader's partitions, overlapping fetches with uploads. Returns whether it copied anything. */
-  async #drain(led: readonly LogCopy[], fail: Fail, store: Store): Promise<boolean> {
+  async #drain(led: readonly SavedLog[], fail: Fail, store: Store): Promise<boolean> {
     const { partitions, onProgress } = this.#parts
     const queue = new Set(led)
     let hasProgress = false
     for (let next = this.#fetch(queue); next !== null; ) {
       const { asked, sentMs, results, error } = await next
       partitions.signal.throwIfAborted()
-      const taken: [LogCopy, CopiedBatches][] = []
+      const taken: [SavedLog, TakenBatches][] = []
       for (const [at, log] of asked.entries()) {
         try {
           if (results === undefined) throw error
@@ -202,8 +202,8 @@ export class Copier {
    * Sends the next fetch, or returns null if the queue is empty. The same partition stays first in each request until
    * it is done. Only the first partition may exceed the size limits, and Kafka reads only that one from tiered storage.
    */
-  #fetch(queue: ReadonlySet<LogCopy>) {
-    const asked: LogCopy[] = []
+  #fetch(queue: ReadonlySet<SavedLog>) {
+    const asked: SavedLog[] = []
     for (const log of queue) if (asked.push(log) === PARTITIONS_PER_FETCH) break
     if (asked.length === 0) return null
     const { client } = this.#parts.partitions
@@ -218,7 +218,7 @@ export class Copier {
     )
   }
 
-  #take(log: LogCopy, fetched: LeaderFetch, sentMs: number, isFirst: boolean): CopiedBatches[] {
+  #take(log: SavedLog, fetched: LeaderFetch, sentMs: number, isFirst: boolean): TakenBatches[] {
     if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return []
     if (fetched.errorCode !== ErrorCode.NONE) throw refusal(fetched, log.name)
     const { fetchOffset } = log
@@ -231,7 +231,7 @@ export class Copier {
     return []
   }
 
-  #gotNothing(log: LogCopy, { highWatermark, records }: LeaderFetch): OtherHistory | null {
+  #gotNothing(log: SavedLog, { highWatermark, records }: LeaderFetch): OtherHistory | null {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)
     if (count < EMPTY_FETCHES_MAX) return null
@@ -247,7 +247,7 @@ export class Copier {
     return isLost ? 'diverged' : log.takeNothing()
   }
 
-  async #findStart(log: LogCopy): Promise<void> {
+  async #findStart(log: SavedLog): Promise<void> {
     const { partitions } = this.#parts
     const { fetchOffset, leaderEpoch } = log
     const start = (await partitions.offsets([log], EARLIEST)).get(log)
@@ -268,15 +268,16 @@ export class Copier {
 }
 
 /** Reports records that the cluster deleted before they were backed up: `savedEnd` up to `startOffset`. */
-export function reportUnsaved(report: BackupReport, id: TopicPartition, savedEnd: number, startOffset: number): void {
+export function reportUnsaved(report: Report, id: TopicPartition, savedEnd: number, startOffset: number): void {
   if (startOffset <= savedEnd || REPARTITION_TOPIC.test(id.topic)) return
-  report.problem(`${nameOf(id)}: offsets ${savedEnd} to ${startOffset - 1} were deleted before they were saved.`)
+  const text = `${nameOf(id)}: offsets ${savedEnd} to ${startOffset - 1} were deleted before they were saved.`
+  report.problem('records-deleted', text, { ...partitionOf(id), startOffset: savedEnd, endOffset: startOffset })
 }
 
 /** Creates an empty copy with the same offset range as `log`, for reading that range a second time. */
-function newReading(log: LogCopy): LogCopy {
+function newReading(log: SavedLog): SavedLog {
   const { leader, leaderEpoch, isCompacted } = log
-  const reading = Object.assign(new LogCopy(log, null), { leader, leaderEpoch, isCompacted })
+  const reading = Object.assign(new SavedLog(log, null), { leader, leaderEpoch, isCompacted })
   reading.startAt(log.startOffset)
   reading.setSample(0, log.offset)
   return reading

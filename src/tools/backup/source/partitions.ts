@@ -7,12 +7,18 @@ import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
 import { checked, Failure, isTemporary } from '../../../kafka-client/failure.js'
 import { listFromLeader } from '../../../kafka-client/leader-requests.js'
 import { byLeader } from '../../../kafka-client/partitions.js'
-import type { SavedTopic } from '../format/manifest.js'
-import { LogCopy } from '../log-copy.js'
+import type { Report } from '../../transfer/report.js'
+import type { SavedTopic } from '../../transfer/saved.js'
+import {
+  lifetimeOf,
+  mayBeCompacted,
+  readOptions,
+  type SavedOptions,
+  tombstoneMsOf,
+} from '../../transfer/source/options.js'
+import { SavedLog } from '../../transfer/source/saved-log.js'
+import { isSelected, type TopicSelection } from '../../transfer/source/selection.js'
 import type { MarkState } from '../mark.js'
-import { lifetimeOf, mayBeCompacted, readOptions, type SavedOptions, tombstoneMsOf } from './options.js'
-import type { BackupReport } from './report.js'
-import { isSelected, type TopicSelection } from './selection.js'
 
 const PARTITIONS_PER_REQUEST = 2000
 /**
@@ -27,7 +33,7 @@ export interface SourceTopic extends SavedOptions {
   readonly replicationFactor: number
   /** The same topic in the previous backup. */
   readonly previous: SavedTopic | undefined
-  readonly logs: readonly LogCopy[]
+  readonly logs: readonly SavedLog[]
 }
 
 type TopicMetadata = ClusterMetadata['topics'][number]
@@ -35,7 +41,7 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 /** The selected partitions of a cluster and their leaders, during one backup. */
 export class Partitions {
   /** The partitions that stayed unreadable until the timeout, each with the reason. */
-  readonly unavailable = new Map<LogCopy, string>()
+  readonly unavailable = new Map<SavedLog, string>()
   /** Topics that the user may describe, but not read. */
   readonly forbidden = new Set<string>()
   /** An error message for each topic whose options the user may not read. */
@@ -47,13 +53,13 @@ export class Partitions {
   readonly client: Client
   readonly signal: AbortSignal
   readonly #selection: TopicSelection
-  readonly #report: BackupReport
+  readonly #report: Report
   readonly #mark: MarkState
   readonly #previous: ReadonlyMap<string, SavedTopic>
-  /** Caches this run's `LogCopy` objects, so that progress survives if stale metadata omits a partition. */
-  readonly #copies = new Map<string, LogCopy>()
+  /** Caches this run's `SavedLog` objects, so that progress survives if stale metadata omits a partition. */
+  readonly #copies = new Map<string, SavedLog>()
   /** The partitions that have timed out, with their last error codes. They are retried if their leader changes. */
-  readonly #timedOut = new Map<LogCopy, number>()
+  readonly #timedOut = new Map<SavedLog, number>()
   #topics = new Map<string, SourceTopic>()
   #metadata = new Map<string, TopicMetadata>()
 
@@ -62,7 +68,7 @@ export class Partitions {
     selection: TopicSelection,
     previous: readonly SavedTopic[],
     mark: MarkState,
-    report: BackupReport,
+    report: Report,
     signal: AbortSignal,
   ) {
     this.client = client
@@ -78,7 +84,7 @@ export class Partitions {
     return [...this.#topics.values()].filter(({ name }) => this.#exists(name))
   }
 
-  get logs(): LogCopy[] {
+  get logs(): SavedLog[] {
     return this.topics.flatMap(({ logs }) => logs).filter(log => !this.unavailable.has(log))
   }
 
@@ -97,34 +103,34 @@ export class Partitions {
     return unique(missing.map(({ name }) => name!))
   }
 
-  topicOf(log: LogCopy): SourceTopic | undefined {
+  topicOf(log: SavedLog): SourceTopic | undefined {
     return this.#topics.get(log.topic)
   }
 
-  isUsable(log: LogCopy): boolean {
+  isUsable(log: SavedLog): boolean {
     return this.isListed(log) && !this.forbidden.has(log.topic) && !this.unavailable.has(log)
   }
 
   /** Whether a partition is unavailable because its leader has not responded. */
-  isUnreachable(log: LogCopy): boolean {
+  isUnreachable(log: SavedLog): boolean {
     const code = this.#timedOut.get(log)
     return code === ErrorCode.NETWORK_EXCEPTION || code === ErrorCode.REQUEST_TIMED_OUT
   }
 
   /** Whether the last `refresh` has found this partition. */
-  isListed({ topic, knownTopicId, partition }: LogCopy): boolean {
+  isListed({ topic, knownTopicId, partition }: SavedLog): boolean {
     const found = this.#metadata.get(topic)
     return found !== undefined && idOf(found) === knownTopicId && partition < found.partitions.length
   }
 
-  /** Creates a `LogCopy` for each `__consumer_offsets` partition. Returns null without read permission. */
-  async offsetLogs(): Promise<LogCopy[] | null> {
+  /** Creates a `SavedLog` for each `__consumer_offsets` partition. Returns null without read permission. */
+  async offsetLogs(): Promise<SavedLog[] | null> {
     const [topic] = (await this.client.metadata([OFFSETS_TOPIC])).topics
     if (topic?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return []
     if (topic?.errorCode !== ErrorCode.NONE || this.forbidden.has(OFFSETS_TOPIC)) return null
     this.#metadata.set(OFFSETS_TOPIC, topic)
     const logs = topic.partitions.map(
-      (_, partition) => new LogCopy({ topic: OFFSETS_TOPIC, knownTopicId: idOf(topic), partition }, null),
+      (_, partition) => new SavedLog({ topic: OFFSETS_TOPIC, knownTopicId: idOf(topic), partition }, null),
     )
     for (const log of logs) log.isCompacted = true
     this.#setLeaders(logs)
@@ -145,7 +151,7 @@ export class Partitions {
   }
 
   /** Reads all topics and their options again, and resolves with the partitions that are not among `known`. */
-  async rediscover(known: readonly LogCopy[]): Promise<LogCopy[]> {
+  async rediscover(known: readonly SavedLog[]): Promise<SavedLog[]> {
     await this.#readTopics(() => true)
     const old = new Set(known)
     const added = this.logs.filter(log => !old.has(log))
@@ -154,7 +160,7 @@ export class Partitions {
   }
 
   /** Finds out which topics still exist, and the leaders of `logs`. */
-  async refresh(logs: readonly LogCopy[]): Promise<void> {
+  async refresh(logs: readonly SavedLog[]): Promise<void> {
     const { topics } = await this.client.metadata(null)
     this.#metadata = new Map(topics.map(topic => [topic.name ?? '', topic]))
     this.#setLeaders(logs)
@@ -166,14 +172,14 @@ export class Partitions {
    * restarts the timeout.
    */
   async atLeaders(
-    logs: readonly LogCopy[],
-    visit: (led: readonly LogCopy[], fail: (log: LogCopy, error: unknown) => void) => Promise<boolean>,
+    logs: readonly SavedLog[],
+    visit: (led: readonly SavedLog[], fail: (log: SavedLog, error: unknown) => void) => Promise<boolean>,
   ): Promise<void> {
     let retry = this.client.retry(this.signal)
     for (let pending = logs; ; ) {
       this.signal.throwIfAborted()
-      const failures = new Map<LogCopy, Failure>()
-      const fail = (log: LogCopy, error: unknown) => {
+      const failures = new Map<SavedLog, Failure>()
+      const fail = (log: SavedLog, error: unknown) => {
         if (!(error instanceof Failure) || this.signal.aborted) throw error
         if (error.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.forbidden.add(log.topic)
         else if (isTemporary(error)) failures.set(log, error)
@@ -195,10 +201,10 @@ export class Partitions {
   }
 
   /** Lists the offsets at `timestamp`. Unavailable, forbidden and deleted partitions are left out. */
-  async offsets(logs: readonly LogCopy[], timestamp: number, isCommitted = false): Promise<Map<LogCopy, number>> {
-    const offsets = new Map<LogCopy, number>()
+  async offsets(logs: readonly SavedLog[], timestamp: number, isCommitted = false): Promise<Map<SavedLog, number>> {
+    const offsets = new Map<SavedLog, number>()
     await this.atLeaders(logs, async (led, fail) => {
-      const list = async (some: readonly LogCopy[]) => {
+      const list = async (some: readonly SavedLog[]) => {
         const listing = listFromLeader(this.client, some, timestamp, isCommitted)
         const results = await listing.catch(error => void some.map(log => fail(log, error)))
         for (const [at, result] of results?.entries() ?? []) {
@@ -240,7 +246,7 @@ export class Partitions {
     return found !== undefined && !this.forbidden.has(name) && idOf(found) === this.#topics.get(name)?.id
   }
 
-  #setLeaders(logs: readonly LogCopy[]): void {
+  #setLeaders(logs: readonly SavedLog[]): void {
     const byNumber = new Map<string, Map<number, TopicMetadata['partitions'][number]>>()
     for (const log of logs) {
       if (!byNumber.has(log.topic)) {
@@ -268,7 +274,10 @@ export class Partitions {
       const log = entryOf(this.#copies, `${name} ${id} ${partition}`, () => {
         const saved = previous?.partitions[partition] ?? null
         const hasDoubled = saved !== null && !saved.isStale && saved.bytes > 2 * saved.firstBytes + GROWTH_BYTES_MIN
-        const copy = new LogCopy({ topic: name, knownTopicId: id, partition }, isCompacted && hasDoubled ? null : saved)
+        const copy = new SavedLog(
+          { topic: name, knownTopicId: id, partition },
+          isCompacted && hasDoubled ? null : saved,
+        )
         copy.lifetime = lifetimeOf(current)
         copy.holes.limitTombstones(tombstoneMsOf(previous ?? current))
         copy.needsCheck = this.#mark === 'missing'

@@ -5,13 +5,13 @@ import { allQuotas } from '../../../kafka-client/admin/quotas.js'
 import { credentials } from '../../../kafka-client/admin/users.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, hasCode, isTemporary } from '../../../kafka-client/failure.js'
+import type { Report } from '../../transfer/report.js'
 import type { BackupManifest } from '../format/manifest.js'
-import type { BackupReport } from './report.js'
 
 export async function readSecurity(
   client: Client,
   without: readonly string[],
-  report: BackupReport,
+  report: Report,
 ): Promise<Pick<BackupManifest, 'acls' | 'quotas' | 'scramUsers'>> {
   const read = async <T>(part: string, subject: string, list: () => Promise<T[]>): Promise<T[]> => {
     try {
@@ -21,7 +21,7 @@ export async function readSecurity(
       if (hasCode(error, ErrorCode.SECURITY_DISABLED)) return []
       const sentence = `The ${subject} cannot be read: ${errorName(error.code)}.`
       if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) report.note(sentence)
-      else report.problem(`${sentence} To do without them, add --without ${part}.`)
+      else report.problem('security-not-copied', `${sentence} To do without them, add --without ${part}.`)
       return []
     }
   }

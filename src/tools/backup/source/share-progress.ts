@@ -27,9 +27,9 @@ import { Failure, fallback, isTemporary, refusal } from '../../../kafka-client/f
 import { LATEST, listRanges } from '../../../kafka-client/offsets.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { InFlight } from '../../../share-delivery/partition/in-flight.js'
-import { mayRedeliver, type SavedGroup, type SavedOffset } from '../format/manifest.js'
+import type { Report } from '../../transfer/report.js'
+import { mayRedeliver, type SavedGroup, type SavedOffset } from '../../transfer/saved.js'
 import type { Partitions } from './partitions.js'
-import type { BackupReport } from './report.js'
 
 /** The most records to read from `__share_group_state`. More would delay the snapshot too much. */
 const STATE_RECORDS_MAX = 500_000
@@ -40,7 +40,7 @@ const LAG_READINGS_MAX = 3
 export async function addShareProgress(
   partitions: Partitions,
   groups: readonly SavedGroup[],
-  report: BackupReport,
+  report: Report,
 ): Promise<readonly SavedGroup[]> {
   const { client, signal } = partitions
   let shared: readonly SavedGroup[] = groups.filter(({ type, offsets }) => type === 'share' && offsets.length > 0)
@@ -58,7 +58,8 @@ export async function addShareProgress(
     }
   }
   for (const { id } of outage === null ? [] : shared.filter(mayRedeliver)) {
-    report.problem(`The acknowledgements of share group '${id}' cannot be read: ${outage}`)
+    const text = `The acknowledgements of share group '${id}' cannot be read: ${outage}`
+    report.problem('unproven-offsets', text, { group: id })
   }
   const byId = new Map(shared.map(group => [group.id, group]))
   return groups.map(group => byId.get(group.id) ?? group)

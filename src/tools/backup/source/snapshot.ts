@@ -17,16 +17,16 @@ import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { LATEST } from '../../../kafka-client/leader-requests.js'
 import { pause } from '../../../runtime/node/real-time.js'
-import { type Cut, findCut } from '../cut.js'
-import type { SavedGroup } from '../format/manifest.js'
-import type { LogCopy } from '../log-copy.js'
-import { TopicWitnesses } from './absent-topics.js'
-import { Coordinators } from './coordinators.js'
+import { type Problem, partitionOf, Report } from '../../transfer/report.js'
+import type { SavedGroup } from '../../transfer/saved.js'
+import { Coordinators } from '../../transfer/source/coordinators.js'
+import { type Cut, findCut } from '../../transfer/source/cut.js'
+import { OffsetCommits } from '../../transfer/source/offset-commits.js'
+import type { SavedLog } from '../../transfer/source/saved-log.js'
+import { TopicWitnesses } from '../../transfer/source/topic-witnesses.js'
 import { Copier, type CopierParts } from './copier.js'
 import { type FoundGroups, readGroups } from './groups.js'
-import { OffsetCommits } from './offset-commits.js'
 import type { SourceTopic } from './partitions.js'
-import { BackupReport } from './report.js'
 import { restartRepaired } from './unreadable.js'
 
 /**
@@ -59,7 +59,7 @@ export interface SourceSnapshot extends FoundGroups {
 interface Attempt {
   readonly snapshot: SourceSnapshot
   /** The problems and notes to report if this attempt becomes the backup. */
-  readonly report: BackupReport
+  readonly report: Report
   /** Whether every partition was sampled and copied fully. Otherwise transactions may be split. */
   readonly isValid: boolean
   /** Whether the source has removed data during the attempt, before it was copied. */
@@ -94,7 +94,7 @@ export class SourceSnapshotter {
       doubtful = [...guessed, ...assumed]
       const wantsMore = (doubtful.length > 0 || !isCausal) && level < SERIES.length - 1
       if (isValid && (isLast || (!wantsMore && !isOvertaken && isCausal))) {
-        for (const sentence of report.problems) this.#parts.report.problem(sentence)
+        this.#parts.report.add(report.details)
         for (const sentence of report.notes) this.#parts.report.note(sentence)
         return snapshot
       }
@@ -107,7 +107,7 @@ export class SourceSnapshotter {
 
   async #attempt(series: Series, doubtful: readonly number[], missing: readonly string[]): Promise<Attempt> {
     const { partitions } = this.#parts
-    const report = new BackupReport()
+    const report = new Report()
     const known = partitions.logs
     await this.#copier.catchUp()
     const timeMs = await this.#copier.beginCut(known)
@@ -124,7 +124,7 @@ export class SourceSnapshotter {
     // Refresh the topic ids, because fetches go by name and may have read a re-created topic.
     await partitions.refresh([])
 
-    const isUsable = (log: LogCopy) => partitions.isUsable(log)
+    const isUsable = (log: SavedLog) => partitions.isUsable(log)
     const hasCommits = offsetLogs?.every(isUsable) === true && commits.isReadable
     const logs = (hasCommits ? sampled : known).filter(isUsable)
     const cut = findCut(
@@ -137,12 +137,12 @@ export class SourceSnapshotter {
     const kept = new Set(partitions.topics.flatMap(topic => topic.logs).filter(log => partitions.isListed(log)))
     const deleted = [...known, ...added].filter(log => !kept.has(log) && !partitions.forbidden.has(log.topic))
     const losses = describeLosses([...logs, ...added.filter(isUsable)], deleted, missing, groups)
-    for (const sentence of losses) report.problem(sentence)
+    report.add(losses)
     reportCut(cut, coordinators, report)
     const hasExactOffsets = hasAllCommits && cut.isCausal
     // A partition created during this attempt has only one high-watermark sample, too few to find transaction
     // boundaries. So the attempt is valid only if that partition has no transactions.
-    const fitsIn = (log: LogCopy) => log.sampleCount > 0 && log.isDone && !log.hasCommits && log.parts.length === 0
+    const fitsIn = (log: SavedLog) => log.sampleCount > 0 && log.isDone && !log.hasCommits && log.parts.length === 0
     return {
       snapshot: { ...found, timeMs, topics: partitions.topics, cut, groups, hasExactOffsets },
       report,
@@ -151,7 +151,7 @@ export class SourceSnapshotter {
     }
   }
 
-  async #offsetLogs(commits: OffsetCommits): Promise<LogCopy[] | null> {
+  async #offsetLogs(commits: OffsetCommits): Promise<SavedLog[] | null> {
     const { partitions } = this.#parts
     const logs = await partitions.offsetLogs()
     if (logs === null || logs.some(({ leader }) => leader === null)) return null
@@ -169,7 +169,7 @@ export class SourceSnapshotter {
   }
 
   /** Samples the high watermarks repeatedly. Resolves with the number of the last sample. */
-  async #sample(logs: readonly LogCopy[], { samples, pauseMs }: Series, coordinators: Coordinators): Promise<number> {
+  async #sample(logs: readonly SavedLog[], { samples, pauseMs }: Series, coordinators: Coordinators): Promise<number> {
     const { partitions, wallTime } = this.#parts
     const { volatileLogs } = this.#copier
     const startedMs = wallTime()
@@ -190,9 +190,9 @@ export class SourceSnapshotter {
    * have written results there before committing its input offsets. `_schemas` is sampled last, so that the backup has
    * the schema of every saved record.
    */
-  async #sampleLatecomers(known: readonly LogCopy[], lastSlot: number): Promise<LogCopy[]> {
+  async #sampleLatecomers(known: readonly SavedLog[], lastSlot: number): Promise<SavedLog[]> {
     const added = await this.#parts.partitions.rediscover(known)
-    const isSchemas = ({ topic }: LogCopy) => topic === SCHEMAS_TOPIC
+    const isSchemas = ({ topic }: SavedLog) => topic === SCHEMAS_TOPIC
     await this.#copier.beginCut(added)
     for (const log of added) log.isOvertaken = log.startOffset > 0
     await this.#copier.sample(added, 0)
@@ -202,33 +202,42 @@ export class SourceSnapshotter {
   }
 }
 
-/** Builds user-facing messages about data that the cluster removed or hid during a snapshot attempt. */
+/** Lists the data that the cluster removed or hid during a snapshot attempt. */
 function describeLosses(
-  logs: readonly LogCopy[],
-  deleted: readonly LogCopy[],
+  logs: readonly SavedLog[],
+  deleted: readonly SavedLog[],
   missingTopics: readonly string[],
   groups: readonly SavedGroup[],
-): string[] {
+): Problem[] {
   const consumed = new Set(groups.flatMap(({ offsets }) => offsets.map(({ topic }) => topic)))
   const needed = unique(deleted.map(({ topic }) => topic)).filter(topic => consumed.has(topic))
-  const overtaken = logs.filter(log => log.isOvertaken)
-  const compacted = logs.filter(log => log.holes.areNew)
-  return [
-    ...overtaken.map(log => `${log.name}: records before offset ${log.startOffset} were deleted during the backup.`),
-    ...compacted.map(log => `Compaction kept overtaking the backup, so keys of ${log.name} may lack their last value.`),
-    ...needed.map(topic => `Topic '${topic}' was deleted during the backup, and its groups may lack its records.`),
-    ...missingTopics.map(topic => `Topic '${topic}' may be left out or incomplete: the brokers disagree about it.`),
-  ]
+  const report = new Report()
+  for (const log of logs.filter(({ isOvertaken }) => isOvertaken)) {
+    const text = `${log.name}: records before offset ${log.startOffset} were deleted during the backup.`
+    report.problem('records-overtaken', text, partitionOf(log))
+  }
+  for (const log of logs.filter(({ holes }) => holes.areNew)) {
+    const text = `Compaction kept overtaking the backup, so keys of ${log.name} may lack their last value.`
+    report.problem('unproven-values', text, partitionOf(log))
+  }
+  const lacks = (topic: string, text: string) =>
+    report.problem('topic-not-copied', `Topic '${topic}' ${text}.`, { topic })
+  for (const topic of needed) lacks(topic, 'was deleted during the backup, and its groups may lack its records')
+  for (const topic of missingTopics) lacks(topic, 'may be left out or incomplete: the brokers disagree about it')
+  return report.details
 }
 
-function reportCut({ guessed, assumed, isCausal }: Cut, coordinators: Coordinators, report: BackupReport): void {
-  if (!isCausal) report.problem('A saved transaction has consumed one that is not saved, so a pipeline may repeat it.')
-  for (const id of guessed) {
-    report.problem(`The last transaction of producer ${id} is not proven to be whole; it was found by timestamps.`)
+function reportCut({ guessed, assumed, isCausal }: Cut, coordinators: Coordinators, report: Report): void {
+  const repeats = 'A saved transaction has consumed one that is not saved, so a pipeline may repeat it.'
+  if (!isCausal) report.problem('unproven-offsets', repeats)
+  const reportUnproven = (producerId: number, cause: string) => {
+    const text = `The last transaction of producer ${producerId} is not proven to be whole; ${cause}.`
+    report.problem('unproven-transaction', text, { producerId })
   }
+  for (const id of guessed) reportUnproven(id, 'it was found by timestamps')
   for (const id of assumed) {
     if (coordinators.mayBeCommitting(id)) {
-      report.problem(`The last transaction of producer ${id} is not proven to be whole; its coordinator may be stuck.`)
+      reportUnproven(id, 'its coordinator may be stuck')
     } else {
       report.note(`Producer ${id} has a silent open transaction that no coordinator tells about. It counts as aborted.`)
     }

@@ -8,7 +8,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { nullIfFailure } from '../../../kafka-client/failure.js'
 import { fetchFromLeader } from '../../../kafka-client/leader-requests.js'
-import type { LogCopy } from '../log-copy.js'
+import type { SavedLog } from '../../transfer/source/saved-log.js'
 import type { Partitions } from './partitions.js'
 
 const WAIT_MS = 500
@@ -16,7 +16,7 @@ const WAIT_MS = 500
 const FETCHES_MAX = 3
 
 /** Searches for the next readable offset of an unavailable partition, and resumes its copy there. */
-export async function skipUnreadable(partitions: Partitions, log: LogCopy): Promise<void> {
+export async function skipUnreadable(partitions: Partitions, log: SavedLog): Promise<void> {
   // Do not skip records of a compacted topic, or while a transaction is open. The skipped range could hold a tombstone
   // or the transaction's marker.
   const isSafe = !log.isCompacted && log.parts.every(({ marker }) => marker !== null)
@@ -42,7 +42,7 @@ export async function restartRepaired(partitions: Partitions): Promise<void> {
   }
 }
 
-async function isReadable({ client, signal }: Partitions, log: LogCopy, offset: number): Promise<boolean> {
+async function isReadable({ client, signal }: Partitions, log: SavedLog, offset: number): Promise<boolean> {
   signal.throwIfAborted()
   const { topic, partition, leader, leaderEpoch } = log
   const position = { topic, partition, leader, leaderEpoch, topicId: ZERO_UUID, offset }

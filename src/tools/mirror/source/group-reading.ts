@@ -8,12 +8,12 @@ import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
 import { checked, refusal } from '../../../kafka-client/failure.js'
 import { fetchFromLeader, LATEST } from '../../../kafka-client/leader-requests.js'
 import { byLeader } from '../../../kafka-client/partitions.js'
-import type { TxnPart } from '../../backup/cut.js'
-import type { SavedGroup } from '../../backup/format/manifest.js'
-import { LogCopy } from '../../backup/log-copy.js'
-import { askCoordinatorsOnce } from '../../backup/source/groups.js'
-import { OffsetCommits } from '../../backup/source/offset-commits.js'
-import { BackupReport } from '../../backup/source/report.js'
+import { Report } from '../../transfer/report.js'
+import type { SavedGroup } from '../../transfer/saved.js'
+import type { TxnPart } from '../../transfer/source/cut.js'
+import { askCoordinatorsOnce } from '../../transfer/source/groups.js'
+import { OffsetCommits } from '../../transfer/source/offset-commits.js'
+import { SavedLog } from '../../transfer/source/saved-log.js'
 import { listAll, positionAt } from './requests.js'
 
 /** The most records of `__consumer_offsets` to read for a checkpoint. A hanging transaction makes its tail long. */
@@ -23,8 +23,8 @@ const LIMITS = { isCommitted: false, waitMs: 0, partitionBytes: 1024 * 1024 }
 /** Reads the offsets of groups for one checkpoint, in the way that backup/source/offset-commits.ts describes. */
 export class GroupReading {
   /** The partitions of `__consumer_offsets`, which the checkpoint must sample. Empty if they cannot be read. */
-  logs: readonly LogCopy[] = []
-  readonly report = new BackupReport()
+  logs: readonly SavedLog[] = []
+  readonly report = new Report()
   readonly #client: Client
   readonly #commits = new OffsetCommits()
   readonly #groups = new Map<string, SavedGroup>()
@@ -40,7 +40,7 @@ export class GroupReading {
   /** Asks the coordinators. It must end before the first sample. */
   async begin(offsetsTopic: ClusterMetadata['topics'][number] | undefined): Promise<void> {
     this.logs = (offsetsTopic?.partitions ?? []).map(({ partitionIndex: partition, leaderId, leaderEpoch }) => {
-      const log = new LogCopy({ topic: OFFSETS_TOPIC, partition }, null)
+      const log = new SavedLog({ topic: OFFSETS_TOPIC, partition }, null)
       return Object.assign(log, { leader: leaderId < 0 ? null : leaderId, leaderEpoch })
     })
     for (const [at, stable] of (await listAll(this.#client, this.logs, LATEST, true)).entries()) {
@@ -67,11 +67,11 @@ export class GroupReading {
     return this.logs.length === 0 ? groups : this.#commits.appliedTo(groups, late)
   }
 
-  get #behind(): LogCopy[] {
+  get #behind(): SavedLog[] {
     return this.logs.filter(log => !log.isDone)
   }
 
-  async #fetch(led: readonly LogCopy[]): Promise<void> {
+  async #fetch(led: readonly SavedLog[]): Promise<void> {
     const positions = led.map(log => positionAt({ ...log, topicId: ZERO_UUID }, log.offset))
     for (const [at, result] of (await fetchFromLeader(this.#client, positions, LIMITS)).entries()) {
       const log = led[at]!

@@ -10,10 +10,10 @@ import { ErrorCode } from '#protocol/errors.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, fallback, refusal } from '../../../kafka-client/failure.js'
-import { EARLIEST, LATEST } from '../../../kafka-client/leader-requests.js'
+import { EARLIEST, fetchOne, LATEST } from '../../../kafka-client/leader-requests.js'
 import type { MirrorTarget } from '../target/mirror-target.js'
 import { batchFetcher } from '../target/read-log.js'
-import { fetchOne, findEpochEnd, listAll, positionAt } from './requests.js'
+import { findEpochEnd, listAll, positionAt } from './requests.js'
 import { identifyBatch, type SourceLog } from './source-log.js'
 
 /** 'plausible' means that the last batch is gone, and nothing contradicts it. */

@@ -31,12 +31,6 @@ export function longPoll(client: Client, positions: readonly FetchPosition[], li
   return fetchFromLeader(transport, positions, limits)
 }
 
-/** Fetches the batch that has `offset`, or the next one. */
-export async function fetchOne(client: Client, partition: SourcePartition, offset: number) {
-  const limits = { isCommitted: false, waitMs: 0, partitionBytes: 1 }
-  return (await fetchFromLeader(client, [positionAt(partition, offset)], limits))[0]!
-}
-
 /** Lists the offsets at EARLIEST or LATEST, in the order of `partitions`. Rejects unless all leaders answer. */
 export async function listAll(
   client: Client,

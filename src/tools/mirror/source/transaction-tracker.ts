@@ -2,7 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { foreignProducerIdAt, sourceProducerId } from '#protocol/records/foreign-producers.js'
 import { bisect, unique } from '../../../base/lists.js'
-import type { Marker, TxnPart } from '../../backup/cut.js'
+import type { Marker, TxnPart } from '../../transfer/source/cut.js'
 
 /** The records of one transaction in one partition. */
 export interface TrackedPart {

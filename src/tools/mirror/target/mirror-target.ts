@@ -8,7 +8,7 @@ import { claimCopies, fencedClient, readCopyWriters } from '../../../kafka-clien
 import { refusal } from '../../../kafka-client/failure.js'
 import { nameOf, type Topic, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
-import { readOptions } from '../../backup/source/options.js'
+import { readOptions } from '../../transfer/source/options.js'
 import type { Chunk } from './staging.js'
 import type { MirrorState, StateChange } from './state.js'
 import { type CopyId, Journal, STAGING_PARTITION, STATE_PARTITION, StateReader, StateWriter } from './state-log.js'

@@ -1,7 +1,7 @@
 import { unique } from '../../../base/lists.js'
 import { configResource } from '../../../kafka-client/admin/configs.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { readOptions } from '../../backup/source/options.js'
+import { readOptions } from '../../transfer/source/options.js'
 import { explainRefusal } from '../refusals.js'
 import type { MirrorTarget } from './mirror-target.js'
 import type { AppliedOptions } from './state.js'

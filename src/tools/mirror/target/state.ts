@@ -4,7 +4,7 @@
  */
 import { Failure } from '../../../kafka-client/failure.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
-import type { TopicSelection } from '../../backup/source/selection.js'
+import type { TopicSelection } from '../../transfer/source/selection.js'
 import type { MirrorSettings, Promotion } from '../types.js'
 
 const VERSION = 1

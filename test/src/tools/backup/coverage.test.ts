@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { covers } from '#src/tools/backup/coverage.js'
-import { isSelected } from '#src/tools/backup/source/selection.js'
+import { isSelected } from '#src/tools/transfer/source/selection.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 const NAMES = ['a', 'b', 'ab', 'ba', 'aa', 'aba', 'acb', 'c', '_schemas', '_x']

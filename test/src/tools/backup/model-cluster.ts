@@ -20,7 +20,7 @@ import type { ClientSettings } from '#src/kafka-client/connections.js'
 import { Failure, isTemporary, Status } from '#src/kafka-client/failure.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { type BackupOptions, backUp } from '#src/tools/backup/back-up.js'
-import type { SavedOffset } from '#src/tools/backup/format/manifest.js'
+import type { SavedOffset } from '#src/tools/transfer/saved.js'
 import { SeededRandom } from '../../../support/random.js'
 
 export const HOUR_MS = 3_600_000

@@ -6,9 +6,9 @@ import { encodeDocument } from '#src/tools/backup/format/document.js'
 import { checksumOf } from '#src/tools/backup/format/index-pages.js'
 import { parseManifestKey, writerOf } from '#src/tools/backup/format/keys.js'
 import { encodeManifest, NewerFormatError } from '#src/tools/backup/format/manifest.js'
-import { LogCopy } from '#src/tools/backup/log-copy.js'
 import { allBackups } from '#src/tools/backup/prune.js'
 import { Verifier } from '#src/tools/backup/verify.js'
+import { SavedLog } from '#src/tools/transfer/source/saved-log.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { DEFAULTS, ModelCluster } from './model-cluster.js'
@@ -108,7 +108,7 @@ test('random keys, marks and batches are refused in order', async () => {
     assert.ok(mark === null || (mark.completedMs >= 0 && mark.problems >= 0), `SEED=${seed}`)
 
     const bytes = Buffer.concat(logs[0]!.batches.map(one => one.bytes))
-    const log = new LogCopy({ topic: 't', partition: 0 }, null)
+    const log = new SavedLog({ topic: 't', partition: 0 }, null)
     for (const slot of [0, 1]) log.setSample(slot, 2)
     try {
       log.take(changed(bytes), 0, 0)

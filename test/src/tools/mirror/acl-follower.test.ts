@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { AclRule } from '#src/index.js'
 import { deleteAcls, findAcls, inWords } from '#src/kafka-client/admin/acls.js'
-import type { TopicSelection } from '#src/tools/backup/source/selection.js'
 import { syncAcls } from '#src/tools/mirror/acl-follower.js'
+import type { TopicSelection } from '#src/tools/transfer/source/selection.js'
 import { startRegistry } from '../transfer/registries.js'
 
 type Options = Parameters<typeof startRegistry>[1]

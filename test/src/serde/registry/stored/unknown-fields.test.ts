@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { decodeRecord } from '#src/serde/registry/stored/decode.js'
 import { encodeRecord } from '#src/serde/registry/stored/encode.js'
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
-import { readRegistry } from '#src/tools/backup/source/registry.js'
 import { planSchemaChanges } from '#src/tools/mirror/schema-changes.js'
 import { replayRecords } from '#src/tools/transfer/schema-merge.js'
+import { readRegistry } from '#src/tools/transfer/source/registry.js'
 import { RegistryApi, schemaRecord } from '../../../../support/registry/registry-api.js'
 
 const RULE = { name: 'e', type: 'ENCRYPT_PAYLOAD', disabled: false, order: [] }

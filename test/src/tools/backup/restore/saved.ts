@@ -5,12 +5,8 @@ import type { ObjectStore } from '#src/object-store/object-store.js'
 import { encodeDocument } from '#src/tools/backup/format/document.js'
 import { checksumOf, type DataObject } from '#src/tools/backup/format/index-pages.js'
 import { dataKey, indexKey, manifestKey } from '#src/tools/backup/format/keys.js'
-import {
-  type BackupManifest,
-  encodeManifest,
-  type SavedPartition,
-  type SavedTopic,
-} from '#src/tools/backup/format/manifest.js'
+import { type BackupManifest, encodeManifest } from '#src/tools/backup/format/manifest.js'
+import type { SavedPartition, SavedTopic } from '#src/tools/transfer/saved.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 
 /** Long before the default retention. */

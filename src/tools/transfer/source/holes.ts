@@ -13,7 +13,7 @@
  * If we cannot rule out both cases, the copy is "in doubt". A copy that has never been complete is then verified by
  * rereading the source, which must still have exactly the same batches. Any other copy is redone from scratch.
  */
-import type { LastBatch, SavedPartition, UnfinishedCopy } from './format/manifest.js'
+import type { LastBatch, SavedPartition, UnfinishedCopy } from '../saved.js'
 
 const FOREVER_MS = Number.MAX_SAFE_INTEGER
 const NO_AGE = -1

@@ -4,7 +4,7 @@ import { unique } from '../../../base/lists.js'
 import { OPEN_STATES } from '../../../kafka-client/admin/transaction-states.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, isTemporary, refusal } from '../../../kafka-client/failure.js'
-import type { IdleCoordinatorSample } from '../cut.js'
+import type { IdleCoordinatorSample } from './cut.js'
 
 /** Asks the transaction coordinators for the states of producers, between samples of the high watermarks. */
 export class Coordinators {

@@ -3,16 +3,19 @@ import * as batch from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { isForeignProducerId } from '#protocol/records/foreign-producers.js'
 import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.js'
-import { Failure } from '../../kafka-client/failure.js'
-import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import { isThinned } from '../../../kafka-client/gaps.js'
+import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
+import type { LastBatch, SavedPartition, SavedTopic, UnreadRange } from '../saved.js'
 import type { TxnPart } from './cut.js'
-import type { SavedChunk } from './format/index-pages.js'
-import type { LastBatch, SavedPartition, SavedTopic, UnreadRange } from './format/manifest.js'
 import { Holes } from './holes.js'
-import { compareHistory, describeBatch, isThinned, type OtherHistory, type SourceBatch } from './same-history.js'
+import { compareHistory, describeBatch, type OtherHistory, type SourceBatch } from './same-history.js'
 
 /** Consecutive batches from one fetch, ready to be stored as a chunk. */
-export interface CopiedBatches extends Pick<SavedChunk, 'log' | 'baseOffset' | 'endOffset' | 'maxTimestamp'> {
+export interface TakenBatches extends Pick<SavedPartition, 'log' | 'endOffset'> {
+  /** Where the previous batches of the saved log end. */
+  readonly baseOffset: number
+  readonly maxTimestamp: number
   readonly bytes: Uint8Array
   /** The saved log's state after these batches. A later backup can resume from it. */
   readonly after: SavedPartition
@@ -29,7 +32,7 @@ interface Sample {
 }
 
 /** Tracks the copy of one partition: its offsets and the transactions in its batches. It does no I/O. */
-export class LogCopy implements TopicPartition {
+export class SavedLog implements TopicPartition {
   readonly topic: string
   /** The id of the topic, or null if the source has no topic ids. */
   readonly knownTopicId: string | null
@@ -199,7 +202,7 @@ export class LogCopy implements TopicPartition {
    * before the target offset, or null if there are none. If the source's log may have diverged from the copy, returns
    * the reason instead.
    */
-  take(bytes: Uint8Array, sentMs: number, nowMs: number): CopiedBatches | null | OtherHistory {
+  take(bytes: Uint8Array, sentMs: number, nowMs: number): TakenBatches | null | OtherHistory {
     if (this.#isEmpty) this.holes.begin(sentMs)
     else this.holes.continueAt(nowMs)
     const baseOffset = this.#lastBatch?.endOffset ?? this.#startOffset

@@ -1,5 +1,5 @@
 /** Lists the broker options worth backing up: those that govern validation, durability and retention. */
-import { brokerSynonyms, optionsOf } from '../../../config/options.js'
+import { brokerSynonyms, optionsOf } from '../../config/options.js'
 
 const WITHOUT_OWN_OPTION = [
   'auto.create.topics.enable',

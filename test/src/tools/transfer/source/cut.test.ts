@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { unique } from '#src/base/lists.js'
-import { findCut, type IdleCoordinatorSample, type TxnPart } from '#src/tools/backup/cut.js'
-import { SeededRandom, testSeed } from '../../../support/random.js'
+import { findCut, type IdleCoordinatorSample, type TxnPart } from '#src/tools/transfer/source/cut.js'
+import { SeededRandom, testSeed } from '../../../../support/random.js'
 
 const PARTITIONS = ['a', 'b', 'c']
 const RUNS = 4000

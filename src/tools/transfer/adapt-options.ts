@@ -1,17 +1,17 @@
 /** Adapts the saved options of topics and groups to the new cluster, and says what it changes. */
 
-import type { BrokerConfig } from '../../../config/broker-config.js'
-import { COPY_WRITER_OPTION } from '../../../config/copy-writer.js'
-import { findOption } from '../../../config/options.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
+import { findOption } from '../../config/options.js'
 import {
   validateClientMetricsConfigs,
   validateGroupConfigs,
   validateTopicConfigs,
-} from '../../../config/resource-checks.js'
-import { type TopicOptionName, topicConfigOf, topicDefaults } from '../../../config/topic-config.js'
-import { parseValue } from '../../../config/values.js'
-import type { SavedGroup, SavedTopic } from '../format/manifest.js'
-import type { Changes } from './plan-types.js'
+} from '../../config/resource-checks.js'
+import { type TopicOptionName, topicConfigOf, topicDefaults } from '../../config/topic-config.js'
+import { parseValue } from '../../config/values.js'
+import type { Changes } from './changes.js'
+import type { SavedGroup, SavedTopic } from './saved.js'
 
 const THROTTLES = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
 const TIERED = 'remote.storage.enable'

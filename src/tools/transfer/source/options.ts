@@ -6,7 +6,7 @@ import { COPY_WRITER_OPTION, type CopyWriter, parseCopyWriter } from '../../../c
 import { findOption } from '../../../config/options.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, isTemporary, refusal } from '../../../kafka-client/failure.js'
-import type { SavedTopic } from '../format/manifest.js'
+import type { SavedTopic } from '../saved.js'
 
 const RESOURCES_PER_REQUEST = 500
 const DAY_MS = 86_400_000

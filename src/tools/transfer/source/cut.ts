@@ -33,7 +33,7 @@
  * The offsets that a transaction commits for a group are a part like any other, if the backup can read them. A kept
  * transaction also makes the cut keep those whose records it has consumed, or a pipeline would process them twice.
  */
-import { ascending, groupBy, sortedBy, unique } from '../../base/lists.js'
+import { ascending, groupBy, sortedBy, unique } from '../../../base/lists.js'
 
 /** The records of one transaction in one partition. Parts that ended before the first sample are not tracked. */
 export interface TxnPart {

@@ -5,9 +5,9 @@ import { entryOf } from '../../../base/lists.js'
 import { readerOf } from '../../../coordinator/record-codec.js'
 import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
-import type { TxnPart } from '../cut.js'
-import type { SavedGroup, SavedOffset } from '../format/manifest.js'
-import type { LogCopy } from '../log-copy.js'
+import type { SavedGroup, SavedOffset } from '../saved.js'
+import type { TxnPart } from './cut.js'
+import type { SavedLog } from './saved-log.js'
 
 interface Commit extends TopicPartition {
   readonly group: string
@@ -26,7 +26,7 @@ export class OffsetCommits {
   isReadable = true
   readonly #commits: Commit[] = []
 
-  listenTo(log: LogCopy): void {
+  listenTo(log: SavedLog): void {
     log.onBatch = (bytes, position, part) => {
       try {
         for (const { key, value, offset } of readRecords(bytes, position)) {

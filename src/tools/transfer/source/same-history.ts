@@ -16,7 +16,8 @@
  * remaining batches, so it may place the start of an epoch after the records that have replaced the saved ones.
  */
 import * as batch from '#protocol/records/batch.js'
-import type { LastBatch, SavedPartition } from './format/manifest.js'
+import { isThinned } from '../../../kafka-client/gaps.js'
+import type { LastBatch, SavedPartition } from '../saved.js'
 
 /** Why a copy cannot be continued: the source's log has diverged, or nothing proves that it has not. */
 export type OtherHistory = 'diverged' | 'unproven'
@@ -68,9 +69,4 @@ export function describeBatch(bytes: Uint8Array, at: number): SourceBatch {
     crc: batch.storedCrc(bytes, at),
     isRewritten: isThinned(bytes, at) || batch.hasDeleteHorizon(bytes, at),
   }
-}
-
-/** Whether compaction has removed records from a batch. */
-export function isThinned(bytes: Uint8Array, at: number): boolean {
-  return batch.recordsCount(bytes, at) <= batch.lastOffsetDelta(bytes, at)
 }

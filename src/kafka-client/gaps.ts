@@ -1,0 +1,63 @@
+/*
+ * Finds the offsets that a log lacks between its batches, and tells their cause.
+ *
+ * Compaction leaves gaps. So do transactions on some brokers: Redpanda gives one offset to the start of each
+ * transaction, and sends no batch for it. Any other gap means that records are missing, as when a segment was deleted.
+ */
+import * as batch from '#protocol/records/batch.js'
+import { readLegacyRecords } from '#protocol/records/legacy.js'
+
+/** The most producers to remember, and so the longest gap that transactions can explain. */
+const PRODUCERS_MAX = 64
+const INFLATED_BYTES_MAX = 256 * 1024 * 1024
+
+export interface OffsetRange {
+  readonly startOffset: number
+  readonly endOffset: number
+}
+
+export interface Gap extends OffsetRange {
+  /** An 'unknown' gap is a loss, unless the topic is compacted. */
+  readonly cause: 'compaction' | 'transactions' | 'unknown'
+}
+
+/** Whether compaction has removed records from a batch of the current format. */
+export function isThinned(bytes: Uint8Array, at: number): boolean {
+  return batch.recordsCount(bytes, at) <= batch.lastOffsetDelta(bytes, at)
+}
+
+/** Follows the responses for one partition. */
+export class GapFinder {
+  /** Whether a batch has shown that the log was compacted at some time, whatever the topic's configs say now. */
+  #wasCompacted = false
+  #producers: Set<number> | null = null
+
+  /** Lists the gaps in intact batches that were fetched from `offset`. A thinned batch counts as a gap. */
+  find(bytes: Uint8Array, offset: number): Gap[] {
+    const found: (OffsetRange & { readonly isThinned?: true })[] = []
+    let next = offset
+    const see = (startOffset: number, endOffset: number) => {
+      if (startOffset > next) found.push({ startOffset: next, endOffset: startOffset })
+      next = Math.max(next, endOffset)
+    }
+    for (const at of batch.batchPositions(bytes)) {
+      if (batch.magic(bytes, at) < batch.CURRENT_MAGIC) {
+        for (const record of readLegacyRecords(bytes, at, INFLATED_BYTES_MAX)) see(record.offset, record.offset + 1)
+        continue
+      }
+      const [startOffset, endOffset] = [Math.max(offset, batch.baseOffset(bytes, at)), batch.lastOffset(bytes, at) + 1]
+      see(startOffset, endOffset)
+      if (isThinned(bytes, at) && endOffset > offset) found.push({ startOffset, endOffset, isThinned: true })
+      this.#wasCompacted ||= isThinned(bytes, at) || batch.hasDeleteHorizon(bytes, at)
+      if (!batch.isTransactional(bytes, at) || this.#producers?.size === PRODUCERS_MAX) continue
+      this.#producers = (this.#producers ?? new Set<number>()).add(batch.producerId(bytes, at))
+    }
+    return found.map(({ isThinned, ...range }) => (isThinned ? { ...range, cause: 'compaction' } : this.explain(range)))
+  }
+
+  /** Each transactional producer may have begun one transaction in a gap. */
+  explain(range: OffsetRange): Gap {
+    if (range.endOffset - range.startOffset <= (this.#producers?.size ?? 0)) return { ...range, cause: 'transactions' }
+    return { ...range, cause: this.#wasCompacted ? 'compaction' : 'unknown' }
+  }
+}

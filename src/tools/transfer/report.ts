@@ -1,0 +1,76 @@
+const LISTED_MAX = 100
+
+/** Programs match problems by these names, so they never change. docs/reference/copy-problems.md explains them. */
+export type ProblemKind =
+  | `source-${'unreachable' | 'hides-topics' | 'hides-groups'}`
+  | `partition-${'unreadable' | 'stopped' | 'behind' | 'receiving'}`
+  | `records-${'unread' | 'missing' | 'deleted' | 'overtaken' | 'skipped' | 'lost-in-target' | 'after-checkpoint'}`
+  | `${'topic' | 'group' | 'groups' | 'configs' | 'schemas' | 'security'}-not-copied`
+  | `unproven-${'tombstones' | 'values' | 'transaction' | 'offsets'}`
+  | 'topic-unfinished'
+  | 'group-ahead'
+  | 'staging-full'
+  | 'task-failing'
+  | 'other'
+
+/** What a problem is about. The offsets are those of the affected records, without `endOffset` itself. */
+export interface ProblemSubject {
+  readonly topic?: string
+  readonly partition?: number
+  readonly group?: string
+  readonly producerId?: number
+  readonly startOffset?: number
+  readonly endOffset?: number
+}
+
+/** Something that a backup or a mirror lacks, or cannot prove to be consistent. */
+export interface Problem extends ProblemSubject {
+  readonly kind: ProblemKind
+  readonly text: string
+  /** What the user can do while the source is in use. A promotion leaves it out. */
+  readonly remedy?: string
+}
+
+export function textOf({ text, remedy }: Problem): string {
+  return remedy === undefined ? text : `${text} ${remedy}`
+}
+
+/** Picks the subject of a problem from a larger object that describes a partition. */
+export function partitionOf({ topic, partition }: Required<Pick<ProblemSubject, 'topic' | 'partition'>>) {
+  return { topic, partition }
+}
+
+/** Collects problems and notes, without duplicates. Each list is cut to 100 entries and a count of the rest. */
+export class Report {
+  readonly #problems = new Map<string, Problem>()
+  readonly #notes = new Set<string>()
+
+  get details(): Problem[] {
+    return limited([...this.#problems.values()], text => ({ kind: 'other', text }))
+  }
+
+  get problems(): string[] {
+    return this.details.map(textOf)
+  }
+
+  get notes(): string[] {
+    return limited([...this.#notes], text => text)
+  }
+
+  problem(kind: ProblemKind, text: string, rest: Omit<Problem, 'kind' | 'text'> = {}): void {
+    this.add([{ kind, ...rest, text }])
+  }
+
+  add(problems: Iterable<Problem>): void {
+    for (const problem of problems) this.#problems.set(problem.text, problem)
+  }
+
+  note(sentence: string): void {
+    this.#notes.add(sentence)
+  }
+}
+
+function limited<T>(entries: T[], toEntry: (text: string) => T): T[] {
+  const more = entries.length - LISTED_MAX
+  return more > 0 ? [...entries.slice(0, LISTED_MAX), toEntry(`There are ${more} more.`)] : entries
+}

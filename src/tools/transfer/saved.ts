@@ -1,0 +1,115 @@
+/** What was read from a source: its topics, logs and groups. These types are part of the format of backups. */
+import type { StateBatch } from '../../coordinator/share/share-state.js'
+
+export interface SavedTopic {
+  readonly name: string
+  /** The topic id in the source cluster, or null if that has no topic ids. */
+  readonly id: string | null
+  readonly replicationFactor: number
+  /** The options that are set for the topic itself. */
+  readonly options: Readonly<Record<string, string>>
+  /** The defaults that the topic inherits from its brokers. Old manifests have only eight of them. */
+  readonly inherited: Readonly<Record<string, string>>
+  /** The partitions, indexed by their number. */
+  readonly partitions: readonly SavedPartition[]
+}
+
+export interface SavedPartition {
+  /** The id under which the index lists this partition's chunks. A fresh copy gets a new id. */
+  readonly log: string
+  /** The log start offset. The first chunk may have batches before it. */
+  readonly startOffset: number
+  /** The log end offset. Compaction can leave a gap between the last batch and this offset. */
+  readonly endOffset: number
+  /** The partition's leader epoch in the source, or -1. */
+  readonly leaderEpoch: number
+  /** The last saved batch, or null. The next backup checks that the source still has it. */
+  readonly lastBatch: LastBatch | null
+  /** The transactions without a marker before `endOffset`. A restore must abort them. */
+  readonly openTransactions: readonly OpenTransaction[]
+  /** The offsets of COMMIT markers that came too late for the snapshot. `readBatches` turns them into ABORT. */
+  readonly lateCommits: readonly number[]
+  /** The total bytes ever saved for this log, including chunks before `startOffset`. */
+  readonly bytes: number
+  /** The value of `bytes` after the first backup of this log. */
+  readonly firstBytes: number
+  /** When this copy last caught up with the source partition, or else when copying began. In Unix ms. */
+  readonly timeMs: number
+  /** Set if the partition could not be copied completely. Earlier backups may have records that this one lacks. */
+  readonly isStale?: true
+  /** Set while the first copy of this log has not yet reached the partition's end. */
+  readonly isUnfinished?: true
+  /** If `isStale` is set: the offset range in which unreadable records were skipped. */
+  readonly unread?: UnreadRange
+  /** If `isStale` is set: the state from which the next backup continues the copy. */
+  readonly progress?: UnfinishedCopy
+}
+
+export interface UnreadRange {
+  readonly startOffset: number
+  readonly endOffset: number
+}
+
+/** The state that a later backup needs to continue an incomplete copy. `holes.ts` explains the terms. */
+export interface UnfinishedCopy {
+  /** The largest producer id copied since the partition was last backed up completely, or -1. */
+  readonly producerIdMax: number
+  /** The lowest `delete.retention.ms` seen since the partition was last backed up completely. */
+  readonly tombstoneMs: number
+  /** When the copy last met offsets removed by compaction, in ms after `SavedPartition.timeMs`. -1 if never. */
+  readonly holeAgeMs: number
+  /** Whether compaction may have removed records in favour of newer values that are not saved yet. */
+  readonly needsLaterValues: boolean
+  /** A hash of the copied batches' checksums and offsets. Null once the partition has been copied completely. */
+  readonly digest: number | null
+}
+
+export interface LastBatch {
+  readonly endOffset: number
+  readonly leaderEpoch: number
+  readonly crc: number
+}
+
+export interface OpenTransaction {
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly firstOffset: number
+}
+
+export interface SavedGroup {
+  readonly id: string
+  /** The group type: 'classic', 'consumer', 'share' or 'streams'. */
+  readonly type: string
+  /** The options that are set for the group itself. */
+  readonly options: Readonly<Record<string, string>>
+  /** The group's offsets in saved partitions, capped at their ends. A share group has its start offsets here. */
+  readonly offsets: readonly SavedOffset[]
+}
+
+export interface SavedOffset {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  /** The leader epoch that was committed with the offset, or -1. */
+  readonly leaderEpoch: number
+  readonly metadata: string
+  /** For a share group: the delivery states of the records from `offset` on. Absent if they are not known. */
+  readonly deliveries?: readonly StateBatch[]
+}
+
+/** Caps a group's offset and delivery states at `endOffset`, so the restored group skips no new records. */
+export function limitOffset(saved: SavedOffset, endOffset: number): SavedOffset {
+  const deliveries = saved.deliveries
+    ?.filter(({ firstOffset }) => firstOffset < endOffset)
+    .map(range => ({ ...range, lastOffset: Math.min(range.lastOffset, endOffset - 1) }))
+  return {
+    ...saved,
+    ...(saved.offset > endOffset && { offset: endOffset, leaderEpoch: -1 }),
+    ...(deliveries && { deliveries }),
+  }
+}
+
+/** Whether this is a share group whose acknowledgements may be partly missing from the backup. */
+export function mayRedeliver({ type, offsets }: SavedGroup): boolean {
+  return type === 'share' && offsets.some(({ deliveries }) => deliveries === undefined)
+}

@@ -1,0 +1,79 @@
+/** Reads the groups of a cluster and their offsets from the coordinators. */
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { ListGroups } from '#protocol/messages/list-groups.js'
+import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { allFinished, mapConcurrently } from '../../../base/concurrency.js'
+import { batches, groupBy } from '../../../base/lists.js'
+import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
+import { buildOffsetFetch, groupOffsets, outcomesOf } from '../../../kafka-client/admin/group-offsets.js'
+import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { checked, Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
+import { leaderless } from '../../../kafka-client/partitions.js'
+import type { Report } from '../report.js'
+import type { SavedGroup, SavedOffset } from '../saved.js'
+
+const GROUPS_PER_REQUEST = 200
+
+/** Adds the groups of all coordinators to `groups`. Rejects with a temporary error if some may be missing. */
+export async function askCoordinatorsOnce(client: Client, groups: Map<string, SavedGroup>, report: Report) {
+  const before = await findCoordinators(client)
+  await allFinished(before.brokers.map(broker => readFrom(client, broker, groups, report)))
+  // Retry if a coordinator has moved meanwhile, because its groups may be missing from all lists.
+  const { leaders } = await findCoordinators(client)
+  if (leaders.includes(-1)) throw leaderless({ topic: OFFSETS_TOPIC, partition: leaders.indexOf(-1) })
+  if (String(leaders) !== String(before.leaders)) throw refusal({ errorCode: ErrorCode.NOT_COORDINATOR }, 'groups')
+}
+
+async function findCoordinators(client: Client) {
+  const { brokers, topics } = await client.metadata([OFFSETS_TOPIC])
+  const partitions = (topics[0]?.partitions ?? []).toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+  return { brokers: brokers.map(({ nodeId }) => nodeId), leaders: partitions.map(({ leaderId }) => leaderId) }
+}
+
+async function readFrom(client: Client, broker: number, groups: Map<string, SavedGroup>, report: Report) {
+  const response = await client.toBroker(broker, ListGroups, { statesFilter: [], typesFilter: [] })
+  const listed = checked(response, `the groups of broker ${broker}`)
+    .groups.filter(({ groupId }) => !isToolGroup(groupId))
+    .map(({ groupId, groupType }) => ({ id: groupId, type: groupType.toLowerCase() || 'classic' }))
+  const keep = async (group: (typeof listed)[number], read: () => SavedOffset[] | Promise<SavedOffset[]>) => {
+    try {
+      groups.set(group.id, { ...group, options: {}, offsets: await read() })
+    } catch (error) {
+      if (!(error instanceof Failure) || error.code === ErrorCode.NONE || isTemporary(error)) throw error
+      if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return
+      const text = `Group '${group.id}' is left out: ${errorName(error.code)}.`
+      report.problem('group-not-copied', text, { group: group.id })
+    }
+  }
+  const readCommitted = async (some: typeof listed): Promise<void> => {
+    const response = await client.toBroker(broker, OffsetFetch, buildOffsetFetch(some.map(({ id }) => id)))
+    // Before version 8, a request has only one group.
+    if (response.groups.length === 0 && some.length > 1) {
+      return void (await mapConcurrently(some, group => readCommitted([group])))
+    }
+    for (const group of some) {
+      const found = response.groups.find(({ groupId }) => groupId === group.id) ?? response
+      await keep(group, () => {
+        for (const outcome of outcomesOf(found)) checked(outcome, `group '${group.id}'`)
+        return found.topics.flatMap(({ name, partitions }) =>
+          partitions.map(one => ({
+            topic: name,
+            partition: one.partitionIndex,
+            offset: one.committedOffset,
+            leaderEpoch: one.committedLeaderEpoch,
+            metadata: one.metadata ?? '',
+          })),
+        )
+      })
+    }
+  }
+  const byKind = groupBy(listed, ({ type }) => type === 'share')
+  await mapConcurrently(byKind.get(true) ?? [], group =>
+    keep(group, async () => {
+      const offsets = await groupOffsets(client, group.id, 'share').read()
+      return offsets.map(({ lag: _, ...position }) => ({ ...position, leaderEpoch: -1, metadata: '' }))
+    }),
+  )
+  for (const some of batches(byKind.get(false) ?? [], GROUPS_PER_REQUEST)) await readCommitted(some)
+}
