@@ -1,6 +1,7 @@
 /** What a broker of the source answers. The rules are those of Apache Kafka 4. */
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import type { DescribeGroups } from '#protocol/messages/describe-groups.js'
 import type { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
 import type { Fetch } from '#protocol/messages/fetch.js'
 import type { ListConfigResources } from '#protocol/messages/list-config-resources.js'
@@ -48,6 +49,7 @@ export class SourceBroker {
     DescribeConfigs: request => this.#describeConfigs(request),
     ListConfigResources: request => this.#listConfigResources(request),
     ListGroups: () => this.#listGroups(),
+    DescribeGroups: request => this.#describeGroups(request),
     OffsetCommit: request => this.#offsetCommit(request),
     OffsetFetch: request => this.#offsetFetch(request),
     DescribeShareGroupOffsets: request => this.#shareOffsets(request),
@@ -94,9 +96,12 @@ export class SourceBroker {
           const log = this.lead(name, partitionIndex, currentLeaderEpoch)
           if (typeof log === 'number') return { partitionIndex, errorCode: log }
           if (timestamp === -2) return { partitionIndex, errorCode: 0, offset: log.start.value }
-          if (timestamp !== -1) throw new Error(`the model cannot list offsets for the timestamp ${timestamp}`)
-          const offset = isolationLevel === 1 ? log.stableOffset : log.end
-          return { partitionIndex, errorCode: 0, offset, leaderEpoch: log.leaderEpoch }
+          if (timestamp < -2) throw new Error(`the model cannot list offsets for the timestamp ${timestamp}`)
+          const end = isolationLevel === 1 ? log.stableOffset : log.end
+          if (timestamp === -1) return { partitionIndex, errorCode: 0, offset: end, leaderEpoch: log.leaderEpoch }
+          const found = log.findByTimestamp(timestamp)
+          const none = { offset: -1, timestamp: -1, leaderEpoch: -1 }
+          return { partitionIndex, errorCode: 0, ...(found !== null && found.offset < end ? found : none) }
         }),
       })),
     }
@@ -225,6 +230,17 @@ export class SourceBroker {
     const own = [...this.#cluster.groups.values()].filter(({ type, home }) => type !== null && home.leader === this.#id)
     const groups = own.map(({ id, type }) => ({ groupId: id, protocolType: '', groupState: 'Stable', groupType: type }))
     return { errorCode: 0, groups }
+  }
+
+  /** Only classic groups are described. As in version 6, all other names are not found. */
+  #describeGroups({ groups }: RequestOf<typeof DescribeGroups>) {
+    const describe = (groupId: string) => {
+      if (this.#cluster.homeOf(groupId).leader !== this.#id) return { errorCode: ErrorCode.NOT_COORDINATOR }
+      if (this.#cluster.groups.get(groupId)?.type === 'classic') return { groupState: 'Stable' }
+      return { errorCode: ErrorCode.GROUP_ID_NOT_FOUND, groupState: 'Dead' }
+    }
+    const empty = { errorCode: 0, errorMessage: null, groupState: '', protocolType: '', protocolData: '', members: [] }
+    return { groups: groups.map(groupId => ({ ...empty, groupId, ...describe(groupId) })) }
   }
 
   #offsetCommit(request: RequestOf<typeof OffsetCommit>) {

@@ -63,10 +63,11 @@ export function createClient(
   const client = new Client(settings as unknown as ClientSettings, () => {})
   return Object.assign(client, {
     toBroker,
+    supports: (_api: Api, _version: number) => Promise.resolve(!cluster.isOld),
     toAny: (api: Api, request: unknown) => client.retrying(() => toBroker(BROKERS[0]!, api, request)),
     toCoordinator: (group: string, api: Api, request: unknown, outcomesOf: (response: unknown) => ApiOutcome[]) =>
       client.retrying(async () => {
-        const { leader } = cluster.groups.get(group)!.home
+        const { leader } = cluster.homeOf(group)
         if (leader < 0) throw refusal({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE }, `group '${group}'`)
         const response = await toBroker(leader, api, request)
         for (const outcome of outcomesOf(response)) checked(outcome, `group '${group}'`)

@@ -86,6 +86,8 @@ export class SourceCluster {
   showsInternalTopics = true
   /** Whether `defaults` are in the files of the brokers, or are dynamic options of the cluster. */
   hasStaticDefaults = false
+  /** Whether the brokers are as old as Kafka 2.1. */
+  isOld = false
   readonly #random: SeededRandom
 
   constructor(world: BackupWorld, id: string) {
@@ -118,6 +120,11 @@ export class SourceCluster {
   topic(name: string): SourceTopic | null {
     if (name === SHARE_TOPIC) return this.shareTopic
     return name === OFFSETS_TOPIC ? this.offsetsTopic : (this.names.get(name)?.value ?? null)
+  }
+
+  /** The partition of `__consumer_offsets` for a group, which need not exist. */
+  homeOf(group: string): SourceLog {
+    return this.groups.get(group)?.home ?? this.offsetsTopic.logs[0]!
   }
 
   has(log: SourceLog): boolean {

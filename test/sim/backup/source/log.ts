@@ -96,6 +96,17 @@ export class SourceLog {
     this.#beginEpoch(this.leaderEpoch + 1)
   }
 
+  /** The first record, control records included, whose timestamp is at least `wanted`. */
+  findByTimestamp(wanted: number): { offset: number; timestamp: number; leaderEpoch: number } | null {
+    for (const batch of this.batches) {
+      const { baseOffset, timestamp, leaderEpoch, rows } = batch
+      if (timestamp < wanted || isEmpty(batch)) continue
+      const offset = isMarker(batch) ? baseOffset : rows.find(row => row.offset >= this.start.value)?.offset
+      if (offset !== undefined) return { offset, timestamp, leaderEpoch }
+    }
+    return null
+  }
+
   /** What OffsetForLeaderEpoch answers. */
   endOfEpoch(wanted: number): { epoch: number; endOffset: number } {
     if (wanted === this.leaderEpoch) return { epoch: wanted, endOffset: this.end }
