@@ -20,6 +20,11 @@ import {
   toSchemaRecord,
 } from '../transfer/schema-merge.js'
 
+const ID_MAX = 2 ** 31 - 1
+/** The distance between the id ranges of two registries. It shrinks near ID_MAX, so that the ids do not run out. */
+const ID_STEP = 1_000_000
+const LAST_ID_STEP = 1000
+
 interface SchemaChanges {
   readonly records: RegistryRecord[]
   readonly problems: string[]
@@ -59,10 +64,34 @@ export function planSchemaChanges(
   const settings = planSettings(source, target, isMirrored)
   const unknown = isFromTopic ? planUnknownRecords(source, target, isMirrored) : []
   return {
-    records: [...reservations, ...deletions, ...merge.records, ...settings.records, ...unknown],
+    records: [
+      ...planIdRange(source, target),
+      ...reservations,
+      ...deletions,
+      ...merge.records,
+      ...settings.records,
+      ...unknown,
+    ],
     problems: [...merge.conflicts.values(), ...settings.problems],
     notes: settings.notes,
   }
+}
+
+/**
+ * Moves the target's new ids far above the source's. Both registries are in use during a move in stages, and the same
+ * id must not mean two schemas. A target whose range is already far below the source's keeps it. Otherwise two clusters
+ * that mirror each other would outbid each other until no ids are left.
+ */
+function planIdRange(source: RegistryState, target: RegistryState): RegistryRecord[] {
+  const targetIdMax = Math.max(target.reservedId, target.usedIdMax, source.usedIdMax)
+  if (target.reservedId > 0 && findIdFarAbove(targetIdMax) <= source.reservedId) return []
+  const id = findIdFarAbove(Math.max(source.usedIdMax, source.reservedId))
+  return id > target.reservedId && id < ID_MAX ? [{ type: 'USED_ID', subject: GLOBAL_SCOPE, id }] : []
+}
+
+function findIdFarAbove(id: number): number {
+  const step = id < ID_MAX - 100 * ID_STEP ? ID_STEP : LAST_ID_STEP
+  return Math.ceil(id / step + 0.5) * step
 }
 
 /** Copies a version again if a mirror of Ottla 0.10.0 has dropped some of its fields, such as encoding rules. */

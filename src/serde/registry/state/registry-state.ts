@@ -4,7 +4,7 @@ import type { SchemaReference } from '../types.js'
 import { formerDigestOf, hashContent, isSameContent, type SchemaContent } from './content.js'
 import { MultiMap } from './multi-map.js'
 import { LATEST, type SchemaVersion, Subject } from './subject.js'
-import { contextOf, DEFAULT_CONTEXT, qualify, splitSubject } from './subject-name.js'
+import { contextOf, DEFAULT_CONTEXT, GLOBAL_SCOPE, qualify, splitSubject } from './subject-name.js'
 
 const NO_REFERENCES: readonly SchemaReference[] = []
 /** After this many subjects were added or removed, the sorted list is rebuilt instead of updated. */
@@ -121,6 +121,20 @@ export class RegistryState {
   /** The highest id that the context has ever had. */
   idMax(context: string): number {
     return this.#indexes.get(context)?.idMax ?? 0
+  }
+
+  /** The highest id of any context, without `reservedId`. */
+  get usedIdMax(): number {
+    const reserved = contextOf(GLOBAL_SCOPE)
+    return [...this.#indexes].reduce((most, [name, { idMax }]) => (name === reserved ? most : Math.max(most, idMax)), 0)
+  }
+
+  /**
+   * New schemas of all contexts get ids above this one. A mirror leaves the lower ids to its source, with a USED_ID
+   * record for GLOBAL_SCOPE.
+   */
+  get reservedId(): number {
+    return this.idMax(contextOf(GLOBAL_SCOPE))
   }
 
   schemaOfId(id: number, context = DEFAULT_CONTEXT): SchemaVersion | undefined {

@@ -95,7 +95,8 @@ export async function decideRegistration(
   if (reasons.length > 0) throw errors.incompatible(subject, reasons)
   if (version !== next) throw errors.invalidSchema('Version is not one more than previous version')
   const context = contextOf(subject)
-  return addVersion(state, candidate, version, state.idOfContent(candidate, context) ?? state.idMax(context) + 1)
+  const newId = Math.max(state.idMax(context), state.reservedId) + 1
+  return addVersion(state, candidate, version, state.idOfContent(candidate, context) ?? newId)
 }
 
 /** Fills in the schema, metadata and rules that a new version inherits from the previous one and the config. */

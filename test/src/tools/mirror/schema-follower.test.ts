@@ -7,6 +7,7 @@ import type { RegistryAccess } from '#src/serde/registry/registry-calls.js'
 import { planSchemaChanges } from '#src/tools/mirror/schema-changes.js'
 import { SchemaFollower } from '#src/tools/mirror/schema-follower.js'
 import { replayRecords } from '#src/tools/transfer/schema-merge.js'
+import { SchemasReader } from '#src/tools/transfer/schemas-reader.js'
 import { readRegistry } from '#src/tools/transfer/source/registry.js'
 import { until } from '../../../support/wait.js'
 import { testFolder } from '../../cli/admin/folder.js'
@@ -42,9 +43,13 @@ test('ids, versions, references, contexts, settings and deletions are followed, 
   await source.call('PUT', '/config', { compatibility: 'FORWARD' })
   await source.call('PUT', '/mode', { mode: 'READONLY' })
   await expectEqual(follow())
-  assert.equal(await target.register('own', 9), 4)
+  assert.equal(await target.register('own', 9), 1_000_001)
   const lost = planSchemaChanges(replayRecords([]), replayRecords(await readRegistry(target.registry)), () => true)
-  assert.deepEqual(lost.records, [], 'a source that has lost its schemas deletes nothing')
+  assert.deepEqual(
+    lost.records.map(({ type }) => type),
+    ['USED_ID'],
+    'a source that has lost its schemas deletes nothing',
+  )
 })
 
 test('a permanently deleted version stays readable until its number is used again, and its id stays used', async t => {
@@ -61,7 +66,9 @@ test('a permanently deleted version stays readable until its number is used agai
   await source.register('brief', 3)
   await purge('brief')
   assert.deepEqual([await follower.sync(), await target.versions()], [[], ['a/1=2']])
-  assert.equal(await target.register('own', 9), 4)
+  const reader = new SchemasReader(target.client, '_schemas')
+  await reader.read()
+  assert.equal(reader.log.state.idMax('.'), 3)
 })
 
 test("the target's own schemas and settings stay, and conflicts are problems", async t => {
@@ -96,7 +103,7 @@ test('a registry that starts later has the schemas, except those of a fenced mir
   await assert.rejects(follower.sync(), { code: ErrorCode.PRODUCER_FENCED })
   await target.kafka.close()
   const later = await startRegistry(t, { dataDirectory: folder.path })
-  assert.deepEqual([await later.versions(), await later.register('own', 9)], [['a/1=1'], 2])
+  assert.deepEqual([await later.versions(), await later.register('own', 9)], [['a/1=1'], 1_000_001])
 })
 
 test('an absent or hidden _schemas is ordinary, and one that is only unreadable is a problem', async t => {
@@ -147,7 +154,7 @@ test('a REST API is polled with pauses, and its outage is a problem that deletes
 
 test('the settings of the default context do not become those of the registry', () => {
   const records = [{ type: 'CONFIG', subject: ':.:', value: { normalize: true } }] as const
-  assert.deepEqual(planSchemaChanges(replayRecords(records), replayRecords([]), () => false).records, records)
+  assert.deepEqual(planSchemaChanges(replayRecords(records), replayRecords([]), () => false).records.slice(1), records)
 })
 
 test('a mirror says once what a REST API cannot list', async t => {
