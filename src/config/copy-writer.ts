@@ -3,6 +3,18 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 
 export const COPY_WRITER_OPTION = 'ottla.copy.writer'
 
+/** The state of a mirror is in the topic that has this prefix and the mirror's name. */
+export const MIRROR_TOPIC_PREFIX = '__ottla_mirror.'
+export const STAGING_PARTITION = 1
+
+/**
+ * Whether a mirror stages batches of its topics in this partition. The ACLs of those topics do not apply there. So a
+ * reader also needs ALTER on the cluster, with which it could change those ACLs anyway.
+ */
+export function isStagingPartition(topic: string, index: number): boolean {
+  return index === STAGING_PARTITION && topic.startsWith(MIRROR_TOPIC_PREFIX)
+}
+
 export interface CopyWriter {
   readonly kind: 'restore' | 'mirror' | 'promotion'
   /** A writer with a higher epoch fences the previous one. */

@@ -11,6 +11,8 @@ export interface FetchChecks {
   readonly topic: RepeatedCheck
   /** Checks the CLUSTER_ACTION permission, which followers need in order to fetch. */
   readonly cluster: RepeatedCheck
+  /** Checks the ALTER permission on the cluster, which consumers also need for the staging partition of a mirror. */
+  readonly staging: RepeatedCheck
 }
 
 export function createProduceChecks(authorizer: Authorizer | null): ProduceChecks | null {
@@ -26,5 +28,6 @@ export function createFetchChecks(authorizer: Authorizer | null): FetchChecks | 
   return {
     topic: authorizer.repeatedCheck('Fetch', 'READ', 'TOPIC'),
     cluster: authorizer.repeatedCheck('Fetch', 'CLUSTER_ACTION', 'CLUSTER'),
+    staging: authorizer.repeatedCheck('Fetch', 'ALTER', 'CLUSTER'),
   }
 }

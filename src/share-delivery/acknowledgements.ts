@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { ShareAcknowledgeRequest } from '#protocol/messages/share-acknowledge.js'
+import { isStagingPartition } from '../config/copy-writer.js'
 import type { StateResult } from '../coordinator/share/share-state.js'
 import type { HostedTopic, TopicIndex } from '../replication/topic-index.js'
 import type { Permissions } from '../security/acl/authorizer.js'
@@ -33,6 +34,9 @@ export interface AcknowledgedPartition {
 export function accessCode(topic: HostedTopic | undefined, index: number, permissions: Permissions): ErrorCode {
   if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID
   if (!permissions.allows('READ', 'TOPIC', topic.name)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  if (isStagingPartition(topic.name, index) && !permissions.allows('ALTER', 'CLUSTER')) {
+    return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  }
   const exists = !topic.isRemoved && index >= 0 && index < topic.partitionCount
   return exists ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 }

@@ -3,10 +3,10 @@
  * summary, its "mark", as the metadata of one offset of the group `ottla-mirror.NAME`. So metrics, the doctor and the
  * console know the mirror without reading that topic. A promotion deletes the group.
  */
+import { MIRROR_TOPIC_PREFIX } from '../../config/copy-writer.js'
 import { isCount } from './backup-groups.js'
 
 const GROUP_PREFIX = 'ottla-mirror.'
-const TOPIC_PREFIX = '__ottla_mirror.'
 /** The longest text in a mark. The mark must fit into the 4096 characters of offset metadata. */
 const TEXT_LENGTH_MAX = 300
 
@@ -37,7 +37,7 @@ export function mirrorGroupOf(name: string): string {
 }
 
 export function mirrorTopicOf(name: string): string {
-  return TOPIC_PREFIX + name
+  return MIRROR_TOPIC_PREFIX + name
 }
 
 /** The name of the mirror that commits to this group, or null if it is not the group of a mirror. */
@@ -47,7 +47,7 @@ export function mirrorOfGroup(group: string): string | null {
 
 /** The name of the mirror whose state is in this topic, or null if it is another topic. */
 export function mirrorOfTopic(topic: string): string | null {
-  return topic.startsWith(TOPIC_PREFIX) ? topic.slice(TOPIC_PREFIX.length) : null
+  return topic.startsWith(MIRROR_TOPIC_PREFIX) ? topic.slice(MIRROR_TOPIC_PREFIX.length) : null
 }
 
 export function encodeMirrorMark(mark: MirrorMark): string {

@@ -3,6 +3,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { ColdRead } from '#storage/directory-io.js'
 import { LogError } from '#storage/log/log-error.js'
 import { readLocation } from '#storage/log/reader.js'
+import { isStagingPartition } from '../../config/copy-writer.js'
 import { CLUSTER_NAME } from '../../metadata/acl/acl-codes.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Channel, RawRequest } from '../../request/raw-handler.js'
@@ -247,8 +248,9 @@ export class FetchHandler {
     const { checks } = this.#options
     if (checks === null) return false
     if (replicaId >= 0) return !checks.cluster.allows(channel.session, CLUSTER_NAME)
-    const isUnknownId = asked.topic === undefined && version >= TOPIC_IDS_FROM
-    return !isUnknownId && !checks.topic.allows(channel.session, asked.topicName)
+    if (asked.topic === undefined && version >= TOPIC_IDS_FROM) return false
+    if (!checks.topic.allows(channel.session, asked.topicName)) return true
+    return isStagingPartition(asked.topicName, asked.index) && !checks.staging.allows(channel.session, CLUSTER_NAME)
   }
 
   /** Looks up the topic again if necessary. A session can outlive a topic, or contain a topic that is created later. */
