@@ -367,12 +367,13 @@ export class BrokerRole {
   }
 
   #makeProducerIds(): ProducerIdBlocks {
-    const { ports } = this.#parts
+    const { ports, publisher } = this.#parts
     const onNoBlock = (error: unknown): void => {
       const reason = error instanceof ApiError ? errorName(error.code) : String(error)
       ports.logger.warn({ reason }, 'cannot get producer ids from the controller: clients must retry InitProducerId')
     }
-    return new ProducerIdBlocks(() => this.#allocateProducerIds(), onNoBlock)
+    const clusterNextId = () => publisher.image.producerIds.nextProducerId
+    return new ProducerIdBlocks(() => this.#allocateProducerIds(), onNoBlock, clusterNextId)
   }
 
   #makeReplicas(options: () => BrokerConfig): ReplicaManager {

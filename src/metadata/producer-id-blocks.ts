@@ -1,4 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { OWN_PRODUCER_ID_MIN } from './producer-id-range.js'
 
 export interface ProducerIdBlock {
   readonly producerIdStart: number
@@ -12,6 +13,7 @@ const PREFETCH_FRACTION = 0.9
 export class ProducerIdBlocks {
   readonly #allocate: () => Promise<ProducerIdBlock>
   readonly #onFailure: (error: unknown) => void
+  readonly #clusterNextId: () => number
   #next = 0
   #end = 0
   /** When the ids handed out reach this threshold, the next block is prefetched. */
@@ -19,8 +21,16 @@ export class ProducerIdBlocks {
   #nextBlock: ProducerIdBlock | null = null
   #underway: Promise<boolean> | null = null
 
-  /** `allocate` requests a block (AllocateProducerIds). If it rejects, `onFailure` is called. */
-  constructor(allocate: () => Promise<ProducerIdBlock>, onFailure: (error: unknown) => void) {
+  /**
+   * `allocate` requests a block (AllocateProducerIds). If it rejects, `onFailure` is called. `clusterNextId` returns
+   * the start of the next block according to the metadata.
+   */
+  constructor(
+    allocate: () => Promise<ProducerIdBlock>,
+    onFailure: (error: unknown) => void,
+    clusterNextId: () => number,
+  ) {
+    this.#clusterNextId = clusterNextId
     this.#allocate = allocate
     this.#onFailure = onFailure
   }
@@ -31,7 +41,7 @@ export class ProducerIdBlocks {
    */
   async next(): Promise<number> {
     // Loop, because other callers may use up the new block while this call waits for it.
-    while (this.#next === this.#end) {
+    while (this.#next === this.#end || this.#isBeforeJump) {
       if (this.#nextBlock !== null) {
         this.#use(this.#nextBlock)
         continue
@@ -42,6 +52,11 @@ export class ProducerIdBlocks {
     // Prefetch the next block. If the request fails, the next call retries it.
     if (id >= this.#prefetch && this.#nextBlock === null) void this.#fetch()
     return id
+  }
+
+  /** Whether the cluster has jumped to its own range since it allocated the current block. */
+  get #isBeforeJump(): boolean {
+    return this.#next < OWN_PRODUCER_ID_MIN && this.#clusterNextId() >= OWN_PRODUCER_ID_MIN
   }
 
   #use({ producerIdStart, producerIdLen }: ProducerIdBlock): void {

@@ -17,8 +17,11 @@ import {
 import type { ConfigMap } from '../../config/layers.js'
 import { REMOTE_METADATA_TOPIC } from '../../config/tiering/tiering-settings.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
+import { OWN_PRODUCER_ID_MIN, ownRangeStart } from '../../metadata/producer-id-range.js'
+import type { MetadataRecord } from '../../metadata/record.js'
 import { copySupportProblem } from '../../metadata/registration/copy-feature.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
+import type { ControllerContext } from '../command.js'
 import { INTERNAL_TOPICS } from '../internal-topics.js'
 import { expectNoRegistry } from './registry-guard.js'
 
@@ -62,6 +65,23 @@ export function checkCopyChanges(
     throw new ApiError(ErrorCode.INVALID_CONFIG, message)
   }
   return changes
+}
+
+/** If `records` create, claim or release a copy, moves the producer ids to the cluster's own range, but only once. */
+export function producerIdJump(
+  { image, identity }: ControllerContext,
+  records: readonly MetadataRecord[],
+): MetadataRecord[] {
+  if (image.producerIds.nextProducerId >= OWN_PRODUCER_ID_MIN) return []
+  for (const record of records) {
+    if (record.type !== 'ConfigRecord') continue
+    const { resourceType, name, value: writer } = record.value
+    if (resourceType !== ResourceType.TOPIC || name !== COPY_WRITER_OPTION) continue
+    // Clusters from one template have the same id. The writer's nonce tells them apart.
+    const nextProducerId = ownRangeStart(`${identity.clusterId} ${writer}`)
+    return [{ type: 'ProducerIdsRecord', version: 0, value: { brokerId: -1, brokerEpoch: -1, nextProducerId } }]
+  }
+  return []
 }
 
 /** Throws POLICY_VIOLATION if the topic is a copy. For changes that only its writer may make. */

@@ -5,14 +5,15 @@ import { ProducerIdBlocks } from '#src/metadata/producer-id-blocks.js'
 
 function controller(length: number) {
   const failures: string[] = []
-  const world = { asked: 0, isDown: false, failures, blocks: null as unknown as ProducerIdBlocks }
+  const world = { firstId: 0, asked: 0, isDown: false, failures, blocks: null as unknown as ProducerIdBlocks }
   world.blocks = new ProducerIdBlocks(
     async () => {
       if (world.isDown) throw new ApiError(ErrorCode.NOT_CONTROLLER)
-      const producerIdStart = world.asked++ * length
+      const producerIdStart = world.firstId + world.asked++ * length
       return { producerIdStart, producerIdLen: length }
     },
     error => failures.push((error as Error).message),
+    () => world.firstId,
   )
   return world
 }
@@ -56,4 +57,12 @@ test('each failed request for a block is reported once, even if nobody waits for
   assert.deepEqual(world.failures, ['NOT_CONTROLLER'])
   await Promise.all([assert.rejects(world.blocks.next()), assert.rejects(world.blocks.next())])
   assert.deepEqual(world.failures, ['NOT_CONTROLLER', 'NOT_CONTROLLER'])
+})
+
+test('the blocks from before the jump of the cluster are dropped, and later ones are not', async () => {
+  const world = controller(10)
+  for (let i = 0; i < 11; i++) await world.blocks.next()
+  world.firstId = 2 ** 40
+  world.asked = 0
+  assert.deepEqual([await world.blocks.next(), await world.blocks.next()], [2 ** 40, 2 ** 40 + 1])
 })

@@ -21,6 +21,7 @@ import { bootstrapFeatureRecords } from '../../../metadata/format/bootstrap-reco
 import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
 import { brokerRecord, partitionRecord } from '../../../metadata/image-to-records.js'
 import { METADATA_VERSION, METADATA_VERSION_MAX } from '../../../metadata/metadata-version.js'
+import { ownRangeStart } from '../../../metadata/producer-id-range.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
 import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { LeaderRecovery } from '../../../metadata/state/partition-state.js'
@@ -34,12 +35,14 @@ export const RESTORED_BROKER_EPOCH = 0
 /** The gap before the first new producer id. It skips ids that the old cluster issued after the backup. */
 const PRODUCER_ID_GAP = 100_000_000
 
-/** An id that no producer of the old or the new cluster has. */
-export function unusedProducerId({ producerIdMax }: BackupManifest): number {
+/** An id that no producer of the old or the new cluster has. All machines of one restore have the same `label`. */
+export function unusedProducerId({ id, producerIdMax }: BackupManifest, label: string): number {
   // Ignore the huge random ids of some hosted services, which this cluster's ids will never reach. Also
   // ignore the foreign ids of copies, which backups of earlier versions have counted.
   const highest = producerIdMax < Number.MAX_SAFE_INTEGER / 2 && !isForeignProducerId(producerIdMax) ? producerIdMax : 0
-  return highest + PRODUCER_ID_GAP
+  const start = ownRangeStart(`${id} ${label}`)
+  // The restored logs keep their producer ids, so stay above those even if the old cluster's range is higher.
+  return Math.max(start, highest + PRODUCER_ID_GAP + (start % 2 ** 32))
 }
 
 export function clusterRecords(brokers: readonly RestoredBroker[], broker: BrokerConfig, nextProducerId: number) {

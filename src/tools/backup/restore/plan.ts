@@ -71,7 +71,7 @@ export function planRestore(source: Source, node: BrokerConfig, choices: PlanCho
   const records = [...contents.records, ...topics.flatMap(topic => topicRecords(topic, broker))]
   const clusterId =
     choices.clusterId ?? hashAll([seed, ...topics.flatMap(one => topicRecords({ ...one, id: '' }, broker))])
-  const producerId = unusedProducerId(manifest)
+  const producerId = unusedProducerId(manifest, choices.label)
   return [
     { clusterId, timeMs, producerId, defaults: broker.clusterConfig, topics, records },
     [...notes, ...contents.notes],
@@ -104,7 +104,7 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
   }
   const secrets = (choices.addScram ?? []).map(text => scramRecord(text, () => Buffer.from(random.uuid(), 'latin1')))
   const records = [
-    ...clusterRecords(brokers, broker, unusedProducerId(manifest) + 1),
+    ...clusterRecords(brokers, broker, unusedProducerId(manifest, choices.label) + 1),
     ...manifest.groups.flatMap(one =>
       configRecords(ResourceType.GROUP, one.id, adaptGroupOptions(one, broker, changes)),
     ),

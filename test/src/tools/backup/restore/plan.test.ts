@@ -218,3 +218,13 @@ test('a cut forgets what a share group has acknowledged after it, because new re
   const { restore } = await planned({ t: { partitions: [{ batches }] } }, { atMs: THEN }, { groups })
   assert.deepEqual(restore.manifest.groups[0]!.offsets[0]!.deliveries, [range(1, 1)])
 })
+
+test('each restored cluster has its own range of producer ids, above those in its logs', async () => {
+  const nextId = async (label: string, producerIdMax: number) =>
+    (await planned({ t: ONE }, { label }, { producerIdMax })).image.producerIds.nextProducerId
+  for (const highest of [7, 2 ** 43]) {
+    const [one, again, other] = [await nextId('a', highest), await nextId('a', highest), await nextId('b', highest)]
+    assert.equal(one, again)
+    assert.ok(Math.abs(one - other) > 1e6 && one > Math.max(2 ** 40, highest + 1e8) && one < 2 ** 44, `${one} ${other}`)
+  }
+})

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { InitProducerId } from '#protocol/messages/init-producer-id.js'
+import { buildBatch } from '#protocol/records/build.js'
+import type { Client } from '#src/kafka-client/client.js'
+import { produceToLeader } from '#src/kafka-client/leader-requests.js'
+import { ownRangeStart } from '#src/metadata/producer-id-range.js'
+import { readRecords, startPair } from '../tools/mirror/mirroring.js'
+
+async function newProducerId(client: Client): Promise<number> {
+  const request = { transactionalId: null, transactionTimeoutMs: 1000, producerId: -1, producerEpoch: -1 }
+  return (await client.toAny(InitProducerId, request)).producerId
+}
+
+async function send(client: Client, producerId: number, baseSequence: number, value: string): Promise<void> {
+  const [{ id, partitions }] = (await client.topics(['t'])) as [Awaited<ReturnType<Client['topics']>>[number]]
+  const record = { timestamp: Date.now(), key: null, value: Buffer.from(value) }
+  const records = buildBatch({ producerId, producerEpoch: 0, baseSequence, records: [record] })
+  const batch = { topic: 't', topicId: id, partition: 0, leader: partitions[0]!.leader, records }
+  assert.equal((await produceToLeader(client, [batch], 30_000))[0]!.errorCode, 0)
+}
+
+test('the record of a producer that is not restarted at the switch is stored', async t => {
+  const { source, target, connect, start, promote } = await startPair(t, { topics: { t: { partitions: 1 } } })
+  const [old, fresh] = [await connect(source.bootstrapServers), await connect(target.bootstrapServers)]
+  // The target's broker now has a block from before the jump, whose next id is that of the moving producer.
+  for (const client of [old, fresh]) await newProducerId(client)
+  const moving = await newProducerId(old)
+  await send(old, moving, 0, 'before')
+  await (await start()).settled()
+  await promote()
+  const restarted = await newProducerId(fresh)
+  for (const sequence of [0, 1]) await send(fresh, restarted, sequence, 'new')
+  await send(fresh, moving, 1, 'moved')
+  assert.deepEqual(await readRecords(target, 't'), ['0:before', '1:new', '2:new', '3:moved'])
+})
+
+test('ranges begin far apart, between 2^40 and 2^43', () => {
+  const starts = Array.from({ length: 100 }, (_, seed) => ownRangeStart(String(seed))).sort((a, b) => a - b)
+  assert.ok(starts[0]! >= 2 ** 40 && starts.at(-1)! < 2 ** 43)
+  assert.ok(starts.every((start, at) => start - (starts[at - 1] ?? 0) > 1e7))
+})
