@@ -8,16 +8,24 @@
  *   damaged   990-999 | 2024-2033 | 1010-1019
  *
  * A batch after a gap is therefore trusted only if the header of its successor fits it. If the response has no
- * successor, a second fetch at the claimed offset must return the same batch.
+ * successor, a second fetch at the claimed offsets must return the same batch. A first batch that begins before the
+ * fetched offset is checked likewise, because a flipped bit may also lower an offset.
+ *
+ * A batch that has moved within a real gap, as in a compacted log, cannot be told from an intact one.
  */
 import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { isIntactAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import { Failure } from './failure.js'
-import { type FetchPosition, fetchOne, type LeaderFetch, type LeaderTransport } from './leader-requests.js'
+import { type FetchPosition, fetchFromLeader, type LeaderFetch, type LeaderTransport } from './leader-requests.js'
 import { nameOf } from './partitions.js'
 
 const OFFSET_BYTES = 8
+/** A probe asks for the batch and for this much of its successor. */
+const SUCCESSOR_BYTES = 1024
+/** A broker may need this time to read from a cold disk or an object store. It does not wait if it has the batch. */
+const PROBE_WAIT_MS = 500
+const WRONG_OFFSET = 'has a wrong base offset'
 
 /** The source has sent a batch with a wrong checksum or wrong offsets. Asking the same replica again does not help. */
 export class DamagedBatch extends Failure {}
@@ -29,51 +37,110 @@ export interface TrustedBatches {
   readonly damage: DamagedBatch | null
 }
 
-/** Checks the response to a fetch at `position`. Rejects only if a second fetch gets no response. */
+/** A batch in a response. For a compressed message of an old format, `baseOffset` is its last offset. */
+interface PlacedBatch {
+  readonly at: number
+  readonly bytes: Uint8Array
+  readonly baseOffset: number
+  readonly endOffset: number
+  /** Where the batch would begin in a log without gaps. */
+  readonly expectedOffset: number
+}
+
+/**
+ * Checks the response to a fetch at `position`. Rejects only if a further fetch gets no response. The result can lack
+ * batches without naming a damage, if the source could not confirm them: fetch those again.
+ */
 export async function trustBatches(
   transport: LeaderTransport,
   position: FetchPosition,
-  { records, highWatermark }: LeaderFetch,
+  { records }: LeaderFetch,
 ): Promise<TrustedBatches> {
-  const cutAt = (at: number, offset: number, fault: string | null): TrustedBatches => ({
+  const cutAt = ({ at, expectedOffset }: Pick<PlacedBatch, 'at' | 'expectedOffset'>, fault: string | null) => ({
     records: records.subarray(0, at),
-    damage: fault === null ? null : new DamagedBatch(`${nameOf(position)}: the batch at offset ${offset} ${fault}`),
+    damage:
+      fault === null ? null : new DamagedBatch(`${nameOf(position)}: the batch at offset ${expectedOffset} ${fault}`),
   })
-  let [end, next] = [0, position.offset]
-  /** The last batch, if it follows a gap: its position in the response, and the offset that was expected. */
-  let jump: { readonly at: number; readonly offset: number } | null = null
-  const cutAtDisorder = () => cutAt(jump?.at ?? end, jump?.offset ?? next, 'has a wrong base offset')
+  const { first, last, rest, fault } = scan(records, position.offset)
+  if (first === null || last === null) return cutAt(rest, fault)
 
-  for (const at of batch.batchPositions(records)) {
-    const [baseOffset, endOffset] = [batch.baseOffset(records, at), lastOffsetAt(records, at) + 1]
-    if (next > position.offset && baseOffset < next) return cutAtDisorder()
-    if (!isIntactAt(records, at)) return cutAt(at, next, 'has a wrong checksum')
-    jump = baseOffset > next ? { at, offset: next } : null
-    if (!Number.isSafeInteger(endOffset) || endOffset <= baseOffset) return cutAtDisorder()
-    next = Math.max(next, endOffset)
-    end = at + batch.sizeInBytes(records, at)
+  // The first batch may begin before the fetched offset. If its offset was lowered instead, a gap follows it.
+  if (first.baseOffset < position.offset && offsetAfter(records, first.at + first.bytes.length) !== first.endOffset) {
+    const verdict = await probe(transport, position, first, first.baseOffset)
+    if (verdict !== 'right') return cutAt(first, verdict === 'wrong' ? WRONG_OFFSET : null)
   }
 
-  // A broker may cut the last batch of a response short. Its offset still shows whether the one before it fits.
-  const hasSuccessor = next > position.offset && records.length >= end + OFFSET_BYTES
-  if (hasSuccessor && batch.baseOffset(records, end) < next) return cutAtDisorder()
-  if (hasSuccessor || jump === null) return cutAt(end, next, null)
-
-  const claimed = records.subarray(jump.at, end)
-  const verdict = judge(claimed, await fetchOne(transport, position, batch.baseOffset(claimed, 0)), highWatermark)
-  return verdict === 'wrong' ? cutAtDisorder() : cutAt(verdict === 'right' ? end : jump.at, next, null)
+  const followsGap = last.baseOffset > last.expectedOffset
+  const successorOffset = offsetAfter(records, rest.at)
+  if (successorOffset !== null && successorOffset < last.endOffset) return cutAt(followsGap ? last : rest, WRONG_OFFSET)
+  if (successorOffset !== null || !followsGap) return cutAt(rest, fault)
+  const verdict = await probe(transport, position, last, last.endOffset - 1)
+  return cutAt(verdict === 'right' ? rest : last, verdict === 'wrong' ? WRONG_OFFSET : null)
 }
 
-/** Compares a batch with the response to a fetch at its base offset. */
-function judge(claimed: Uint8Array, probe: LeaderFetch, highWatermark: number): 'right' | 'wrong' | 'unknown' {
-  const offset = batch.baseOffset(claimed, 0)
-  if (probe.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return offset >= highWatermark ? 'wrong' : 'unknown'
-  for (const at of batch.batchPositions(probe.records)) {
-    if (lastOffsetAt(probe.records, at) < offset) continue
-    const found = probe.records.subarray(at, at + batch.sizeInBytes(probe.records, at))
-    if (Buffer.compare(found, claimed) === 0) return 'right'
-    // Compaction may have rewritten or removed the batch between the two fetches. It never lowers a base offset.
-    return batch.baseOffset(found, 0) < offset ? 'wrong' : 'unknown'
+/** Walks over the intact batches whose offsets rise. `first` and `last` are among those that reach `offset`. */
+function scan(records: Uint8Array, offset: number) {
+  let first = null as PlacedBatch | null
+  let last = null as PlacedBatch | null
+  const rest = { at: 0, expectedOffset: offset }
+  const stop = (fault: string | null) => ({ first, last, rest, fault })
+  for (;;) {
+    const { at, expectedOffset } = rest
+    const size = sizeAt(records, at)
+    if (size === null) return stop('has a wrong size or format')
+    if (size === 0) return stop(null)
+    if (!isIntactAt(records, at)) return stop('has a wrong checksum')
+    const [baseOffset, endOffset] = [batch.baseOffset(records, at), lastOffsetAt(records, at) + 1]
+    const isPossible = baseOffset >= 0 && endOffset > baseOffset && Number.isSafeInteger(endOffset)
+    if (!isPossible || (last !== null && baseOffset < expectedOffset)) return stop(WRONG_OFFSET)
+    rest.at += size
+    if (endOffset <= offset) continue
+    last = { at, bytes: records.subarray(at, rest.at), baseOffset, endOffset, expectedOffset }
+    first ??= last
+    rest.expectedOffset = endOffset
   }
-  return 'unknown'
+}
+
+/** The size of the batch at `at`. It is 0 if the batch is cut short, and null if its header is impossible. */
+function sizeAt(records: Uint8Array, at: number): number | null {
+  try {
+    return batch.batchSizeAt(records, at, records.length)
+  } catch {
+    return null
+  }
+}
+
+/** The base offset of the batch at `at`, if any. It is known even if the broker has cut that batch short. */
+function offsetAfter(records: Uint8Array, at: number): number | null {
+  return records.length >= at + OFFSET_BYTES ? batch.baseOffset(records, at) : null
+}
+
+/** Asks the source whether it has the `claimed` batch at `offset`, which is one of the offsets that it claims. */
+async function probe(
+  transport: LeaderTransport,
+  position: FetchPosition,
+  claimed: PlacedBatch,
+  offset: number,
+): Promise<'right' | 'wrong' | 'unknown'> {
+  const fetch = async (offset: number) => {
+    const limits = { isCommitted: false, waitMs: PROBE_WAIT_MS, partitionBytes: claimed.bytes.length + SUCCESSOR_BYTES }
+    const [fetched] = await fetchFromLeader(transport, [{ ...position, offset, lastFetchedEpoch: -1 }], limits)
+    const { first } = scan(fetched!.records, offset)
+    return { ...fetched!, first, isSame: first !== null && Buffer.compare(first.bytes, claimed.bytes) === 0 }
+  }
+  const { errorCode, records, highWatermark, first, isSame } = await fetch(offset)
+  if (isSame) {
+    const successorOffset = offsetAfter(records, first!.at + claimed.bytes.length) ?? Infinity
+    return successorOffset < claimed.endOffset ? 'wrong' : 'right'
+  }
+  const isOutOfRange = errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
+  // The log may start within a batch.
+  if (isOutOfRange && offset < position.offset) return 'right'
+  const isBeyondEnd = isOutOfRange || (errorCode === ErrorCode.NONE && offset >= highWatermark)
+  if (first === null && !isBeyondEnd) return 'unknown'
+
+  // Compaction, retention or a truncation may have changed the log between the fetches. Then the batch is gone from
+  // its first place too. If it is still there, the source contradicts itself.
+  const again = await fetch(claimed.expectedOffset)
+  return again.isSame && (first !== null || offset >= again.highWatermark) ? 'wrong' : 'unknown'
 }

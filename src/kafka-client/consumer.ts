@@ -2,10 +2,12 @@ import { ErrorCode } from '#protocol/errors.js'
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { groupBy, sortedBy } from '../base/lists.js'
+import { entryOf, groupBy, sortedBy } from '../base/lists.js'
 import { Deadline, type Retry } from '../base/retry.js'
+import { type TrustedBatches, trustBatches } from './batch-order.js'
 import { Failure, refusal } from './failure.js'
-import { fetchedBatches, fetchFromLeader, type LeaderFetch } from './leader-requests.js'
+import { GapFinder, type OffsetRange } from './gaps.js'
+import { type FetchPosition, fetchedBatches, fetchFromLeader, type LeaderFetch } from './leader-requests.js'
 import { listRanges } from './offsets.js'
 import { findTopics, nameOf, type Topic, type TopicPartition } from './partitions.js'
 import type { Transport } from './transport.js'
@@ -30,6 +32,10 @@ export interface ConsumerOptions {
   readonly takesNewPartitions: boolean
   readonly signal: AbortSignal
   warn(message: string): void
+  /** Called when a cursor passes offsets without records, unless the batches show that this is no loss. */
+  onGap?(cursor: PartitionCursor, gap: OffsetRange): Promise<void>
+  /** Called when records were deleted after the cursor had read earlier ones. `warn` gets their offsets. */
+  onOvertaken?(): void
 }
 
 /** Records of one partition. Taking a record moves the cursor past it. */
@@ -42,7 +48,7 @@ interface Reply {
   readonly leader: number | null
   readonly asked: readonly PartitionCursor[]
   /** One result for each cursor of `asked`, or none if the request has failed. */
-  readonly results: readonly LeaderFetch[]
+  readonly results: readonly (LeaderFetch & TrustedBatches)[]
 }
 
 /** Reads partitions without joining a group. Leaders are fetched independently, one request each at a time. */
@@ -55,6 +61,8 @@ export class Consumer {
   readonly #failures = new Map<PartitionCursor, { readonly retry: Retry; readonly error: unknown }>()
   readonly #requests = new Map<number | null, Promise<Reply>>()
   readonly #topics = new Map<string, Topic>()
+  /** Each cursor that has received batches has an entry. */
+  readonly #gapFinders = new Map<PartitionCursor, GapFinder>()
   /** The deadline for refreshing the leaders. Null forces a refresh before the next fetch. */
   #metadataAge: Deadline | null = null
 
@@ -111,16 +119,20 @@ export class Consumer {
   /** Fetches from one leader. It records errors in `#failures` instead of rejecting. */
   async #fetch(leader: number | null, asked: readonly PartitionCursor[]): Promise<Reply> {
     for (const cursor of asked) this.#busy.add(cursor)
-    const positions = asked.map(({ topic, partition, offset }) => {
+    const positions = asked.map(({ topic, partition, offset }): FetchPosition => {
       return { topic, topicId: this.#topics.get(topic)?.id ?? ZERO_UUID, partition, leader, offset }
     })
     try {
-      const results = await fetchFromLeader(this.#transport, positions, {
+      const fetched = await fetchFromLeader(this.#transport, positions, {
         isCommitted: this.#options.isCommitted,
         waitMs: Math.min(WAIT_MS, Math.floor(this.#transport.timeoutMs / 3)),
         partitionBytes: PARTITION_BYTES,
         responseBytes: RESPONSE_BYTES,
       })
+      const results: (LeaderFetch & TrustedBatches)[] = []
+      for (const [at, one] of fetched.entries()) {
+        results.push({ ...one, ...(await trustBatches(this.#transport, positions[at]!, one)) })
+      }
       return { leader, asked, results }
     } catch (error) {
       for (const cursor of asked) this.#fail(cursor, error)
@@ -147,10 +159,31 @@ export class Consumer {
       else this.#failures.delete(cursor)
       cursor.lastStableOffset = fetched.lastStableOffset
       cursor.highWatermark = fetched.highWatermark
-      if (fetched.records.length === 0) continue
-      this.#cursors.delete(name)
-      this.#cursors.set(name, cursor)
-      yield* readVisibleBatches(cursor, fetched.records, fetched.abortedTransactions)
+      if (fetched.records.length > 0) {
+        this.#cursors.delete(name)
+        this.#cursors.set(name, cursor)
+        yield* this.#readVisibleBatches(cursor, fetched)
+      }
+      if (fetched.damage !== null && cursor.offset < cursor.end) throw fetched.damage
+    }
+  }
+
+  /** Yields the fetched batches, without transaction markers and aborted records. */
+  async *#readVisibleBatches(cursor: PartitionCursor, { records: bytes, abortedTransactions }: LeaderFetch) {
+    const { onGap } = this.#options
+    const finder = entryOf(this.#gapFinders, cursor, () => new GapFinder())
+    const gaps = onGap ? finder.find(bytes, cursor.offset).filter(({ cause }) => cause === 'unknown') : []
+    for (const { position, batch, isVisible } of fetchedBatches(bytes, abortedTransactions)) {
+      if (cursor.offset >= cursor.end) return
+      while (gaps.length > 0 && gaps[0]!.startOffset < Math.min(batch.lastOffset, cursor.end)) {
+        const { startOffset, endOffset } = gaps.shift()!
+        await onGap!(cursor, { startOffset, endOffset: Math.min(endOffset, cursor.end) })
+      }
+      if (isVisible) {
+        await loadCompression(batch.compressionType)
+        yield { cursor, records: readFromCursor(cursor, bytes, position) }
+      }
+      cursor.offset = Math.max(cursor.offset, Math.min(batch.lastOffset + 1, cursor.end))
     }
   }
 
@@ -158,25 +191,8 @@ export class Consumer {
     const { start, end } = (await listRanges(this.#transport, [cursor]))[0]!
     if (cursor.offset >= start) throw new Failure(`${nameOf(cursor)} has no offset ${cursor.offset}; it ends at ${end}`)
     this.#options.warn(`${nameOf(cursor)}: offsets ${cursor.offset} to ${start - 1} were deleted before they were read`)
+    if (this.#gapFinders.has(cursor)) this.#options.onOvertaken?.()
     cursor.offset = start
-  }
-}
-
-/** Yields the fetched batches, without transaction markers and aborted records. */
-async function* readVisibleBatches(
-  cursor: PartitionCursor,
-  bytes: Uint8Array,
-  aborted: LeaderFetch['abortedTransactions'],
-) {
-  for (const { position, batch, isVisible } of fetchedBatches(bytes, aborted)) {
-    if (cursor.offset >= cursor.end) return
-    if (!batch.isValid)
-      throw new Failure(`${nameOf(cursor)}: the batch at offset ${batch.baseOffset} has a wrong checksum`)
-    if (isVisible) {
-      await loadCompression(batch.compressionType)
-      yield { cursor, records: readFromCursor(cursor, bytes, position) }
-    }
-    cursor.offset = Math.max(cursor.offset, Math.min(batch.lastOffset + 1, cursor.end))
   }
 }
 

@@ -5,6 +5,7 @@
  * transaction, and sends no batch for it. Any other gap means that records are missing, as when a segment was deleted.
  */
 import * as batch from '#protocol/records/batch.js'
+import { isFiller } from '#protocol/records/foreign-producers.js'
 import { readLegacyRecords } from '#protocol/records/legacy.js'
 
 /** The most producers to remember, and so the longest gap that transactions can explain. */
@@ -49,7 +50,7 @@ export class GapFinder {
       see(startOffset, endOffset)
       if (isThinned(bytes, at) && endOffset > offset) found.push({ startOffset, endOffset, isThinned: true })
       this.#wasCompacted ||= isThinned(bytes, at) || batch.hasDeleteHorizon(bytes, at)
-      if (!batch.isTransactional(bytes, at) || this.#producers?.size === PRODUCERS_MAX) continue
+      if (!batch.isTransactional(bytes, at) || isFiller(bytes, at) || this.#producers?.size === PRODUCERS_MAX) continue
       this.#producers = (this.#producers ?? new Set<number>()).add(batch.producerId(bytes, at))
     }
     return found.map(({ isThinned, ...range }) => (isThinned ? { ...range, cause: 'compaction' } : this.explain(range)))

@@ -32,6 +32,7 @@ export function addConsume(add: AddCommand, run: RunTask): void {
       once(nonEmpty),
     )
     .option('--uncommitted', 'include records of open and aborted transactions')
+    .option('--allow-gaps', 'accept missing offsets, as in a topic that was compacted earlier')
     .addOption(keySeparator('print the key and this text before each value'))
     .addOption(
       new Option('-v, --verbose', 'print partition, offset, time, key and headers').conflicts([

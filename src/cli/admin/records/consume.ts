@@ -9,6 +9,7 @@ import { type LogPosition, listRanges, offsetsAt } from '../../../kafka-client/o
 import { getPartitions, nameOf } from '../../../kafka-client/partitions.js'
 import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
+import { MissingRecords } from './missing-records.js'
 import { type HiddenRange, hiddenWarning, TransactionWatch } from './open-transactions.js'
 import { Selection, type SelectionOptions } from './selection.js'
 
@@ -17,6 +18,7 @@ interface ConsumeOptions extends SelectionOptions {
   readonly from?: LogPosition
   readonly until?: LogPosition
   readonly uncommitted?: boolean
+  readonly allowGaps?: boolean
 }
 
 export function consume(session: AdminSession, options: ConsumeOptions, topics: readonly string[]): Promise<void> {
@@ -31,11 +33,13 @@ async function read(session: AdminSession, options: ConsumeOptions, topics: read
   const selection = new Selection(session, options, signal)
   await selection.open(topics)
   const { cursors, hidden } = await openCursors(client, options, topics, warn)
+  const missing = new MissingRecords(client, warn)
   const consumer = new Consumer(client, cursors, {
     isCommitted: !options.uncommitted,
     takesNewPartitions: options.follow === true && options.partition === undefined,
     signal,
     warn,
+    ...(!options.allowGaps && { onGap: missing.onGap, onOvertaken: missing.onOvertaken }),
   })
   const transactions = options.follow && !options.uncommitted ? new TransactionWatch(warn) : null
   const commit = committer(client, consumer, options.group)
@@ -60,6 +64,7 @@ async function read(session: AdminSession, options: ConsumeOptions, topics: read
   const warning = isMissing ? hiddenWarning(hidden) : null
   if (warning !== null) warn(warning)
   await selection.finish()
+  if (!signal.aborted && !terminal.isClosed) missing.check()
 }
 
 async function openCursors(

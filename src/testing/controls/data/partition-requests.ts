@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { trustBatches } from '../../../kafka-client/batch-order.js'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
@@ -45,10 +46,13 @@ export class PartitionRequests {
   /** Fetches from an offset without waiting for new records. Returns null if the offset is out of range. */
   async fetch(offset: number, uncommitted: boolean): Promise<LeaderFetch | null> {
     const limits = { isCommitted: !uncommitted, waitMs: 0, partitionBytes: FETCH_BYTES_MAX }
-    const result = (await fetchFromLeader(this.operation, [{ ...this.led, offset }], limits))[0]!
+    const position = { ...this.led, offset }
+    const result = (await fetchFromLeader(this.operation, [position], limits))[0]!
     if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return null
     this.operation.expect(result, this.name)
-    return result
+    const { records, damage } = await trustBatches(this.operation, position, result)
+    if (damage !== null) throw this.operation.error(damage.message)
+    return { ...result, records }
   }
 
   /** Writes a batch with acks=all. The caller checks the error code. */
