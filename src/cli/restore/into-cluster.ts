@@ -4,6 +4,7 @@ import type { Environment } from '../../config/sources.js'
 import { topicNameProblem } from '../../controller/topic-name.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
+import { REAL_TIME } from '../../runtime/node/real-time.js'
 import { isDamage } from '../../tools/backup/format/document.js'
 import type { RestoreProgress, TopicRestoreJob } from '../../tools/restore/job.js'
 import { planTopicRestore } from '../../tools/restore/plan.js'
@@ -15,10 +16,10 @@ import { type AdminSession, runSession } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import type { Stdio } from '../admin/terminal.js'
 import { listed, timeout } from '../flag-values.js'
+import { describeLacks, findLacks, INCOMPLETE_STATUS } from './incomplete.js'
 import { parseChoices, parseFlag, type RestoreFlags } from './restore-flags.js'
 import { formatCommand, RestoreReport } from './restore-report.js'
 
-const INCOMPLETE_STATUS = 4
 const PARTS = ['groups', 'schemas']
 const DAMAGE_REMEDY =
   '`ottla backup verify` names the damaged topics. Restore the others with --exclude, and these from an earlier ' +
@@ -86,10 +87,12 @@ async function run(session: AdminSession, source: string, choices: Choices, flag
     return planned
   })
   const report = new RestoreReport(session, plan, choices.as !== null)
+  const problemDetails = findLacks(plan.source.manifest, { ...choices, restoresCluster: false })
+  const toData = (groups: typeof plan.groups) => ({ ...report.toData(groups), problemDetails })
   if (!flags.json) await terminal.print(report.describePlan())
   for (const line of report.takeWarnings()) terminal.note(line)
   const action = `restore ${counted(plan.topics.length, 'topic')}`
-  if (!(await session.confirm(action, report.toData(plan.groups), flags.json ? report.describePlan() : []))) return
+  if (!(await session.confirm(action, toData(plan.groups), flags.json ? report.describePlan() : []))) return
   const groups = await withJob(session, source, choices, job => restoreTopics(job, plan)).catch(error => {
     if (hasCode(error, ErrorCode.PRODUCER_FENCED)) throw error
     terminal.note(
@@ -99,7 +102,8 @@ async function run(session: AdminSession, source: string, choices: Choices, flag
     throw error
   })
   for (const line of report.takeWarnings()) terminal.note(line)
-  await session.show(report.toData(groups), report.describeResult(groups))
+  await session.show(toData(groups), report.describeResult(groups))
+  if (problemDetails.length > 0) throw new Failure(describeLacks(problemDetails), INCOMPLETE_STATUS)
   const missed = report.findMissed(groups).length
   if (missed > 0)
     throw new Failure(`the records are restored, but not the offsets of ${counted(missed, 'group')}`, INCOMPLETE_STATUS)
@@ -122,10 +126,12 @@ async function withJob<T>(
   await withDestination(source, async (store, signal) => {
     // Closing the client ends the requests in progress.
     signal.addEventListener('abort', () => client.close())
-    result = await step({ ...choices, client, store, signal, onProgress, onObstacle }).catch(error => {
-      signal.throwIfAborted()
-      throw isDamage(error) ? new Failure(`${error.message}. ${DAMAGE_REMEDY}`) : error
-    })
+    result = await step({ ...choices, client, store, clock: REAL_TIME, signal, onProgress, onObstacle }).catch(
+      error => {
+        signal.throwIfAborted()
+        throw isDamage(error) ? new Failure(`${error.message}. ${DAMAGE_REMEDY}`) : error
+      },
+    )
   }).catch(error => {
     // A Ctrl-C that came too late to stop the step is not a failure.
     if (result === undefined) throw error

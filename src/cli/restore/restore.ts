@@ -11,6 +11,7 @@ import { withDestination } from '../admin/backup/destination.js'
 import { reportFailure } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
+import { describeLacks, findLacks, INCOMPLETE_STATUS, type RestoreScope } from './incomplete.js'
 import { isIntoCluster, parseChoices, type RestoreFlags } from './restore-flags.js'
 import { type RestoreTarget, resolveRestoreTarget } from './restore-target.js'
 
@@ -27,7 +28,8 @@ export async function restore(
   env: Environment = {},
 ): Promise<number> {
   const terminal = new Terminal(stdio)
-  let isDone = false
+  /** The exit status, once the restore is done. */
+  let status: number | null = null
   try {
     if (isIntoCluster(flags)) {
       const { restoreIntoCluster } = await import('./into-cluster.js')
@@ -44,12 +46,14 @@ export async function restore(
         signal,
       })
       await carryOut(restore, target, flags, terminal)
-      isDone = true
+      const lacks = flags.dryRun ? [] : findLacks(restore.manifest, scopeOf(choices))
+      status =
+        lacks.length === 0 ? Status.OK : reportFailure(terminal, new Failure(describeLacks(lacks), INCOMPLETE_STATUS))
     })
-    return Status.OK
+    return status ?? Status.FAILED
   } catch (error) {
     // A Ctrl-C that came too late to stop the restore is not a failure.
-    if (isDone) return Status.OK
+    if (status !== null) return status
     return reportFailure(
       terminal,
       isDamage(error) ? new Failure(`${error.message}. ${DAMAGE_REMEDY}`) : error,
@@ -58,6 +62,10 @@ export async function restore(
   } finally {
     terminal.endProgress()
   }
+}
+
+function scopeOf({ topics = [], exclude = [] }: ReturnType<typeof parseChoices>): RestoreScope {
+  return { selection: { topics, exclude }, restoresGroups: true, restoresSchemas: true, restoresCluster: true }
 }
 
 async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreFlags, terminal: Terminal) {

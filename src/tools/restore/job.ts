@@ -1,11 +1,13 @@
 import type { Client } from '../../kafka-client/client.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
+import type { JobClock } from '../transfer/clock.js'
 import type { TopicSelection } from '../transfer/source/selection.js'
 import type { TransferChoices } from '../transfer/topic-options.js'
 
 export interface TopicRestoreJob extends TransferChoices {
   readonly client: Client
   readonly store: ObjectStore
+  readonly clock: JobClock
   /** The topics to restore. There is at least one name or pattern. */
   readonly selection: TopicSelection
   /** Another name for the only selected topic. */

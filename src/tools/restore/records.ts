@@ -2,16 +2,17 @@
  * Appends the saved batches to the copies, from where their logs end. Batches are gathered into rounds. One round is
  * sent while the next is read, so at most two are in memory.
  */
+import { strict as assert } from 'node:assert'
 import { batchPositions, sizeInBytes } from '#protocol/records/batch.js'
 import { buildFiller } from '#protocol/records/foreign-producers.js'
 import { lastOffsetAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 import { batches, entryOf, sum } from '../../base/lists.js'
 import type { CopyAppender, CopyEnd, CopyWrite } from '../../kafka-client/copies/copy-appender.js'
-import { now, pause } from '../../runtime/node/real-time.js'
 import { readBatches } from '../backup/format/read-batches.js'
 import { hasNoRecords } from '../backup/restore/log-writer.js'
 import { measure, noteTimestamp, type Source } from '../backup/restore/source.js'
 import type { SavedPartition, SavedTopic } from '../transfer/saved.js'
+import { ByteThrottle } from '../transfer/throttle.js'
 import type { TopicRestoreJob } from './job.js'
 
 const ROUND_BYTES = 4 * 1024 * 1024
@@ -36,6 +37,7 @@ export class RecordRestorer {
   readonly #job: TopicRestoreJob
   readonly #source: Source
   readonly #appender: CopyAppender
+  readonly #throttle: ByteThrottle
   /** The logs, by their ids in the backup. */
   readonly #logs = new Map<string, RestoredLog>()
   readonly #totalBytes: number
@@ -43,12 +45,12 @@ export class RecordRestorer {
   #roundBytes = 0
   #doneBytes = 0
   #sending: Promise<void> = Promise.resolve()
-  #sentMs = now()
 
   constructor(job: TopicRestoreJob, source: Source, copies: readonly TopicCopy[], appender: CopyAppender) {
     this.#job = job
     this.#source = source
     this.#appender = appender
+    this.#throttle = new ByteThrottle(job.clock, job.bytesPerSecond)
     this.#totalBytes = sum([...source.bytes.values()])
     for (const { name: topic, id: topicId, saved: savedTopic } of copies) {
       for (const [partition, saved] of savedTopic.partitions.entries()) {
@@ -66,11 +68,15 @@ export class RecordRestorer {
     } finally {
       await this.#sending
     }
-    await this.#writeToAll(({ saved, endOffset }) => ({
+    assert(this.#round.size === 0, 'all batches are sent before the open transactions are aborted')
+    const finalEnds = await this.#writeToAll(({ saved, endOffset }) => ({
       ...(endOffset < saved.endOffset && { records: buildFiller(saved.endOffset - 1) }),
       abortsOpen: true,
       startOffset: saved.startOffset,
     }))
+    for (const [at, { saved }] of [...this.#logs.values()].entries()) {
+      assert(finalEnds[at]!.endOffset >= saved.endOffset, 'a log reaches its saved end before it is released')
+    }
   }
 
   async #writeToAll(describe: (log: RestoredLog) => Partial<CopyWrite>): Promise<CopyEnd[]> {
@@ -109,6 +115,7 @@ export class RecordRestorer {
       // Copy the batches, because `readBatches` reuses its buffers.
       pieces.push(Buffer.from(bytes.subarray(run.start, run.end)))
       onTimestamp(maxTimestampAt(bytes, run.start))
+      assert(log.endOffset < run.endOffset && run.endOffset <= log.saved.endOffset, 'a log grows up to its saved end')
       log.endOffset = run.endOffset
       run.start = run.end
     }
@@ -133,7 +140,7 @@ export class RecordRestorer {
 
   /** Starts to send the round, when the previous one is committed and the throttle allows it. */
   async #send(): Promise<void> {
-    const { bytesPerSecond, signal, onProgress } = this.#job
+    const { signal, onProgress } = this.#job
     const bytes = this.#roundBytes
     const writes = [...this.#round].map(([{ place }, { afterOffset, pieces }]) => ({
       ...place,
@@ -143,10 +150,8 @@ export class RecordRestorer {
     this.#round.clear()
     this.#roundBytes = 0
     await this.#sending
-    const waitMs = this.#sentMs + (1000 * bytes) / bytesPerSecond - now()
-    if (waitMs > 0 && !signal.aborted) await pause(waitMs, signal)
+    await this.#throttle.spend(bytes, signal)
     signal.throwIfAborted()
-    this.#sentMs = now()
     this.#sending = this.#appender.append(writes).then(() => {
       this.#doneBytes += bytes
       onProgress({ step: 'records', bytes: this.#doneBytes, totalBytes: this.#totalBytes })

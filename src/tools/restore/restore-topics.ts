@@ -1,4 +1,5 @@
 /** Carries out the plan of a restore. The README of this folder lists the steps. */
+import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
 import { mapConcurrently } from '../../base/concurrency.js'
 import { sortedBy } from '../../base/lists.js'
@@ -8,7 +9,7 @@ import { claimCopies, fencedClient, newCopyWriter, releaseCopies } from '../../k
 import { Failure, hasCode, Status } from '../../kafka-client/failure.js'
 import { findTopics } from '../../kafka-client/partitions.js'
 import { checkGroups, type RestoredGroup, restoreGroups } from './groups.js'
-import { sealWriter } from './identity.js'
+import { areSealed, sealWriter } from './identity.js'
 import type { TopicRestoreJob } from './job.js'
 import type { ExistingTopic, TopicRestorePlan } from './plan.js'
 import { RecordRestorer } from './records.js'
@@ -44,10 +45,8 @@ async function fillAndRelease(job: TopicRestoreJob, plan: TopicRestorePlan, writ
   await new RecordRestorer(job, plan.source, copies, new CopyAppender(client, writer, signal)).run()
   const groups = await restoreGroups(fencedClient(client, first!, writer), plan.groups)
   signal.throwIfAborted()
-  const sealed = sealWriter(
-    newCopyWriter('restore', plan.identity, writer),
-    copies.map(({ id }) => id),
-  )
+  const ids = copies.map(({ id }) => id)
+  const sealed = sealWriter(newCopyWriter('restore', plan.identity, writer), ids)
   for (const names of [[first!], others]) await claimCopies(client, names, sealed)
   await release(
     job,
@@ -57,6 +56,8 @@ async function fillAndRelease(job: TopicRestoreJob, plan: TopicRestorePlan, writ
 }
 
 async function release(job: TopicRestoreJob, topics: readonly ExistingTopic[]): Promise<void> {
+  const [writers, ids] = [topics.flatMap(({ writer }) => writer ?? []), topics.map(({ id }) => id)]
+  assert(areSealed(writers, ids), 'a topic is released only when all topics of its restore are complete')
   // Claims go by name. So check the ids, or we might release the half of another restore that has the name by now.
   await expectSameTopics(job, topics)
   await mapConcurrently(topics, async ({ name, writer }) => {
@@ -66,14 +67,8 @@ async function release(job: TopicRestoreJob, topics: readonly ExistingTopic[]): 
 }
 
 async function expectSameTopics({ client }: TopicRestoreJob, topics: readonly ExistingTopic[]): Promise<void> {
-  const ids = new Set(
-    (
-      await findTopics(
-        client,
-        topics.map(({ name }) => name),
-      )
-    ).map(({ id }) => id),
-  )
+  const names = topics.map(({ name }) => name)
+  const ids = new Set((await findTopics(client, names)).map(({ id }) => id))
   const lost = topics.find(({ id }) => !ids.has(id))
   if (lost !== undefined) throw new Failure(`topic '${lost.name}' was deleted during the restore`)
 }

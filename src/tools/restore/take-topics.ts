@@ -2,14 +2,12 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { mapConcurrently } from '../../base/concurrency.js'
 import { sortedBy } from '../../base/lists.js'
-import { Deadline } from '../../base/retry.js'
 import { COPY_WRITER_OPTION, type CopyWriter, formatCopyWriter } from '../../config/copy-writer.js'
 import { createTopic } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { claimCopies, createCopy, fencedClient, readCopyWriters } from '../../kafka-client/copies/copy-topics.js'
 import { Failure, fallback } from '../../kafka-client/failure.js'
 import { getTopics } from '../../kafka-client/partitions.js'
-import { pause } from '../../runtime/node/real-time.js'
 import type { TopicRestoreJob } from './job.js'
 import type { PlannedTopic } from './plan.js'
 import type { TopicCopy } from './records.js'
@@ -45,22 +43,23 @@ async function take(client: Client, topic: PlannedTopic, writer: CopyWriter): Pr
 
 /** Tries to create the copy again and again, so that it gets the name before a client's automatic creation does. */
 async function createAfterDeletion(job: TopicRestoreJob, topic: PlannedTopic, writer: CopyWriter): Promise<void> {
-  const { client, signal } = job
+  const { client, clock, signal } = job
   const { name, replicationFactor, options, partitions } = topic
   const config = [...options, [COPY_WRITER_OPTION, formatCopyWriter(writer)] as const]
   const create = () => createTopic(client, name, { partitions: partitions.length, replicationFactor, config })
-  const deadline = new Deadline(WAIT_MINUTES_MAX * 60_000)
-  let nextLook = new Deadline(0)
+  const deadlineMs = clock.now() + WAIT_MINUTES_MAX * 60_000
+  let nextLookMs = -Infinity
   let announcedId: string | undefined
   while ((await create().catch(fallback(null, ErrorCode.TOPIC_ALREADY_EXISTS))) === null) {
-    if (deadline.leftMs <= 0) throw new Failure(`topic '${name}' was not deleted within ${WAIT_MINUTES_MAX} minutes`)
-    if (nextLook.leftMs <= 0) {
-      nextLook = new Deadline(LOOK_INTERVAL_MS)
+    if (clock.now() >= deadlineMs)
+      throw new Failure(`topic '${name}' was not deleted within ${WAIT_MINUTES_MAX} minutes`)
+    if (clock.now() >= nextLookMs) {
+      nextLookMs = clock.now() + LOOK_INTERVAL_MS
       const id = (await client.topics([name]))[0]?.id ?? announcedId
       if (id !== announcedId) job.onObstacle(name)
       announcedId = id
     }
-    await pause(ATTEMPT_PAUSE_MS, signal)
+    await clock.pause(ATTEMPT_PAUSE_MS, signal)
     signal.throwIfAborted()
   }
 }

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { COPY_WRITER_OPTION } from '#src/config/copy-writer.js'
 import { nameOf } from '#src/kafka-client/partitions.js'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import type { TopicRestoreJob } from '#src/tools/restore/job.js'
 import { planTopicRestore } from '#src/tools/restore/plan.js'
 import { restoreTopics } from '#src/tools/restore/restore-topics.js'
@@ -108,6 +109,7 @@ async function runCommand(world: MirrorWorld, bucket: SimBucket, { target, proce
   const job: TopicRestoreJob = {
     client: target,
     store: openStore(bucket, process),
+    clock: REAL_TIME,
     selection: { topics: TOPICS, exclude: [] },
     as: null,
     backup: null,

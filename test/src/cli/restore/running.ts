@@ -11,6 +11,7 @@ import { restore } from '#src/cli/restore/restore.js'
 import { startBroker } from '#src/index.js'
 import type { Client } from '#src/kafka-client/client.js'
 import { openStore } from '#src/object-store/open-store.js'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { TopicRestoreJob } from '#src/tools/restore/job.js'
 import { planTopicRestore } from '#src/tools/restore/plan.js'
@@ -78,7 +79,7 @@ async function openBackups(folder: string, client: Client) {
   const store = await openStore(folder)
   let sequence = 0
   const job = (topics: readonly string[], changes: Partial<TopicRestoreJob> = {}): TopicRestoreJob => ({
-    ...{ client, store, selection: { topics, exclude: [] }, as: null, backup: null, at: null },
+    ...{ client, store, clock: REAL_TIME, selection: { topics, exclude: [] }, as: null, backup: null, at: null },
     ...{ replicationFactor: null, keepsOldRecords: false, restoresGroups: true, restoresSchemas: true },
     ...{ waitsForDeletion: false, bytesPerSecond: Infinity, signal: new AbortController().signal },
     ...{ onProgress() {}, onObstacle() {}, ...changes },

@@ -1,0 +1,53 @@
+/** Decides whether a restore lacks something because its backup has problems. */
+
+import { unique } from '../../base/lists.js'
+import { abridged } from '../../runtime/text.js'
+import type { BackupManifest } from '../../tools/backup/format/manifest.js'
+import { type Problem, type ProblemKind, textOf } from '../../tools/transfer/report.js'
+import { isSelected, type TopicSelection } from '../../tools/transfer/source/selection.js'
+import { counted } from '../admin/table.js'
+
+export const INCOMPLETE_STATUS = 4
+
+/** What the user has asked to restore. */
+export interface RestoreScope {
+  readonly selection: TopicSelection
+  readonly restoresGroups: boolean
+  readonly restoresSchemas: boolean
+  /** Whether ACLs, quotas and the configs of brokers and groups are restored. */
+  readonly restoresCluster: boolean
+}
+
+/** Lists the problems of a backup that concern the restored part. `manifest` has only the restored topics. */
+export function findLacks(manifest: BackupManifest, scope: RestoreScope): Problem[] {
+  const { selection, restoresGroups, restoresSchemas, restoresCluster } = scope
+  const restored = new Set(manifest.topics.map(({ name }) => name))
+  const hasAllTopics = selection.topics.length > 0 && selection.topics.every(name => restored.has(name))
+  const concerns: Partial<Record<ProblemKind, boolean>> = {
+    'source-hides-topics': !hasAllTopics,
+    'topic-not-copied': !hasAllTopics,
+    'source-hides-groups': restoresGroups,
+    'group-not-copied': restoresGroups,
+    'groups-not-copied': restoresGroups,
+    'unproven-offsets': restoresGroups,
+    'schemas-not-copied': restoresSchemas,
+    'security-not-copied': restoresCluster,
+    'configs-not-copied': restoresCluster,
+  }
+  // The problems of older backups have no kind and no topic, so each of them may concern this restore.
+  const problems = manifest.problemDetails ?? manifest.problems.map((text): Problem => ({ kind: 'other', text }))
+  return problems.filter(({ kind, topic }) => {
+    // The old cluster had deleted these records too by the time of the backup.
+    if (kind === 'records-deleted') return false
+    return topic === undefined ? (concerns[kind] ?? true) : restored.has(topic) || isSelected(selection, topic)
+  })
+}
+
+/** Words the failure with which an incomplete restore ends. `lacks` is not empty. */
+export function describeLacks(lacks: readonly Problem[]): string {
+  const topics = unique(lacks.flatMap(({ topic }) => topic ?? []))
+  const place = topics.length === 0 ? '' : ` (${abridged(topics)})`
+  const first = textOf(lacks[0]!).replace(/\.$/, '')
+  const list = lacks.length === 1 ? `: ${first}` : `. The first is: ${first}`
+  return `the restore has finished, but its backup has ${counted(lacks.length, 'problem')}${place}${list}`
+}
