@@ -75,6 +75,15 @@ export class Client implements Transport {
     return metadata
   }
 
+  /** Whether a broker of the cluster serves this version of an API, or a later one. */
+  supports({ key }: Pick<Api, 'key'>, version: number): Promise<boolean> {
+    return this.retrying(async () => {
+      await this.metadata([])
+      const { apiKeys } = await this.#connections.open(this.#routes.known!, Metadata.name)
+      return apiKeys.some(({ apiKey, maxVersion }) => apiKey === key && maxVersion >= version)
+    })
+  }
+
   /** Sends an idempotent request to any broker, with retries. Fails at once if no broker has ever responded. */
   toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     return this.retrying(async () => {

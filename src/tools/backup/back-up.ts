@@ -3,7 +3,7 @@ import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
-import { Report } from '../transfer/report.js'
+import { type Acceptances, Report } from '../transfer/report.js'
 import { isSelected } from '../transfer/source/selection.js'
 import { BackupRun } from './backup-run.js'
 import { Chain } from './chain.js'
@@ -18,7 +18,7 @@ const RUNS_MAX = 20
 const GUARDED_RUN = 3
 const GUARD_TERMS = { sequence: 1, needs: [MANIFESTS] }
 
-export interface BackupOptions extends SavedSelection {
+export interface BackupOptions extends SavedSelection, Acceptances {
   /** Copy everything again. */
   readonly isFull: boolean
   /** Allow a destination whose newest backup is of another cluster. */
@@ -75,7 +75,7 @@ async function runOnce(client: Client, store: ObjectStore, options: RunOptions) 
     if (base !== null && !isGuarded && (isBaseOlder || (await chain.hasGrown(sequence)))) {
       if ((await chain.findHead(selection)).base?.id !== base.id) return { manifest: null, isBehind: false }
     }
-    const report = new Report()
+    const report = new Report(options)
     for (const note of notes) report.note(note)
     const from = new StartingPoint(lease, base, report, wallTime())
     await from.resume(progress.runs)

@@ -6,6 +6,7 @@ import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import type { Report } from '../transfer/report.js'
 import type { SavedTopic } from '../transfer/saved.js'
+import { findHiddenGroups } from '../transfer/source/hidden.js'
 import { UNLISTED_NOTE } from '../transfer/source/registry.js'
 import { isSelected } from '../transfer/source/selection.js'
 import type { BackupOptions } from './back-up.js'
@@ -112,6 +113,7 @@ export class BackupRun {
     const topics = [...saved, ...(await this.#saveSchemas(saved))]
     const expected = [...(previous?.topics.map(({ name }) => name) ?? []), ...(previous?.refusedTopics ?? [])]
     const refusedTopics = await reportAbsentTopics(partitions, options, topics, expected, report)
+    if (groups !== null) report.add(await findHiddenGroups(client))
     const security = await readSecurity(client, options.without, report)
     await this.#writer.finish()
     const logs = snapshot.topics.flatMap(({ logs }) => logs)
@@ -121,6 +123,7 @@ export class BackupRun {
       selection: start.selection,
       producerIdMax: logs.reduce((most, log) => Math.max(most, log.producerIdMax), base?.producerIdMax ?? -1),
       topics,
+      ...(options.allowGaps && { allowGaps: options.allowGaps }),
       refusedTopics,
       ...groupsAndOptions,
       hasExactOffsets: snapshot.hasExactOffsets && partitions.unavailable.size === 0,

@@ -89,6 +89,11 @@ export function omissionsText(omissions: readonly string[]): string {
 
 function lacksRecords(newer: SavedPartition | undefined, older: SavedPartition): boolean {
   if (newer === undefined || older.startOffset === older.endOffset) return false
+  // The source has lost records in the middle of its log, which the older backup may have saved before.
+  const { missing } = newer
+  if (missing !== undefined && newer.log !== older.log && missing.startOffset < older.endOffset) {
+    if (older.missing?.endOffset !== missing.endOffset || older.missing.startOffset > missing.startOffset) return true
+  }
   // A completely copied partition lacks nothing. Old-format manifests have no `isStale` flag, and mark an unreadable
   // partition with end offset 0 instead.
   if (!newer.isStale && newer.endOffset > 0) return false

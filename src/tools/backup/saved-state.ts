@@ -1,4 +1,5 @@
 /** Turns a snapshot into the topics and groups of a manifest. */
+
 import { sortedBy } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
@@ -11,6 +12,7 @@ import {
   type SavedPartition,
   type SavedTopic,
 } from '../transfer/saved.js'
+import { describeGap } from '../transfer/source/losses.js'
 import { SavedLog } from '../transfer/source/saved-log.js'
 import type { DataObject, SavedChunk } from './format/index-pages.js'
 import type { BackupManifest } from './format/manifest.js'
@@ -43,6 +45,7 @@ export function savedTopics(
         const remedy = `To save the other topics, add --exclude ${log.topic}`
         throw new Failure(`${name} cannot be read, and may have parts of transactions (${reason}). ${remedy}`)
       }
+      if (log.missing !== null) report.add([describeGap(log, log.missing)])
       if (unavailable.has(log)) {
         const { saved, extent } = salvage(log, before?.partitions[log.partition])
         report.problem('partition-unreadable', `${name} cannot be read, and is ${extent} (${reason}).`, subject)

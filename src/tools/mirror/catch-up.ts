@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events'
 import { Failure, isOutage } from '../../kafka-client/failure.js'
-import { now, pause, wallTime } from '../../runtime/node/real-time.js'
 import { runMirror } from './mirror.js'
 import { describeStatus, getWriter } from './status.js'
 import type { MirrorOrigin } from './target/state.js'
@@ -20,19 +19,19 @@ export async function catchUp(job: PromotionJob, reader: StateReader, waitMs: nu
   if (origin === undefined) return false
   // The next checkpoint may have begun before this command.
   const wanted = (checkpoint?.number ?? 0) + 2
-  let deadline = now() + waitMs
-  let heard = { number: heartbeat?.number, at: now() }
+  let deadline = job.clock.now() + waitMs
+  let heard = { number: heartbeat?.number, at: job.clock.now() }
   const stop = new AbortController()
   setMaxListeners(0, stop.signal)
   let own: { readonly ended: Promise<void>; readonly afterHeartbeat: number | undefined } | null = null
   try {
-    for (; ; await pause(POLL_MS, job.signal)) {
+    for (; ; await job.clock.pause(POLL_MS, job.signal)) {
       job.signal.throwIfAborted()
       stop.signal.throwIfAborted()
       const { values } = await reader.catchUp()
       if (values.checkpoint?.isQuiet && values.checkpoint.number >= wanted) return true
-      if (values.heartbeat?.number !== heard.number) heard = { number: values.heartbeat?.number, at: now() }
-      const isSilent = !values.heartbeat?.isRunning || now() - heard.at > SILENCE_MS
+      if (values.heartbeat?.number !== heard.number) heard = { number: values.heartbeat?.number, at: job.clock.now() }
+      const isSilent = !values.heartbeat?.isRunning || job.clock.now() - heard.at > SILENCE_MS
       const isCutOff =
         heard.number !== (own?.afterHeartbeat ?? heartbeat?.number) && !values.heartbeat?.isSourceReachable
       if (isCutOff || (isSilent && own === null)) {
@@ -47,10 +46,10 @@ export async function catchUp(job: PromotionJob, reader: StateReader, waitMs: nu
           job.say('note', 'The source answers, but the mirror does not follow it. This command copies the rest.')
           const mirror = { ...job, source, settings: origin.settings, bytesPerSecond: Infinity, signal: stop.signal }
           own = { ended: runMirror(mirror).catch(error => stop.abort(error)), afterHeartbeat: heard.number }
-          deadline = now() + waitMs
+          deadline = job.clock.now() + waitMs
         }
       }
-      if (now() > deadline) throw await explainTimeout(job, reader, own !== null)
+      if (job.clock.now() > deadline) throw await explainTimeout(job, reader, own !== null)
     }
   } finally {
     stop.abort()
@@ -65,7 +64,7 @@ async function reachSource(job: PromotionJob, origin: MirrorOrigin, isCutOff: bo
   try {
     // A source that hangs would take the whole timeout, although the mirror has given it up already.
     const answer = source.client.metadata([])
-    const metadata = await (isCutOff ? Promise.race([answer, pause(SILENCE_MS, answered.signal)]) : answer)
+    const metadata = await (isCutOff ? Promise.race([answer, job.clock.pause(SILENCE_MS, answered.signal)]) : answer)
     if (metadata === undefined) throw new Failure(`no response within ${SILENCE_MS / 1000} s`)
     const { clusterId } = metadata
     if (clusterId === origin.clusterId) return source
@@ -86,11 +85,17 @@ async function reachSource(job: PromotionJob, origin: MirrorOrigin, isCutOff: bo
   return null
 }
 
-async function explainTimeout({ name, target }: PromotionJob, { state }: StateReader, hasTakenOver: boolean) {
-  const { lagRecords, problems } = describeStatus(name, state, await getWriter(target, name), wallTime())
+async function explainTimeout({ name, target, clock }: PromotionJob, { state }: StateReader, hasTakenOver: boolean) {
+  const { lagRecords, problems, waitsFor } = describeStatus(
+    name,
+    state,
+    await getWriter(target, name),
+    clock.wallTime(),
+  )
   const sentences = [
     `nothing was promoted, because the source still gets records, or the mirror is behind (lag: ${lagRecords}).`,
     ...problems.slice(0, 3),
+    ...waitsFor.slice(0, 3).map(({ text }) => text),
     'Stop the producers of the source, or raise --wait. To promote only what has arrived, add --no-wait.',
     ...(hasTakenOver ? ['No mirror runs now.'] : []),
   ]

@@ -4,23 +4,25 @@
  *   1. start offsets   before the groups, because a pipeline deletes records only after it has committed their offsets
  *   2. groups          before the samples, so that no group points beyond the records
  *   3. samples, cut    the pumps store all batches up to the last sample
- *   4. topics          a partition that has appeared meanwhile may have a part of a transaction, and spoils the attempt
+ *   4. topics          a partition that has appeared meanwhile may have a part of a transaction, so the attempt ends
  *   5. schemas         after the samples, so that each record has its schema
  */
+
 import { groupBy, sum } from '../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../controller/internal-topics.js'
 import { EARLIEST } from '../../kafka-client/leader-requests.js'
-import { nameOf } from '../../kafka-client/partitions.js'
-import { now, wallTime } from '../../runtime/node/real-time.js'
+import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import { type Problem, type ProblemKind, partitionOf } from '../transfer/report.js'
 import type { SavedGroup } from '../transfer/saved.js'
+import { describeProblems } from './reporter.js'
 import type { MirrorSession } from './session.js'
 import type { SettingsFollower } from './settings-follower.js'
-import { CutSearch, spoiled } from './source/cut-search.js'
+import { CutSearch, checkpointAbandoned } from './source/cut-search.js'
 import { GroupReading } from './source/group-reading.js'
 import { listAll } from './source/requests.js'
 import type { SourceLog } from './source/source-log.js'
 import { release } from './target/staging.js'
-import { type CutRow, type MirrorState, type OffsetRow, offsetKey, type TopicRow } from './target/state.js'
+import { type CutRow, type MirrorState, type OffsetRow, offsetKey, paddedEndOf, type TopicRow } from './target/state.js'
 import type { TopicFollower } from './topic-follower.js'
 
 /** The pause between checkpoints while batches are staged, and while none are. */
@@ -30,6 +32,10 @@ const IDLE_PAUSE_MS = 800
 const PAUSE_MS_PER_ROW = 0.1
 /** The shortest time without a new record after which the source counts as quiet. */
 const QUIET_MS = 750
+/** The status names what a checkpoint waits for only when the last one is this old. */
+const OVERDUE_MS = 2000
+/** After this many attempts in a row, gaps that transactions explain no longer abandon a checkpoint. */
+const GAP_ATTEMPTS_MAX = 3
 /** How long the offset of a deleted group is remembered. By then it has expired in the target too. */
 const GONE_OFFSET_MS = 8 * 86_400_000
 
@@ -45,14 +51,42 @@ export class Checkpointer {
   readonly #settings: SettingsFollower
   readonly #schemas: SchemaSync
   /** The monotonic time at which a checkpoint last had new records. */
-  #changedAt = now()
+  #changedAt: number
   #takenAt = -Infinity
+  /** The partitions that had new records in the last checkpoint. */
+  #receiving: readonly SourceLog[] = []
+  /** Why the last attempt has failed, or null. */
+  #failure: string | null = null
+  #attemptsWithGaps = 0
 
   constructor(session: MirrorSession, topics: TopicFollower, settings: SettingsFollower, schemas: SchemaSync) {
     this.#session = session
     this.#topics = topics
     this.#settings = settings
     this.#schemas = schemas
+    this.#changedAt = session.job.clock.now()
+  }
+
+  /** Lists what holds up the next checkpoint, or the quiet one that a promotion waits for. */
+  listWaits(): Problem[] {
+    const { logs, job, target } = this.#session
+    const running = logs.filter(log => log.stopped === null)
+    const isOverdue = job.clock.now() - this.#takenAt > OVERDUE_MS
+    const isAwaited = (log: SourceLog) =>
+      (target.state.topics.get(log.topic)!.isUnfinished && !log.hasCaughtUp) ||
+      (isOverdue && (log.stage.name !== 'copying' || log.withEmptyTail(log.storedOffset) < log.neededOffset))
+    const name = (some: readonly SourceLog[], kind: ProblemKind, text: string) =>
+      some.map(log => ({ kind, ...partitionOf(log), text: `${log.name} ${text}.` }))
+    return [
+      ...(isOverdue && this.#failure !== null ? [{ kind: 'task-failing', text: this.#failure } as const] : []),
+      ...name(running.filter(isAwaited), 'partition-behind', 'has not caught up'),
+      ...name(
+        running.filter(log => this.#isUnchecked(log)),
+        'unproven-tombstones',
+        'is checked for missed tombstones',
+      ),
+      ...name(this.#receiving, 'partition-receiving', 'still gets records'),
+    ]
   }
 
   /** Takes a checkpoint, and releases its batches. */
@@ -62,9 +96,17 @@ export class Checkpointer {
     if (logs === null) return session.pause(BUSY_PAUSE_MS)
     const groups = new GroupReading(session.job.source.client)
     const search = new CutSearch(session, logs, groups)
-    await this.#take(logs, search, groups).finally(() => search.close())
-    this.#takenAt = now()
-    await session.vital(release(session.target, 'wait'))
+    try {
+      await this.#take(logs, search, groups)
+    } catch (error) {
+      this.#failure = `The last attempt at a checkpoint has failed: ${(error as Error).message}`
+      throw error
+    } finally {
+      search.close()
+    }
+    this.#failure = null
+    this.#takenAt = session.job.clock.now()
+    await session.endOnFailure(release(session.target, 'wait'))
     session.hasCheckpoint = true
   }
 
@@ -72,11 +114,12 @@ export class Checkpointer {
   async rest(): Promise<void> {
     const session = this.#session
     const { staging, state } = session.target
+    const { clock } = session.job
     const takenAt = this.#takenAt
     const rows = sum([...this.#topics.listed.values()].map(({ partitions }) => partitions.length)) + state.offsets.size
-    await session.pause(takenAt + Math.max(BUSY_PAUSE_MS, rows * PAUSE_MS_PER_ROW) - now())
+    await session.pause(takenAt + Math.max(BUSY_PAUSE_MS, rows * PAUSE_MS_PER_ROW) - clock.now())
     const isIdle = () => staging.neededOffset === staging.endOffset && !session.signal.aborted
-    while (isIdle() && now() - takenAt < IDLE_PAUSE_MS) await session.pause(BUSY_PAUSE_MS)
+    while (isIdle() && clock.now() - takenAt < IDLE_PAUSE_MS) await session.pause(BUSY_PAUSE_MS)
   }
 
   /** Topics join when their first copy has caught up. Returns null while the first checkpoint must wait for that. */
@@ -88,61 +131,90 @@ export class Checkpointer {
     return values.checkpoint === undefined ? null : running.filter(log => !isUnfinished(log))
   }
 
+  #isUnchecked(log: SourceLog): boolean {
+    return log.history.mayLackTombstones && !this.#session.withDeletedKeys.has(log) && log.transactions.open.size === 0
+  }
+
   async #take(logs: readonly SourceLog[], search: CutSearch, groups: GroupReading): Promise<void> {
     const session = this.#session
     const { job, target } = session
     const { state } = target
-    const [timeMs, startedAt] = [wallTime(), now()]
+    const [timeMs, startedAt] = [job.clock.wallTime(), job.clock.now()]
     const covered = new Set(logs)
     const leftOut = session.logs.filter(log => !covered.has(log))
     // The markers that were fetched before the first sample are in every cut, also those of a partition left out.
     const otherCuts = leftOut.map(log => cutRow(log, state.cuts.get(log.name)?.startOffset ?? 0, log.storedOffset, []))
+    const gapCounts = logs.map(log => log.gapCounts.ofTransactions)
+
     const offsetsTopic = this.#topics.listed.get(OFFSETS_TOPIC)
     const starts = await listAll(job.source.client, logs, EARLIEST)
     if (job.settings.copiesGroups) await groups.begin(offsetsTopic)
     const cut = await search.run()
     await this.#topics.sync()
-    search.expectUndisturbed()
+    search.expectValid()
     const hasNewOffsets = offsetsTopic === undefined && this.#topics.listed.has(OFFSETS_TOPIC)
-    if (hasNewOffsets || session.logs.length > logs.length + leftOut.length) throw spoiled('partitions were added')
-    const absentTopics = this.#topics.listAbsent()
-    await this.#schemas.sync()
-
+    if (hasNewOffsets || session.logs.length > logs.length + leftOut.length)
+      throw checkpointAbandoned('partitions were added')
+    const unprovenTables = this.#judgeGaps(logs.filter((log, at) => log.gapCounts.ofTransactions > gapCounts[at]!))
+    // Batches that follow an empty tail may have been taken, but not stored yet.
+    const unstored = logs.find((log, at) => log.withEmptyTail(log.storedOffset) < search.samples[at]!.at(-1)!)
+    if (unstored !== undefined) throw checkpointAbandoned(`${unstored.name} has new records after a gap`)
     const late = groupBy(cut.late, ({ partition }) => partition)
     const cuts = logs.map((log, at) => {
       const lateCommits = (late.get(log.name) ?? []).map(({ marker }) => marker!.offset)
       return cutRow(log, starts[at]!, search.samples[at]!.at(-1)!, lateCommits)
     })
-    const isMoving = cuts.some(([name, { endOffset }]) => endOffset !== state.cuts.get(name)?.endOffset)
-    const isUnchecked = (log: SourceLog) =>
-      log.history.mayLackTombstones && !log.hasDeletedKeys && log.transactions.open.size === 0
-    const isBusy = logs.some(isUnchecked) || leftOut.some(log => log.stopped === null)
-    if (isMoving || isBusy || cut.late.size > 0) this.#changedAt = now()
+    const absentTopics = this.#topics.listAbsent()
+    await this.#schemas.sync()
+
+    this.#receiving = logs.filter((log, at) => paddedEndOf(cuts[at]![1]) !== paddedEndOf(state.cuts.get(log.name)))
+    const isBusy = logs.some(log => this.#isUnchecked(log)) || leftOut.some(log => log.stopped === null)
+    if (this.#receiving.length > 0 || isBusy || cut.late.size > 0) this.#changedAt = job.clock.now()
     const isStill = startedAt - this.#changedAt >= QUIET_MS
     const isQuiet = isStill && this.#schemas.catchUp(this.#changedAt) && (await this.#settings.syncWhileQuiet())
+
+    session.problems.set('groups', groups.report.details)
+    const hasAllGroups = job.settings.copiesGroups && groups.report.details.length === 0 && !this.#topics.mayHideGroups
     const checkpoint = {
       number: (state.values.checkpoint?.number ?? 0) + 1,
       timeMs,
       isQuiet,
-      hasExactOffsets: job.settings.copiesGroups && (groups.isExact || isStill) && cut.isCausal,
+      hasExactOffsets: hasAllGroups && (groups.isExact || isStill) && cut.isCausal,
       unprovenProducers: [...cut.guessed, ...cut.assumed],
+      unprovenTables,
       selection: job.settings.selection,
       absentTopics,
     }
     const offsets = offsetRows(state, groups.groups(cut.late), new Map(cuts), timeMs)
+    // A promotion may act on a quiet checkpoint at once, so the problems are stored with it.
     const change = () => ({
       checkpoint,
       cuts: [...cuts, ...otherCuts],
       offsets,
       topics: topicRows(state, logs, leftOut),
+      ...(isQuiet && describeProblems(session)),
     })
-    await session.vital(target.update(change))
-    session.problems.set('groups', groups.report.problems)
+    await session.storeHistories(logs)
+    await session.endOnFailure(target.update(change))
+  }
+
+  /**
+   * In a compacted log, a gap that looks like the start of a transaction may be a removed value. Its successor may lie
+   * beyond the cut, so we try again. If such gaps keep coming, we go on, and return the partitions for the report.
+   */
+  #judgeGaps(withGaps: readonly SourceLog[]): TopicPartition[] {
+    const tables = withGaps.filter(log => log.compaction.isOn)
+    this.#attemptsWithGaps = tables.length === 0 ? 0 : this.#attemptsWithGaps + 1
+    const mayRetry = tables.length > 0 && this.#attemptsWithGaps <= GAP_ATTEMPTS_MAX
+    if (mayRetry) throw checkpointAbandoned(`records were removed from ${tables[0]!.name}`)
+    return tables.map(partitionOf)
   }
 }
 
-function cutRow(log: SourceLog, startOffset: number, endOffset: number, lateCommits: number[]): [string, CutRow] {
-  return [log.name, { topic: log.topic, partition: log.partition, startOffset, endOffset, lateCommits }]
+function cutRow(log: SourceLog, startOffset: number, sample: number, lateCommits: number[]): [string, CutRow] {
+  const endOffset = Math.min(sample, log.storedOffset)
+  const padding = endOffset < sample && { paddedEndOffset: sample }
+  return [log.name, { ...partitionOf(log), startOffset, endOffset, lateCommits, ...padding }]
 }
 
 function topicRows(state: MirrorState, covered: readonly SourceLog[], leftOut: readonly SourceLog[]) {
@@ -168,7 +240,7 @@ function offsetRows(state: MirrorState, groups: readonly SavedGroup[], cuts: Map
       const cut = cuts.get(nameOf({ topic, partition }))
       if (cut === undefined || committed < 0) continue
       const key = offsetKey({ group, topic, partition })
-      const offset = Math.min(committed, cut.endOffset)
+      const offset = Math.min(committed, paddedEndOf(cut))
       const highest = Math.max(offset, state.offsets.get(key)?.highest ?? 0)
       rows.set(key, { group, type, topic, partition, offset, metadata, highest, goneSinceMs: null })
     }

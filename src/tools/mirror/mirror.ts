@@ -7,7 +7,6 @@ import { mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { claimCopies, createCopy, newCopyWriter, requireCopySupport } from '../../kafka-client/copies/copy-topics.js'
 import { Failure, hasCode, isOutage, nullIfFailure, Status, usage } from '../../kafka-client/failure.js'
-import { now, pause, wallTime } from '../../runtime/node/real-time.js'
 import { isSelected } from '../transfer/source/selection.js'
 import { describeTarget } from '../transfer/topic-options.js'
 import { Checkpointer } from './checkpoints.js'
@@ -100,7 +99,8 @@ class Mirror {
   }
 
   async run(): Promise<void> {
-    const { signal, say } = this.#job
+    const job = this.#job
+    const { signal, say } = job
     while (!signal.aborted) {
       let isClaimed = false
       try {
@@ -118,7 +118,7 @@ class Mirror {
           say('problem', problem)
           this.#toldProblems.add(problem)
         }
-        await pause(SESSION_PAUSE_MS, signal)
+        await job.clock.pause(SESSION_PAUSE_MS, signal)
       }
     }
   }
@@ -158,19 +158,19 @@ class Mirror {
     setMaxListeners(0, ending.signal, writing.signal)
     const stop = () => {
       ending.abort(job.signal.reason)
-      void pause(FAREWELL_MS, writing.signal).then(() => writing.abort(job.signal.reason))
+      void job.clock.pause(FAREWELL_MS, writing.signal).then(() => writing.abort(job.signal.reason))
     }
     job.signal.throwIfAborted()
     job.signal.addEventListener('abort', stop)
     let session: MirrorSession | null = null
     try {
-      session = new MirrorSession(job, await MirrorTarget.open(job.target, writer, writing.signal), ending)
+      session = new MirrorSession(job, await MirrorTarget.open(job.target, writer, writing.signal, job.clock), ending)
       await this.#startTasks(session)
       await session.until(() => false)
     } finally {
       if (job.signal.aborted && session?.target.state.values.heartbeat && !writing.signal.aborted) {
         const farewell = reportStatus(session, this.#toldProblems, false).catch(() => {})
-        await Promise.race([farewell, pause(FAREWELL_MS, writing.signal)])
+        await Promise.race([farewell, job.clock.pause(FAREWELL_MS, writing.signal)])
       }
       job.signal.removeEventListener('abort', stop)
       ending.abort()
@@ -180,24 +180,29 @@ class Mirror {
 
   async #startTasks(session: MirrorSession): Promise<void> {
     const { job, target } = session
-    const { startedMs = wallTime(), clusterId = this.#clusterId } = target.state.values.origin ?? {}
+    const { startedMs = job.clock.wallTime(), clusterId = this.#clusterId } = target.state.values.origin ?? {}
     const origin = { clusterId, settings: job.settings, startedMs, readsRegistry: job.source.registry !== null }
     await target.update(() => ({ origin }))
     await release(target, 'wait')
     const topics = new TopicFollower(session)
     await topics.resume()
-    const report = () => session.vital(reportStatus(session, this.#toldProblems, true))
+    const report = () => session.endOnFailure(reportStatus(session, this.#toldProblems, true))
     await report()
-    const pumps = new Pumps(session)
+    const pumps = new Pumps(session, topics)
     const settings = new SettingsFollower(session, topics)
     const copiesSchemas = job.settings.copiesSchemas && isSelected(job.settings.selection, SCHEMAS_TOPIC)
     const note = (text: string) => job.say('note', text)
-    const schemas = copiesSchemas ? new SchemaFollower(job.source, target.client, session.signal, note) : null
-    const syncSchemas = sharedRuns(async () => session.problems.set('schemas', (await schemas?.sync()) ?? []))
+    const schemas = copiesSchemas
+      ? new SchemaFollower(job.source, target.client, session.signal, job.clock, note)
+      : null
+    const syncSchemas = sharedRuns(async () =>
+      session.report('schemas', 'schemas-not-copied', (await schemas?.sync()) ?? []),
+    )
     const checkpointer = new Checkpointer(session, topics, settings, {
       sync: syncSchemas,
       catchUp: since => schemas?.catchUp(since) ?? true,
     })
+    session.listWaits = () => checkpointer.listWaits()
     const tombstones = new TombstoneChecks(session)
     const groups = new GroupWriter(target)
     const watch = new TargetWatch(target)
@@ -209,18 +214,19 @@ class Mirror {
     // The other tasks also wait for the target, so their silence says nothing about the source.
     session.repeat('The source is not watched', 1000, async () => {
       const answer = await job.source.client.metadata([]).catch(nullIfFailure)
-      if (answer?.clusterId === clusterId) session.sourceSeenAt = now()
+      if (answer?.clusterId === clusterId) session.sourceSeenAt = job.clock.now()
     })
-    session.repeat('The target is not watched', 1000, () => session.vital(watch.check()))
+    session.repeat('The target is not watched', 1000, () => session.endOnFailure(watch.check()))
     session.repeat('The status is not stored', 500, report)
     session.repeat('Metrics and the doctor do not know this mirror', 1000, () => commitMark(session))
     await session.until(() => topics.hasSynced)
-    session.repeat('Records are not copied', 100, async () => pumps.tend())
+    session.repeat('Records are not copied', 100, async () => pumps.startLoops())
     session.repeat(
       'Transactions and groups wait for a checkpoint',
       () => checkpointer.rest(),
       () => checkpointer.step(),
     )
+    session.repeat('Silent partitions are not examined', 200, () => session.silences.examine(session))
     session.repeat('Options and ACLs are not followed', 500, () => settings.syncIfDue())
     session.repeat('Schemas are not followed', 1000, syncSchemas)
     session.repeat('Compacted topics are not checked for missed tombstones', 500, () => tombstones.step())

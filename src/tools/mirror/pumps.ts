@@ -1,18 +1,28 @@
+/*
+ * Moves batches from the source to the target. Each leader of the source has two loops: one checks the history of its
+ * partitions, and one, the pump, fetches them. A pump sends its next fetch while the last response is being stored.
+ */
+
+import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
+import { ZERO_UUID } from '#protocol/schema.js'
 import { allFinished, mapConcurrently } from '../../base/concurrency.js'
 import { sortedBy, sum } from '../../base/lists.js'
-import { checked, Failure, hasCode, refusal } from '../../kafka-client/failure.js'
-import { EARLIEST, fetchOne, type LeaderFetch } from '../../kafka-client/leader-requests.js'
+import { DamagedBatch, trustBatches } from '../../kafka-client/batch-order.js'
+import { upgradeLegacyBatches } from '../../kafka-client/copies/legacy-batches.js'
+import { checked, Failure, refusal } from '../../kafka-client/failure.js'
+import { EARLIEST, type FetchPosition, fetchOne, type LeaderFetch } from '../../kafka-client/leader-requests.js'
 import { recycleFrame } from '../../peers/spare-frames.js'
-import { now, wallTime } from '../../runtime/node/real-time.js'
+import { silence } from '../transfer/source/empty-tail.js'
+import { ByteThrottle } from '../transfer/throttle.js'
 import { type MirrorSession, PATIENCE_MS } from './session.js'
 import { checkHistory } from './source/history-check.js'
 import { findIdleTimes, listAll, longPoll, positionAt } from './source/requests.js'
-import type { SourceLog, TakenChunk } from './source/source-log.js'
+import type { Arrival, SourceLog, TakenChunk } from './source/source-log.js'
 import { stage } from './target/staging.js'
-import type { HistoryRow } from './target/state.js'
+import type { TopicFollower } from './topic-follower.js'
 
 const MIB = 1024 * 1024
 /** The fetch size budget, split among the leaders (1 to 4 MiB each). Each has up to two responses in memory. */
@@ -23,30 +33,44 @@ const LINGER_MS = 20
 const LINGER_MS_PER_PARTITION = 0.05
 /** A partition that has got nothing for this long is idle. A fetch costs as much for it as for a small batch. */
 const IDLE_AFTER_MS = 2000
-/** The time between two fetches that include the idle partitions. */
+/** Each partition adds this much to the interval at which idle partitions are polled. */
 const SWEEP_MS_PER_PARTITION = 0.1
-const EMPTY_FETCHES_MAX = 3
+const NOTHING: Arrival = { records: new Uint8Array(), gaps: [] }
 
-/** Moves batches from the source to the target, with one loop for each leader of the source. */
+/** One partition of a fetch. */
+interface Asked {
+  readonly log: SourceLog
+  readonly position: FetchPosition
+  /** The generation of the log when the fetch was sent. */
+  readonly generation: number
+  /** The usable part of the response, or null. */
+  arrival: (Arrival & { readonly isDamaged?: boolean }) | null
+}
+
 export class Pumps {
   readonly #session: MirrorSession
+  readonly #topics: TopicFollower
+  readonly #throttle: ByteThrottle
+  /** The leaders whose loops are running. */
   readonly #pumping = new Set<number>()
   readonly #checking = new Set<number>()
-  readonly #emptyFetches = new WeakMap<SourceLog, number>()
-  readonly #storedHistories = new WeakSet<HistoryRow>()
-  /** The time until which the fetched bytes have used up the throttle. */
-  #throttledUntil = 0
+  /** The monotonic time at which each partition last got batches, or had the first place in a fetch. */
+  readonly #servedAt = new Map<SourceLog, number>()
+  /** For each partition, a promise that resolves when its chunks so far are stored. */
+  readonly #stored = new Map<SourceLog, Promise<void>>()
 
-  constructor(session: MirrorSession) {
+  constructor(session: MirrorSession, topics: TopicFollower) {
     this.#session = session
+    this.#topics = topics
+    this.#throttle = new ByteThrottle(session.job.clock, session.job.bytesPerSecond)
   }
 
-  /** Starts the checks and the loops that the partitions need now. */
-  tend(): void {
+  /** Starts the checks and the pumps that the partitions need now. */
+  startLoops(): void {
     const session = this.#session
     for (const log of session.logs) {
       const { leader } = log
-      const running = needsCheck(log) ? this.#checking : isReady(log) ? this.#pumping : null
+      const running = this.#isCheckDue(log) ? this.#checking : log.stage.name === 'copying' ? this.#pumping : null
       if (leader === null || running === null || running.has(leader) || session.signal.aborted) continue
       running.add(leader)
       const work = running === this.#checking ? this.#checkAll(leader) : this.#pump(leader)
@@ -54,79 +78,107 @@ export class Pumps {
     }
   }
 
+  #isCheckDue({ stage }: SourceLog): boolean {
+    return stage.name === 'checking' && (stage.outage?.retryAt ?? -Infinity) <= this.#session.job.clock.now()
+  }
+
   async #checkAll(leader: number): Promise<void> {
-    const logs = this.#session.logs.filter(log => log.leader === leader && needsCheck(log))
-    await mapConcurrently(logs, log => this.#check(log).catch(error => this.#fail(log, error)))
+    const logs = this.#session.logs.filter(log => log.leader === leader && this.#isCheckDue(log))
+    await mapConcurrently(logs, log => this.#guard(log, log.generation, () => this.#check(log)))
+    await this.#session.storeHistories(logs)
     this.#session.wake()
-    this.tend()
+    this.startLoops()
   }
 
   async #check(log: SourceLog): Promise<void> {
     const { job, target } = this.#session
-    const { disturbances } = log
+    const { generation, endOffset } = log
+    if (log.stage.name !== 'checking') return
     const verdict = await checkHistory(job.source.client, target, log)
-    if (log.disturbances !== disturbances) return
+    if (log.generation !== generation) return
     if (verdict === 'diverged') {
       // A replaced leader that does not know it yet has a short log too. So give the metadata time to catch up.
-      const mayBeDeposed =
-        log.leaderEpoch < log.highestLeaderEpoch && now() - (log.trouble?.since ?? now()) < PATIENCE_MS
-      if (mayBeDeposed) throw refusal({ errorCode: ErrorCode.FENCED_LEADER_EPOCH }, log.name)
-      await this.#setStopped(log, `the source has diverged: it lacks copied records before offset ${log.endOffset}`)
-    } else if (verdict === 'same') await this.#setStopped(log, null)
-    log.needsCheck = log.disturbances !== disturbances
+      const waitedMs = log.outage === null ? 0 : job.clock.now() - log.outage.sinceAt
+      if (log.hasOldLeader && waitedMs < PATIENCE_MS)
+        throw refusal({ errorCode: ErrorCode.FENCED_LEADER_EPOCH }, log.name)
+      return log.stop(`the source has diverged: it lacks copied records before offset ${endOffset}`)
+    }
+    if (verdict === 'skipped') log.remember({ skippedBefore: endOffset })
+    // Without topic ids, a compacted topic that was created again looks like one whose last batch was compacted away.
+    if (verdict === 'plausible' && log.topicId === ZERO_UUID && log.compaction.isOn) log.suspectTombstones()
+    log.passCheck(verdict === 'same')
   }
 
   async #pump(leader: number): Promise<void> {
     const session = this.#session
-    const { source, bytesPerSecond } = session.job
+    const { source, bytesPerSecond, clock } = session.job
     const waitMsMax = Math.min(WAIT_MS, Math.floor(source.client.timeoutMs / 3))
     let storing = Promise.resolve()
     let sweepAt = -Infinity
     while (!session.signal.aborted) {
-      const ready = session.logs.filter(log => log.leader === leader && isReady(log) && !this.#lacksRoom(log))
+      const ready = session.logs.filter(
+        log => log.leader === leader && log.stage.name === 'copying' && !this.#lacksRoom(log),
+      )
       if (ready.length === 0) break
-      const untilSweepMs = Math.floor(sweepAt - now())
-      const logs = sortedBy(untilSweepMs > 0 ? busyOf(ready) : ready, log => log.servedAt)
+      const untilSweepMs = Math.floor(sweepAt - clock.now())
+      const logs = this.#inTurn(untilSweepMs > 0 ? this.#busyOf(ready) : ready)
       if (logs.length === 0) {
         // A checkpoint may find new records before the sweep does.
         await session.pause(Math.min(untilSweepMs, 5 * LINGER_MS))
         continue
       }
+
       const isSweep = logs.length === ready.length
       const waitMs = isSweep ? waitMsMax : Math.min(waitMsMax, untilSweepMs)
-      const positions = logs.map(log => positionAt(log, log.fetchOffset))
-      const disturbances = logs.map(log => log.disturbances)
       const share = Math.max(MIB, Math.min(4 * MIB, RESPONSES_BYTES / this.#pumping.size))
       const limits = { isCommitted: false, waitMs, partitionBytes: Math.ceil(Math.min(share, bytesPerSecond / 4)) }
-      const sentMs = wallTime()
-      const results = await longPoll(source.client, positions, limits).catch(async (error: unknown) => {
-        for (const log of logs) if (log.leader === leader) await this.#fail(log, error)
+      const asked = logs.map((log): Asked => {
+        return { log, position: positionAt(log, log.fetchOffset), generation: log.generation, arrival: null }
+      })
+      const sentMs = clock.wallTime()
+      const results = await longPoll(
+        source.client,
+        asked.map(({ position }) => position),
+        limits,
+      ).catch((error: unknown) => {
+        for (const { log, generation } of asked) this.#fail(log, generation, error)
         return []
       })
-      if (results.some(({ errorCode }) => errorCode === ErrorCode.NONE)) session.sourceSeenAt = now()
+      if (results.some(({ errorCode }) => errorCode === ErrorCode.NONE)) session.sourceSeenAt = clock.now()
       await storing
-      const bytes = sum(results.map(({ records }) => records.length))
-      const isCurrent = (at: number) => logs[at]!.disturbances === disturbances[at]
+
       for (const [at, result] of results.entries()) {
-        const log = logs[at]!
-        const mayHaveHoles = result.records.length > 0 && (log.isCompacted || log.readsUnwatched)
-        if (result.errorCode === ErrorCode.NONE && !mayHaveHoles) continue
-        if (isCurrent(at)) await this.#inspect(log, result).catch(error => this.#fail(log, error))
+        const one = asked[at]!
+        if (result.errorCode === ErrorCode.NONE && result.records.length === 0) one.arrival = NOTHING
+        else await this.#guard(one.log, one.generation, () => this.#inspect(one, result))
       }
+
       // No await may come between taking a chunk and `#store`, or the loop of a new leader could overtake this one.
-      const chunks = results.flatMap((result, at) => {
-        const isUsable = isCurrent(at) && result.errorCode === ErrorCode.NONE
-        return isUsable ? (this.#take(logs[at]!, result, sentMs, bytes === 0) ?? []) : []
-      })
+      const bytes = sum(results.map(({ records }) => records.length))
+      const chunks = results.flatMap(
+        (result, at) => this.#take(asked[at]!, result, sentMs, at === 0 || bytes === 0) ?? [],
+      )
       const frame = results.find(({ records }) => records.length > 0)?.records
-      storing = session.spawn(this.#store(chunks).then(() => frame && recycleFrame(frame)))
-      this.#throttledUntil = Math.max(this.#throttledUntil, now() - WAIT_MS) + (1000 * bytes) / bytesPerSecond
-      const hasMore = chunks.length > 0 && logs.some(log => log.endOffset < log.sourceEndOffset)
-      const lingerMs = hasMore ? 0 : LINGER_MS + busyOf(logs).length * LINGER_MS_PER_PARTITION
-      if (isSweep) sweepAt = now() + logs.length * SWEEP_MS_PER_PARTITION
-      await session.pause(Math.max(lingerMs, this.#throttledUntil - now()))
+      const stopped = logs.filter(log => log.stage.name === 'stopped')
+      storing = session.spawn(this.#store(chunks, stopped).then(() => frame && recycleFrame(frame)))
+
+      const hasMore = chunks.length > 0 && logs.some(isBehind)
+      const lingerMs = hasMore ? 0 : LINGER_MS + this.#busyOf(logs).length * LINGER_MS_PER_PARTITION
+      if (isSweep) sweepAt = clock.now() + logs.length * SWEEP_MS_PER_PARTITION
+      await this.#throttle.spend(bytes, session.signal, lingerMs)
     }
     await storing
+  }
+
+  #busyOf(logs: readonly SourceLog[]): SourceLog[] {
+    const since = this.#session.job.clock.now() - IDLE_AFTER_MS
+    return logs.filter(log => isBehind(log) || (this.#servedAt.get(log) ?? since) > since)
+  }
+
+  /** The first partitions fill a response, and Kafka reads only the first from tiered storage. So they take turns. */
+  #inTurn(logs: readonly SourceLog[]): SourceLog[] {
+    const behind = sortedBy(logs.filter(isBehind), log => this.#servedAt.get(log) ?? -1)
+    return behind.concat(logs.filter(log => !isBehind(log)))
   }
 
   #lacksRoom(log: SourceLog): boolean {
@@ -137,68 +189,70 @@ export class Pumps {
     return stagingFill >= 0.5 && !isNeeded
   }
 
-  /** Handles what needs further requests: errors, and transactions whose marker may be gone. */
-  async #inspect(log: SourceLog, fetched: LeaderFetch): Promise<void> {
+  /** Does the checks of a response that may need further requests, and sets `asked.arrival` if it is usable. */
+  async #inspect(asked: Asked, fetched: LeaderFetch): Promise<void> {
+    const { source, clock } = this.#session.job
+    const { log, position, generation } = asked
     if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return
     if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && (await this.#skipDeleted(log))) return
+    const trusted = await trustBatches(source.client, position, checked(fetched, log.name))
+    const records = upgradeLegacyBatches(trusted.records)
+    const gaps = log.gaps.find(records, position.offset)
+    // Compaction may have been turned on a moment ago.
+    if (gaps.some(gap => log.isLoss(gap)) && !log.history.missing) await this.#topics.readCompaction(log.topic)
+
     // Compaction removes a marker only after all records of its transaction.
-    for (const { batches } of log.findEndangered(checked(fetched, log.name).records, wallTime())) {
+    for (const { batches } of log.findTransactionsAtRisk(records, clock.wallTime())) {
       const { offset } = batches.at(-1)!
-      const probe = await fetchOne(this.#session.job.source.client, log, offset)
-      const records = probe.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE ? null : checked(probe, log.name).records
-      if (records?.length && batch.baseOffset(records, 0) <= offset) continue
-      return this.#setStopped(
-        log,
-        `compaction at the source may have removed the end of the transaction at offset ${offset}`,
-      )
+      const probe = await fetchOne(source.client, log, offset)
+      const found = probe.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE ? null : checked(probe, log.name).records
+      if (found?.length === 0) throw silence({ ...position, offset })
+      if (log.generation !== generation) return
+      if (found !== null && batch.baseOffset(found, 0) <= offset) continue
+      return log.stop(`compaction at the source may have removed the end of the transaction at offset ${offset}`)
     }
+    asked.arrival = { records, gaps, isDamaged: trusted.damage !== null }
   }
 
   async #skipDeleted(log: SourceLog): Promise<boolean> {
-    const { source, say } = this.#session.job
-    const { disturbances, fetchOffset } = log
-    const start = (await listAll(source.client, [log], EARLIEST))[0]!
-    const idleTimes = log.transactions.open.size > 1 ? await findIdleTimes(source.client, log) : new Map()
-    if (start <= fetchOffset || log.disturbances !== disturbances) return false
-    if (log.endOffset > 0) {
-      say('note', `${log.name}: the source has deleted offsets ${fetchOffset} to ${start - 1} before they were copied.`)
-    }
+    const { client } = this.#session.job.source
+    const { generation, fetchOffset } = log
+    const start = (await listAll(client, [log], EARLIEST))[0]!
+    const idleTimes = log.transactions.open.size > 1 ? await findIdleTimes(client, log) : new Map()
+    if (start <= fetchOffset || log.generation !== generation) return false
     log.skipTo(start, idleTimes)
     return true
   }
 
-  #take(log: SourceLog, { records, highWatermark }: LeaderFetch, sentMs: number, isAllEmpty: boolean) {
-    let chunk: TakenChunk | null
-    try {
-      chunk = records.length === 0 ? null : log.take(records, sentMs, wallTime())
-    } catch (error) {
-      void this.#session.spawn(this.#fail(log, error))
-      return null
-    }
-    if (chunk !== null || highWatermark <= log.endOffset) this.#emptyFetches.delete(log)
-    else if (isAllEmpty) this.#emptyFetches.set(log, (this.#emptyFetches.get(log) ?? 0) + 1)
-    // An empty response may come from slow tiered storage. A compacted topic has none, so its last records are removed.
-    const isCleaned = log.isCompacted && (this.#emptyFetches.get(log) ?? 0) >= EMPTY_FETCHES_MAX
-    if (chunk === null && highWatermark > log.endOffset && (highWatermark === log.fetchOffset || isCleaned)) {
-      chunk = log.fillUpTo(highWatermark, wallTime())
-    }
-    if (chunk !== null) log.servedAt = now()
+  /** `hadRoom` says that no other partition can have crowded this one out of the response. */
+  #take({ log, generation, arrival }: Asked, { highWatermark }: LeaderFetch, sentMs: number, hadRoom: boolean) {
+    const { job, silences } = this.#session
+    if (arrival === null || log.generation !== generation) return null
+    let chunk = arrival.records.length === 0 ? null : log.take(arrival, sentMs, job.clock.wallTime())
+    if (arrival.isDamaged) stopAtDamage(log)
+    if (log.stage.name !== 'copying') return chunk
+    if (highWatermark > log.endOffset && highWatermark === log.fetchOffset) chunk = log.padToStart()
     log.seeEnd(highWatermark, sentMs)
-    log.trouble = null
-    log.isForbidden = false
+
+    if (chunk !== null || !isBehind(log)) silences.end(log)
+    else if (hadRoom) silences.add(log, job.clock.now())
+    if (chunk !== null || (hadRoom && isBehind(log))) this.#servedAt.set(log, job.clock.now())
     return chunk
   }
 
   /** Stores the chunks after the earlier ones of their partitions. */
-  #store(chunks: readonly TakenChunk[]): Promise<void> {
-    const stored = Promise.all(chunks.map(({ log }) => log.stored)).then(() => this.#write(chunks))
-    for (const { log } of chunks) log.stored = stored
+  #store(chunks: readonly TakenChunk[], stopped: readonly SourceLog[]): Promise<void> {
+    const stored = Promise.all(chunks.map(({ log }) => this.#stored.get(log))).then(() => this.#write(chunks, stopped))
+    for (const { log } of chunks) this.#stored.set(log, stored)
     return stored
   }
 
-  async #write(chunks: readonly TakenChunk[]): Promise<void> {
-    const { target } = this.#session
-    await this.#storeHistories(chunks.map(({ log }) => log))
+  async #write(chunks: readonly TakenChunk[], stopped: readonly SourceLog[]): Promise<void> {
+    const session = this.#session
+    const { target } = session
+    for (const { log, afterOffset } of chunks) assert.equal(afterOffset, log.storedOffset, 'chunks are stored in order')
+    await session.storeHistories([...chunks.map(({ log }) => log), ...stopped])
+
     // Before its first checkpoint, a topic has no consistent state to protect, and staging would double its size.
     const isFirstCopy = ({ topic, transactions }: SourceLog) =>
       target.state.topics.get(topic)!.isUnfinished && transactions.windowOffset === Infinity
@@ -206,47 +260,29 @@ export class Pumps {
       afterOffset > log.copy.endOffset || (hasCommit && !isFirstCopy(log))
     await allFinished([stage(target, chunks.filter(mustWait)), target.append(chunks.filter(one => !mustWait(one)))])
     for (const { log, endOffset } of chunks) log.storedOffset = endOffset
-    this.#session.wake()
+    session.wake()
   }
 
-  async #storeHistories(logs: readonly SourceLog[]): Promise<void> {
-    const histories = logs
-      .filter(log => !this.#storedHistories.has(log.history))
-      .map(log => [log.name, log.history] as const)
-    if (histories.length > 0) await this.#session.vital(this.#session.target.update(() => ({ histories })))
-    for (const [, history] of histories) this.#storedHistories.add(history)
+  /** Runs `work` unless the log has changed since `generation`, and handles its errors. */
+  async #guard(log: SourceLog, generation: number, work: () => Promise<void>): Promise<void> {
+    if (log.generation === generation) await work().catch(error => this.#fail(log, generation, error))
   }
 
-  async #setStopped(log: SourceLog, stopped: string | null): Promise<void> {
-    if (log.history.stopped === stopped) return
-    log.history = { ...log.history, stopped }
-    log.disturbances++
-    await this.#storeHistories([log])
-    this.#session.wake()
-  }
-
-  async #fail(log: SourceLog, error: unknown): Promise<void> {
-    if (error instanceof InvalidRecordError) {
-      return this.#setStopped(log, `the source has a damaged batch at or after offset ${log.fetchOffset}`)
-    }
-    if (!(error instanceof Failure)) throw error
-    const since = log.trouble?.since ?? now()
-    log.trouble = { message: error.message, since, retryAt: now() + Math.min(2000, 50 + (now() - since) / 4) }
-    log.isForbidden ||= hasCode(error, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-    log.distrust()
+  #fail(log: SourceLog, generation: number, error: unknown): void {
+    const isDamage = error instanceof DamagedBatch || error instanceof InvalidRecordError
+    if (!isDamage && !(error instanceof Failure)) throw error
+    const isCurrent = log.generation === generation
+    if (isDamage && isCurrent) stopAtDamage(log)
+    // Even a late error may mean that the leader has restarted, and lost records.
+    if (!isDamage && (isCurrent || log.stage.name === 'copying')) log.fail(error, this.#session.job.clock.now())
     this.#session.wake()
   }
 }
 
-function busyOf(logs: readonly SourceLog[]): SourceLog[] {
-  const since = now() - IDLE_AFTER_MS
-  return logs.filter(log => log.servedAt > since || log.endOffset < log.sourceEndOffset)
+function stopAtDamage(log: SourceLog): void {
+  log.stop(`the source has a damaged batch at or after offset ${log.fetchOffset}`)
 }
 
-function needsCheck(log: SourceLog): boolean {
-  return log.needsCheck && log.absence === null && (log.trouble?.retryAt ?? 0) <= now()
-}
-
-function isReady(log: SourceLog): boolean {
-  return !log.needsCheck && log.absence === null && log.history.stopped === null
+function isBehind(log: SourceLog): boolean {
+  return log.reachedOffset < log.sourceEndOffset
 }

@@ -1,7 +1,7 @@
-import { now } from '../../runtime/node/real-time.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { RegistryState } from '../../serde/registry/state/registry-state.js'
 import { qualify } from '../../serde/registry/state/subject-name.js'
+import type { JobClock } from '../transfer/clock.js'
 import { replayRecords } from '../transfer/schema-merge.js'
 import { readRegistry } from '../transfer/source/registry.js'
 
@@ -18,17 +18,19 @@ export class RegistryPoller {
   /** The monotonic time at which the last completed read began. */
   readAtMs = -Infinity
   readonly #registry: RegistryAccess
+  readonly #clock: JobClock
   #dueMs = -Infinity
   /** The earliest time at which the limit of the request rate allows another read. */
   #allowedMs = -Infinity
 
-  constructor(registry: RegistryAccess) {
+  constructor(registry: RegistryAccess, clock: JobClock) {
+    this.#clock = clock
     this.#registry = registry
   }
 
   /** Starts a read if one is due. It waits only for the first read, so that a slow registry does not delay records. */
   async poll(): Promise<void> {
-    if (now() < this.#dueMs) return
+    if (this.#clock.now() < this.#dueMs) return
     const isFirst = this.#dueMs === -Infinity
     this.#dueMs = this.#allowedMs = Infinity
     const reading = this.#read()
@@ -41,7 +43,7 @@ export class RegistryPoller {
   }
 
   async #read(): Promise<void> {
-    const startMs = now()
+    const startMs = this.#clock.now()
     let requests = 0
     const request: RegistryAccess['request'] = (method, path) => {
       requests++
@@ -60,7 +62,7 @@ export class RegistryPoller {
       this.failure = (error as Error).message
     }
     this.readAtMs = startMs
-    this.#allowedMs = now() + requests * PAUSE_MS_PER_REQUEST
-    this.#dueMs = Math.max(this.#allowedMs, now() + PAUSE_MS_MIN)
+    this.#allowedMs = this.#clock.now() + requests * PAUSE_MS_PER_REQUEST
+    this.#dueMs = Math.max(this.#allowedMs, this.#clock.now() + PAUSE_MS_MIN)
   }
 }

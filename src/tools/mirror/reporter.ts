@@ -2,39 +2,46 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { groupBy } from '../../base/lists.js'
 import { encodeMirrorMark, mirrorGroupOf, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { shellWord } from '../../kafka-client/failure.js'
-import { now, wallTime } from '../../runtime/node/real-time.js'
-import { Report } from '../transfer/report.js'
+import { nameOf } from '../../kafka-client/partitions.js'
+import { type Problem, partitionOf, Report } from '../transfer/report.js'
+import { silence } from '../transfer/source/empty-tail.js'
+import { describeGap, trim } from '../transfer/source/losses.js'
 import { type MirrorSession, PATIENCE_MS } from './session.js'
+import { positionAt } from './source/requests.js'
 import type { SourceLog } from './source/source-log.js'
 import { describeStatus } from './status.js'
-import type { ProgressRow } from './target/state.js'
+import type { HistoryRow, ProgressRow } from './target/state.js'
 
 const SOURCE_SILENCE_MS = 4000
 /** A partition that was complete this recently has no lag. Its row then stays the same while it is idle. */
 const FRESH_MS = 2000
-export const RECOPY_ADVICE = ' To give the copy up and start again, run'
+const WAITS_MAX = 10
 
 /** Stores the lag and the problems in the target. `told` has the problems that the user knows already. */
 export async function reportStatus(session: MirrorSession, told: Set<string>, isRunning: boolean): Promise<void> {
   const { job, target } = session
-  const isSourceReachable = now() - session.sourceSeenAt < SOURCE_SILENCE_MS
-  const problems = listProblems(session, isSourceReachable)
+  const { problems } = describeProblems(session)
   for (const problem of problems) if (!told.has(problem)) job.say('problem', problem)
   if (told.size > 0 && problems.length === 0) job.say('note', 'The mirror has no problems now.')
   told.clear()
   for (const problem of problems) told.add(problem)
   await target.update(() => {
-    const timeMs = wallTime()
+    const timeMs = job.clock.wallTime()
     const heartbeat = {
       number: (target.state.values.heartbeat?.number ?? 0) + 1,
       timeMs,
-      isSourceReachable,
+      isSourceReachable: isSourceReachable(session),
       isRunning,
       isCatchingUp: !session.hasCheckpoint,
+      waitsFor: session.listWaits().slice(0, WAITS_MAX),
     }
-    return { heartbeat, problems, progress: session.logs.map(log => [log.name, progressOf(log, timeMs)]) }
+    return {
+      heartbeat,
+      ...describeProblems(session),
+      progress: session.logs.map(log => [log.name, progressOf(log, timeMs)]),
+    }
   })
-  if (isRunning) job.onStatus?.(describeStatus(job.name, target.state, target.writer, wallTime()))
+  if (isRunning) job.onStatus?.(describeStatus(job.name, target.state, target.writer, job.clock.wallTime()))
 }
 
 /** Commits a summary of the last status for metrics, the doctor and the console. */
@@ -70,42 +77,86 @@ export async function commitMark({ job, target }: MirrorSession): Promise<void> 
   )
 }
 
-function progressOf(
-  { topic, partition, copy, sourceEndOffset, freshness, stopped }: SourceLog,
-  nowMs: number,
-): ProgressRow {
-  const { endOffset } = copy
-  const currentMs = freshness.currentMs(endOffset)
+function progressOf(log: SourceLog, nowMs: number): ProgressRow {
+  const { sourceEndOffset, stopped } = log
+  const endOffset = log.withEmptyTail(log.copy.endOffset)
+  const currentMs = log.freshness.currentMs(endOffset)
   const isFresh = endOffset >= sourceEndOffset && nowMs - currentMs < FRESH_MS
-  return { topic, partition, endOffset, sourceEndOffset, currentMs: isFresh ? null : currentMs, stopped }
+  return { ...partitionOf(log), endOffset, sourceEndOffset, currentMs: isFresh ? null : currentMs, stopped }
 }
 
-function listProblems(session: MirrorSession, isSourceReachable: boolean): string[] {
-  const report = new Report()
-  if (!isSourceReachable) report.problem('other', `The source ${session.job.settings.source} does not answer.`)
+function isSourceReachable({ job, sourceSeenAt }: MirrorSession): boolean {
+  return job.clock.now() - sourceSeenAt < SOURCE_SILENCE_MS
+}
+
+/** The current problems, as the state stores them. */
+export function describeProblems(session: MirrorSession) {
+  const { settings } = session.job
+  const report = new Report(settings)
+  if (!isSourceReachable(session))
+    report.problem('source-unreachable', `The source ${settings.source} does not answer.`)
   if (session.stagingFill >= 0.5) {
     report.problem(
-      'other',
-      'Partitions with transactions may wait, because staged batches fill over half of --staging-limit. Bring all ' +
-        'partitions of the source online, or raise the limit if the mirror is far behind.',
+      'staging-full',
+      'Partitions with transactions may wait, because staged batches fill over half of --staging-limit.',
+      { remedy: 'Bring all partitions of the source online, or raise the limit if the mirror is far behind.' },
     )
   }
+  // These come first, so that the problems of many partitions cannot push them out of the list.
+  for (const problems of session.problems.values()) report.add(problems)
   for (const [topic, logs] of session.topics) {
-    const remedy = `${RECOPY_ADVICE} \`ottla topics delete ${shellWord(topic)}\` in the target`
+    const remedy = recopyAdvice(topic)
     for (const [stopped, some] of groupBy(logs, log => log.stopped)) {
-      const subject = some.length === logs.length ? `Topic '${topic}'` : some.map(({ name }) => name).join(', ')
       if (stopped === null) continue
-      report.problem('other', `${subject} is stopped: ${stopped}. Its copy is kept.${remedy}.`)
+      const say = (name: string) => `${name} is stopped: ${stopped}. Its copy is kept.`
+      if (some.length > 1 && some.length === logs.length)
+        report.problem('partition-stopped', say(`Topic '${topic}'`), { topic, remedy })
+      else
+        for (const log of some)
+          report.problem('partition-stopped', say(logs.length === 1 ? `Topic '${topic}'` : log.name), {
+            ...partitionOf(log),
+            remedy,
+          })
     }
-    for (const { name, history, hasDeletedKeys, trouble, stopped } of logs) {
-      if (history.mayLackTombstones && hasDeletedKeys) {
-        const cause = 'the source may have removed tombstones before they were copied (delete.retention.ms)'
-        report.problem('other', `${name} may have keys that the source has deleted: ${cause}.${remedy}.`)
-      }
-      const isStuck = isSourceReachable && stopped === null && trouble !== null && now() - trouble.since > PATIENCE_MS
-      if (isStuck) report.problem('other', `${name} cannot be read: ${trouble.message}`)
-    }
+    for (const log of logs) reportPartition(session, log, report)
   }
-  for (const problem of [...session.problems.values()].flat()) report.problem('other', problem)
-  return report.problems
+  return { problems: report.problems, problemDetails: report.details }
+}
+
+function reportPartition(session: MirrorSession, log: SourceLog, report: Report): void {
+  const { name, history, outage, fetchOffset, reachedOffset } = log
+  report.add(describeLosses(history, log.copy.startOffset))
+  const tail = reachedOffset > fetchOffset && log.gaps.explain({ startOffset: fetchOffset, endOffset: reachedOffset })
+  if (tail && log.isLoss(tail)) report.add([describeGap(log, tail)])
+  if (history.mayLackTombstones && session.withDeletedKeys.has(log)) {
+    const cause = 'the source may have removed tombstones before they were copied (delete.retention.ms)'
+    const text = `${name} may have keys that the source has deleted: ${cause}.`
+    report.problem('unproven-tombstones', text, { ...partitionOf(log), remedy: recopyAdvice(log.topic) })
+  }
+  const sinceAt = outage?.sinceAt ?? session.silences.sinceAt(log) ?? Infinity
+  if (log.stopped !== null || session.job.clock.now() - sinceAt <= PATIENCE_MS || !isSourceReachable(session)) return
+  const { message } = outage ?? silence(positionAt(log, fetchOffset))
+  report.problem('partition-unreadable', `${name} cannot be read: ${message}`, partitionOf(log))
+}
+
+/** Lists the records that a copy lacks for good. Gaps before `startOffset` no longer matter. */
+export function describeLosses(history: HistoryRow, startOffset: number): Problem[] {
+  const { topic, deleted, skippedBefore = 0 } = history
+  const missing = trim(history.missing ?? null, startOffset)
+  const problems = missing === null ? [] : [describeGap(history, missing)]
+  if (deleted) {
+    const offsets = `offsets ${deleted.startOffset} to ${deleted.endOffset - 1}`
+    const text = `${nameOf(history)} lacks records at ${offsets}: the source has deleted them before they were copied.`
+    const remedy = `To accept that, start the mirror once with --allow-gaps ${topic}.`
+    problems.push({ kind: 'records-deleted', ...partitionOf(history), ...deleted, text, remedy })
+  }
+  if (skippedBefore > startOffset) {
+    const text = `${nameOf(history)} lacks records before offset ${skippedBefore}, which an earlier version has skipped.`
+    problems.push({ kind: 'records-skipped', ...partitionOf(history), text, remedy: recopyAdvice(topic) })
+  }
+  return problems
+}
+
+function recopyAdvice(topic: string): string {
+  return `To give the copy up and start again, run \`ottla topics delete ${shellWord(topic)}\` in the target.`
 }

@@ -2,9 +2,9 @@ import { ErrorCode } from '#protocol/errors.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { fallback } from '../../kafka-client/failure.js'
-import { now } from '../../runtime/node/real-time.js'
 import type { RegistryState } from '../../serde/registry/state/registry-state.js'
 import type { RegistryRecord } from '../../serde/registry/stored/records.js'
+import type { JobClock } from '../transfer/clock.js'
 import { SchemasReader } from '../transfer/schemas-reader.js'
 import { openSchemasWriter, type SchemasWriter } from '../transfer/schemas-writer.js'
 import { UNLISTED_NOTE } from '../transfer/source/registry.js'
@@ -22,6 +22,7 @@ export class SchemaFollower {
   readonly #source: Client
   readonly #target: Client
   readonly #signal: AbortSignal
+  readonly #clock: JobClock
   readonly #note: (text: string) => void
   readonly #reader: SchemasReader
   readonly #poller: RegistryPoller | null
@@ -37,13 +38,20 @@ export class SchemaFollower {
   #polledAtMs = -Infinity
   #problems: string[] = []
 
-  constructor(source: MirrorSource, target: Client, signal: AbortSignal, note: (text: string) => void = () => {}) {
+  constructor(
+    source: MirrorSource,
+    target: Client,
+    signal: AbortSignal,
+    clock: JobClock,
+    note: (text: string) => void = () => {},
+  ) {
+    this.#clock = clock
     this.#note = note
     this.#source = source.client
     this.#target = target
     this.#signal = signal
     this.#reader = new SchemasReader(source.client, SCHEMAS_TOPIC, signal)
-    this.#poller = source.registry && new RegistryPoller(source.registry)
+    this.#poller = source.registry && new RegistryPoller(source.registry, clock)
   }
 
   /**
@@ -77,7 +85,7 @@ export class SchemaFollower {
   }
 
   async #readTopic(): Promise<void> {
-    if (this.#refusal !== null && now() - this.#refusal.atMs < RECHECK_MS) return
+    if (this.#refusal !== null && this.#clock.now() - this.#refusal.atMs < RECHECK_MS) return
     try {
       await this.#reader.read()
       this.#refusal = null
@@ -87,21 +95,21 @@ export class SchemaFollower {
         .topics([SCHEMAS_TOPIC])
         .catch(fallback([], ErrorCode.TOPIC_AUTHORIZATION_FAILED))
       const exists = visible.length > 0 || this.#reader.log.topicId !== null
-      this.#refusal = { reason: exists ? reason : null, atMs: now() }
+      this.#refusal = { reason: exists ? reason : null, atMs: this.#clock.now() }
     }
   }
 
   async #merge(state: RegistryState): Promise<string[]> {
     const { revision } = this.#reader
     if (this.#merged?.state !== state || this.#merged.revision !== revision) this.#settledRevision = null
-    else if (now() - this.#merged.atMs < RECHECK_MS) return this.#problems
+    else if (this.#clock.now() - this.#merged.atMs < RECHECK_MS) return this.#problems
     try {
       await this.#write(state)
     } catch (error) {
       this.#problems = [`The target does not take schemas: ${explainRefusal(error)} ${OPT_OUT}`]
       this.#settledRevision = null
     }
-    this.#merged = { state, revision, atMs: now() }
+    this.#merged = { state, revision, atMs: this.#clock.now() }
     return this.#problems
   }
 

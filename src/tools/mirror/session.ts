@@ -1,13 +1,17 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { BackOff } from '../../base/back-off.js'
 import { entryOf } from '../../base/lists.js'
 import { Failure, hasCode, isOutage } from '../../kafka-client/failure.js'
-import { now, pause } from '../../runtime/node/real-time.js'
+import type { Problem, ProblemKind } from '../transfer/report.js'
+import { Silences } from './source/silences.js'
 import type { SourceLog } from './source/source-log.js'
 import type { MirrorTarget } from './target/mirror-target.js'
+import type { HistoryRow } from './target/state.js'
 import type { MirrorJob } from './types.js'
 
 /** An error that lasts for less than this is not a problem: elections take that long. */
 export const PATIENCE_MS = 10_000
+const RETRIES = { firstMs: 50, factor: 1.1, maxMs: 1000 }
 const STAGED_BYTES_MAX = 20 * 1024 ** 3
 
 /**
@@ -21,17 +25,24 @@ export class MirrorSession {
   /** The partitions of each mirrored topic. */
   readonly topics = new Map<string, SourceLog[]>()
   /** The current problems, by the task that has found them. */
-  readonly problems = new Map<string, readonly string[]>()
+  readonly problems = new Map<string, readonly Problem[]>()
+  readonly silences = new Silences()
+  /** The partitions whose copies have keys that the source lacks. See tombstone-check.ts. */
+  readonly withDeletedKeys = new Set<SourceLog>()
+  /** Lists what the next checkpoint or a promotion waits for. */
+  listWaits = (): Problem[] => []
   /** The monotonic time at which the source last answered. */
-  sourceSeenAt = now()
+  sourceSeenAt: number
   hasCheckpoint = false
   readonly #ending: AbortController
   readonly #waiters = new Set<() => void>()
+  readonly #storedHistories = new WeakSet<HistoryRow>()
   #logs: readonly SourceLog[] | null = null
 
   constructor(job: MirrorJob, target: MirrorTarget, ending: AbortController) {
     this.job = job
     this.target = target
+    this.sourceSeenAt = job.clock.now()
     this.signal = ending.signal
     this.#ending = ending
     this.signal.addEventListener('abort', () => this.wake())
@@ -52,12 +63,32 @@ export class MirrorSession {
     return this.target.stagedBytes / (this.job.settings.stagedBytesMax ?? STAGED_BYTES_MAX)
   }
 
+  /** Replaces the problems of a task by sentences of one kind. */
+  report(task: string, kind: ProblemKind, texts: readonly string[]): void {
+    this.problems.set(
+      task,
+      texts.map(text => ({ kind, text })),
+    )
+  }
+
+  /** Stores the history rows that have changed. */
+  async storeHistories(logs: readonly SourceLog[]): Promise<void> {
+    const changed = logs.filter(log => !this.#storedHistories.has(log.history))
+    let histories: [string, HistoryRow][] = []
+    const change = () => {
+      histories = changed.map(log => [log.name, log.history])
+      return { histories }
+    }
+    if (changed.length > 0) await this.endOnFailure(this.target.update(change))
+    for (const [, history] of histories) this.#storedHistories.add(history)
+  }
+
   end(reason: unknown): void {
     this.#ending.abort(reason)
   }
 
   /** Ends the session if `work` fails, and rejects too. */
-  async vital<T>(work: Promise<T>): Promise<T> {
+  async endOnFailure<T>(work: Promise<T>): Promise<T> {
     try {
       return await work
     } catch (error) {
@@ -79,19 +110,22 @@ export class MirrorSession {
    * `rest` is the pause between two steps in ms, or a function that waits after a success.
    */
   repeat(consequence: string, rest: number | (() => Promise<void>), step: () => Promise<unknown>): void {
+    const { clock } = this.job
+    const backOff = new BackOff(RETRIES)
     const loop = async () => {
       for (let failingSince: number | null = null; !this.signal.aborted; ) {
         try {
           await step()
           failingSince = null
+          backOff.reset()
           this.problems.delete(consequence)
           if (typeof rest !== 'number') await rest()
         } catch (error) {
           if (!(error instanceof Failure) || hasCode(error, ErrorCode.PRODUCER_FENCED)) throw error
-          failingSince ??= now()
-          const isProblem = !isOutage(error) || now() - failingSince > PATIENCE_MS
-          if (isProblem) this.problems.set(consequence, [`${consequence}: ${error.message}`])
-          await this.pause(Math.min(1000, 50 + (now() - failingSince) / 10))
+          failingSince ??= clock.now()
+          const isProblem = !isOutage(error) || clock.now() - failingSince > PATIENCE_MS
+          if (isProblem) this.report(consequence, 'task-failing', [`${consequence}: ${error.message}`])
+          await this.pause(backOff.next())
         }
         if (typeof rest === 'number') await this.pause(rest)
       }
@@ -100,7 +134,7 @@ export class MirrorSession {
   }
 
   async pause(ms: number): Promise<void> {
-    if (ms > 0 && !this.signal.aborted) await pause(ms, this.signal)
+    if (ms > 0 && !this.signal.aborted) await this.job.clock.pause(ms, this.signal)
   }
 
   /** Makes the callers of `until` check their conditions again. */

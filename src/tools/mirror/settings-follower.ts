@@ -1,5 +1,4 @@
 import { sharedRuns } from '../../base/waits.js'
-import { now } from '../../runtime/node/real-time.js'
 import { syncAcls } from './acl-follower.js'
 import type { MirrorSession } from './session.js'
 import { syncGroupOptions } from './target/options.js'
@@ -26,27 +25,31 @@ export class SettingsFollower {
   /** Spends about 5 % of the time on syncs. */
   async syncIfDue(): Promise<void> {
     const intervalMs = Math.min(INTERVAL_MS_MAX, Math.max(INTERVAL_MS_MIN, 20 * this.#durationMs))
-    if (now() - this.#startedAt >= intervalMs) await this.#sync()
+    if (this.#session.job.clock.now() - this.#startedAt >= intervalMs) await this.#sync()
   }
 
   /** Spends up to 25 % of the time, because a promotion may be waiting. Resolves with whether it has synced. */
   async syncWhileQuiet(): Promise<boolean> {
-    if (now() - this.#quietStartedAt < Math.min(QUIET_INTERVAL_MS_MAX, 4 * this.#durationMs)) return false
-    this.#quietStartedAt = now()
+    if (this.#session.job.clock.now() - this.#quietStartedAt < Math.min(QUIET_INTERVAL_MS_MAX, 4 * this.#durationMs))
+      return false
+    this.#quietStartedAt = this.#session.job.clock.now()
     await this.#sync()
     return true
   }
 
   async #copy(): Promise<void> {
-    const { job, target, problems } = this.#session
-    this.#startedAt = now()
+    const { job, target } = this.#session
+    this.#startedAt = this.#session.job.clock.now()
     await this.#topics.syncOptions()
-    if (job.settings.copiesGroups) problems.set('group options', await syncGroupOptions(job.source.client, target))
-    if (job.settings.copiesAcls) {
-      const remember = (acls: string[]) => this.#session.vital(target.update(() => ({ acls })))
-      const own = target.state.values.acls ?? []
-      problems.set('ACLs', await syncAcls(job.source.client, target.client, job.settings.selection, own, remember))
+    if (job.settings.copiesGroups) {
+      this.#session.report('group options', 'configs-not-copied', await syncGroupOptions(job.source.client, target))
     }
-    this.#durationMs = now() - this.#startedAt
+    if (job.settings.copiesAcls) {
+      const remember = (acls: string[]) => this.#session.endOnFailure(target.update(() => ({ acls })))
+      const own = target.state.values.acls ?? []
+      const problems = await syncAcls(job.source.client, target.client, job.settings.selection, own, remember)
+      this.#session.report('ACLs', 'security-not-copied', problems)
+    }
+    this.#durationMs = this.#session.job.clock.now() - this.#startedAt
   }
 }

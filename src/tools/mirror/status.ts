@@ -5,7 +5,7 @@ import type { Client } from '../../kafka-client/client.js'
 import { readCopyWriters } from '../../kafka-client/copies/copy-topics.js'
 import { Failure, missing, usage } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
-import { wallTime } from '../../runtime/node/real-time.js'
+import type { JobClock } from '../transfer/clock.js'
 import { findCopies } from './target/mirror-target.js'
 import type { MirrorState } from './target/state.js'
 import { StateReader } from './target/state-log.js'
@@ -37,9 +37,9 @@ export async function getWriter(target: Client, name: string): Promise<CopyWrite
   )
 }
 
-export async function readMirrorStatus(target: Client, name: string): Promise<MirrorStatus> {
+export async function readMirrorStatus(target: Client, name: string, clock: JobClock): Promise<MirrorStatus> {
   const writer = await getWriter(target, name)
-  return describeStatus(name, await new StateReader(target, name).catchUp(), writer, wallTime())
+  return describeStatus(name, await new StateReader(target, name).catchUp(), writer, clock.wallTime())
 }
 
 export function describeStatus(
@@ -73,6 +73,8 @@ export function describeStatus(
     lagMs: running.reduce((most, { lagMs }) => Math.max(most, lagMs), 0),
     partitions,
     problems: state === 'promoted' ? [] : problems,
+    problemDetails: state === 'promoted' ? [] : stored.problems,
+    waitsFor: (writer?.kind === 'mirror' && state !== 'not running' && heartbeat?.waitsFor) || [],
   }
 }
 

@@ -1,5 +1,5 @@
 /*
- * Settles the doubt whether a copy has missed tombstones.
+ * Checks whether a copy has missed tombstones.
  *
  * Compaction removes a value only for a later record of its key. So if the copy has a value that the source lacks, and
  * neither log has a later record of that key, that record was a tombstone which the source has removed too.
@@ -9,41 +9,43 @@ import type { StoredRecord } from '#protocol/records/reader.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Consumer } from '../../kafka-client/consumer.js'
 import { EARLIEST, LATEST, listOffsets } from '../../kafka-client/offsets.js'
-import { now } from '../../runtime/node/real-time.js'
 import type { MirrorSession } from './session.js'
 import type { SourceLog } from './source/source-log.js'
 
-/** The most keys without a later record to remember. With more, the doubt stays. */
+/** The most keys without a later record to remember. With more, the check assumes the worst. */
 const KEYS_MAX = 500_000
 const FIRST_REPETITION_MS = 2000
 
 export class TombstoneChecks {
   readonly #session: MirrorSession
-  readonly #plans = new WeakMap<SourceLog, { doubts: number; endOffset: number; dueAt: number; pauseMs: number }>()
+  readonly #plans = new WeakMap<SourceLog, { suspectGaps: number; endOffset: number; dueAt: number; pauseMs: number }>()
 
   constructor(session: MirrorSession) {
     this.#session = session
   }
 
-  /** Checks the partitions in doubt. A failed check is repeated ever more rarely, as new records may repair keys. */
+  /** Checks the suspect partitions. A failed check is repeated ever more rarely, as new records may repair keys. */
   async step(): Promise<void> {
     const session = this.#session
     for (const log of session.logs) {
       if (!log.history.mayLackTombstones || !log.hasCaughtUp || log.stopped !== null) continue
-      const { doubts, endOffset } = log
+      const { endOffset } = log
+      const suspectGaps = log.gapCounts.suspect
       const known = this.#plans.get(log)
       const plan =
-        known?.doubts === doubts ? known : { dueAt: 0, pauseMs: FIRST_REPETITION_MS, ...known, doubts, endOffset }
+        known?.suspectGaps === suspectGaps
+          ? known
+          : { dueAt: 0, pauseMs: FIRST_REPETITION_MS, ...known, suspectGaps, endOffset }
       this.#plans.set(log, plan)
-      if (now() < plan.dueAt) continue
+      if (session.job.clock.now() < plan.dueAt) continue
       const hasDeleted = await hasDeletedKeys(session, log, plan.endOffset)
       if (hasDeleted === null) continue
-      log.hasDeletedKeys = hasDeleted
-      plan.dueAt = now() + plan.pauseMs
+      session.withDeletedKeys[hasDeleted ? 'add' : 'delete'](log)
+      plan.dueAt = session.job.clock.now() + plan.pauseMs
       if (hasDeleted) plan.pauseMs *= 8
-      else if (log.doubts === doubts) {
-        log.history = { ...log.history, mayLackTombstones: false }
-        await session.vital(session.target.update(() => ({ histories: [[log.name, log.history]] })))
+      else if (log.gapCounts.suspect === suspectGaps) {
+        log.remember({ mayLackTombstones: false })
+        await session.storeHistories([log])
       }
     }
   }
@@ -65,13 +67,15 @@ async function hasDeletedKeys({ job, target, signal }: MirrorSession, log: Sourc
     signal.throwIfAborted()
     return null
   }
-  const originals = read(job.source.client, await list(job.source.client, LATEST))
+  const sourceEnd = await list(job.source.client, LATEST)
+  const originals = read(job.source.client, sourceEnd === log.reachedOffset ? log.endOffset : sourceEnd)
   const orphans = new Set<number>()
   const adopt = (record: StoredRecord) => orphans.size > 0 && orphans.delete(hashKey(record))
   let original = (await originals.next()).value
   for await (const copied of read(target.client, copyEnd)) {
     while (original !== null && original.offset < copied.offset) original = (await originals.next()).value
-    const isOrphan = original?.offset !== copied.offset && copied.offset < endOffset
+    const isShared = original?.offset === copied.offset && original.timestamp === copied.timestamp
+    const isOrphan = !isShared && copied.offset < endOffset
     if (!isOrphan || copied.key === null || copied.value === null) adopt(copied)
     else if (orphans.add(hashKey(copied)).size > KEYS_MAX) return true
   }

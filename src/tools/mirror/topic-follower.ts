@@ -8,8 +8,11 @@ import { configResource } from '../../kafka-client/admin/configs.js'
 import { createPartitions, SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { ClusterMetadata } from '../../kafka-client/client.js'
 import { createCopy } from '../../kafka-client/copies/copy-topics.js'
+import { upgradeLegacyBatches } from '../../kafka-client/copies/legacy-batches.js'
 import { Failure, fallback, hasCode, isOutage, refusal, Status } from '../../kafka-client/failure.js'
-import { now, wallTime } from '../../runtime/node/real-time.js'
+import type { JobClock } from '../transfer/clock.js'
+import { isAccepted, Report } from '../transfer/report.js'
+import { findHiddenGroups, findHiddenTopics } from '../transfer/source/hidden.js'
 import { mayBeCompacted, readOptions, type SavedOptions, tombstoneMsOf } from '../transfer/source/options.js'
 import { isSelected, matches } from '../transfer/source/selection.js'
 import { TopicWitnesses } from '../transfer/source/topic-witnesses.js'
@@ -27,6 +30,8 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 const REFUSAL_MS = 2000
 /** How long checkpoints wait for partitions for which the target lacks nodes, as during a restart. */
 const NODES_WAIT_MS = 5 * 60_000
+/** How often the mirror asks whether the source hides something. The source logs each refusal. */
+const HIDDEN_CHECK_MS = 10_000
 
 interface Refusal {
   readonly reason: string
@@ -46,30 +51,43 @@ export class TopicFollower {
   readonly sync = sharedRuns(() => this.#sync())
   hasSynced = false
   readonly #session: MirrorSession
+  readonly #clock: JobClock
   readonly #options = new Map<string, SavedOptions>()
   #listedAt = -Infinity
+  #hiddenCheckedAt = -Infinity
   #cluster: TargetCluster | null = null
 
   constructor(session: MirrorSession) {
     this.#session = session
+    this.#clock = session.job.clock
+  }
+
+  get mayHideGroups(): boolean {
+    return this.#session.problems.get('hidden')?.some(({ kind }) => kind === 'source-hides-groups') ?? false
   }
 
   /** Continues the copies of earlier runs after their staged batches. */
   async resume(): Promise<void> {
-    const { target, topics } = this.#session
+    const { job, target, topics } = this.#session
     this.#addLogs([...target.copies.values()])
     for await (const chunks of readStaged(target)) {
-      for (const chunk of chunks) topics.get(chunk.copy.topic)![chunk.copy.partition]!.replay(chunk)
+      for (const chunk of chunks) {
+        // Earlier versions have staged batches in old formats.
+        const records = upgradeLegacyBatches(chunk.records)
+        topics.get(chunk.copy.topic)![chunk.copy.partition]!.replay({ ...chunk, records })
+      }
     }
     for (const log of this.#session.logs) {
       log.sourceEndOffset = Math.max(log.endOffset, target.state.progress.get(log.name)?.sourceEndOffset ?? 0)
+      const allowsGaps = isAccepted({ kind: 'records-missing', topic: log.topic }, job.settings)
+      if (allowsGaps) log.remember({ missing: null, deleted: null })
     }
   }
 
   /** Syncs every second, and more often while a partition may have another leader. */
   async syncIfDue(): Promise<void> {
-    const isLost = (log: SourceLog) => log.stopped === null && (log.leader === null || log.trouble !== null)
-    if (now() - this.#listedAt >= (this.#session.logs.some(isLost) ? 250 : 1000)) await this.sync()
+    const isLost = (log: SourceLog) => log.stopped === null && (log.leader === null || log.outage !== null)
+    if (this.#clock.now() - this.#listedAt >= (this.#session.logs.some(isLost) ? 250 : 1000)) await this.sync()
   }
 
   /** The topics that a checkpoint must do without. Throws if one may soon be there, so as not to split transactions. */
@@ -80,11 +98,17 @@ export class TopicFollower {
     return [...this.#refused.keys()]
   }
 
+  /** Reads again whether a topic is compacted. */
+  async readCompaction(name: string): Promise<void> {
+    await this.#readOptions([name])
+    this.#setCompaction(name)
+  }
+
   /** Applies the options that have changed at the source. */
   async syncOptions(): Promise<void> {
     const session = this.#session
     const { state, client } = session.target
-    const isLive = (name: string) => session.topics.get(name)![0]!.absence === null
+    const isLive = (name: string) => session.topics.get(name)![0]!.stage.name !== 'absent'
     const { found, refusals } = await this.#readOptions([...session.topics.keys()].filter(isLive))
     const problems = [...refusals.values()]
     for (const name of found.keys()) {
@@ -96,12 +120,12 @@ export class TopicFollower {
       if (!isLive(name)) continue
       const row = () => state.topics.get(name)!
       const remember = (applied: AppliedOptions) =>
-        session.vital(session.target.update(() => ({ topics: [[name, { ...row(), options: applied }]] })))
+        session.endOnFailure(session.target.update(() => ({ topics: [[name, { ...row(), options: applied }]] })))
       const problem = await changeOptions(configResource(client, 'topic', name), row().options, options, remember)
       if (problem === null) await remember(options)
       else problems.push(problem)
     }
-    session.problems.set('topic options', problems)
+    session.report('topic options', 'configs-not-copied', problems)
   }
 
   async #sync(): Promise<void> {
@@ -119,17 +143,31 @@ export class TopicFollower {
     this.#setLeaders()
     const lacking = names.filter(name => this.#lacksPartitions(name))
     for (const name of this.#refused.keys()) if (!lacking.includes(name)) this.#refused.delete(name)
-    const due = lacking.filter(name => now() - (this.#refused.get(name)?.at ?? -Infinity) > REFUSAL_MS)
+    const due = lacking.filter(name => this.#clock.now() - (this.#refused.get(name)?.at ?? -Infinity) > REFUSAL_MS)
     if (due.length > 0) await this.#create(due)
+    await this.#checkHiddenIfDue()
     this.hasSynced = true
     session.wake()
     const unmatched = selection.topics.filter(
       one => ![...names, ...session.topics.keys()].some(name => matches(one, name)),
     )
-    session.problems.set('topics', [
-      ...[...this.#refused].map(([name, { reason }]) => `Topic '${name}' is not mirrored: ${reason}`),
-      ...unmatched.map(pattern => `The source shows no topic that matches '${pattern}'.`),
-    ])
+    const report = new Report()
+    for (const [topic, { reason }] of this.#refused) {
+      report.problem('topic-not-copied', `Topic '${topic}' is not mirrored: ${reason}`, { topic })
+    }
+    for (const pattern of unmatched)
+      report.problem('topic-not-copied', `The source shows no topic that matches '${pattern}'.`)
+    session.problems.set('topics', report.details)
+  }
+
+  async #checkHiddenIfDue(): Promise<void> {
+    const { source, settings } = this.#session.job
+    if (settings.acceptsHidden || this.#clock.now() - this.#hiddenCheckedAt < HIDDEN_CHECK_MS) return
+    const needsSchemas = settings.copiesSchemas && source.registry === null
+    const ofTopics = await findHiddenTopics(source.client, settings.selection.topics, needsSchemas)
+    const ofGroups = settings.copiesGroups ? await findHiddenGroups(source.client) : []
+    this.#session.problems.set('hidden', [...ofTopics, ...ofGroups])
+    this.#hiddenCheckedAt = this.#clock.now()
   }
 
   /** Lists the topics on several brokers, and believes the one that knows most about each. */
@@ -137,10 +175,10 @@ export class TopicFollower {
     const { job, target } = this.#session
     const { clusterId, topics } = await job.source.client.metadata(null)
     if (clusterId !== target.state.values.origin!.clusterId) {
-      for (const log of this.#session.logs) log.setLeader(null, -1)
+      for (const log of this.#session.logs) if (log.stage.name !== 'absent') log.setLeader(null, -1, this.#clock.now())
       throw new Failure(`another cluster (${clusterId}) answers at ${job.source.client.address}`, Status.UNREACHABLE)
     }
-    this.#session.sourceSeenAt = this.#listedAt = now()
+    this.#session.sourceSeenAt = this.#listedAt = this.#clock.now()
     const all = [...topics, ...(await new TopicWitnesses(job.source.client).listTopics())]
     const age = ({ partitions }: TopicMetadata) => partitions.reduce((total, one) => total + one.leaderEpoch + 2, 0)
     const newest = (views: TopicMetadata[]) => views.reduce((best, one) => (age(one) > age(best) ? one : best))
@@ -153,7 +191,7 @@ export class TopicFollower {
     for (const [name, logs] of topics) {
       const sourceId = this.listed.get(name)?.topicId ?? ZERO_UUID
       if (sourceId === ZERO_UUID || logs[0]!.topicId !== ZERO_UUID) continue
-      await this.#session.vital(
+      await this.#session.endOnFailure(
         target.update(() => ({ topics: [[name, { ...target.state.topics.get(name)!, sourceId }]] })),
       )
       for (const log of logs) log.topicId = sourceId
@@ -166,25 +204,34 @@ export class TopicFollower {
 
   #lacksPartitions(name: string): boolean {
     const logs = this.#session.topics.get(name) ?? []
-    return (logs[0]?.absence ?? null) === null && logs.length < this.listed.get(name)!.partitions.length
+    return logs[0]?.stage.name !== 'absent' && logs.length < this.listed.get(name)!.partitions.length
   }
 
   #setLeaders(): void {
     for (const [name, logs] of this.#session.topics) {
       const found = this.listed.get(name)
-      const options = this.#options.get(name)
       const partitions = new Map(found?.partitions.map(one => [one.partitionIndex, one]))
       for (const log of logs) {
         const { leaderId = -1, leaderEpoch = -1 } = partitions.get(log.partition) ?? {}
-        log.absence = this.#findAbsence(log, found)
-        log.setLeader(leaderId < 0 || log.absence !== null ? null : leaderId, log.absence === null ? leaderEpoch : -1)
-        // A topic that was compacted once may have gaps for ever.
-        if (options === undefined || (log.isCompacted && !mayBeCompacted(options))) continue
-        log.isCompacted = mayBeCompacted(options)
-        log.tombstoneMs = tombstoneMsOf(options)
+        const absence = this.#findAbsence(log, found)
+        if (absence !== null) log.setAbsent(absence)
+        else log.setLeader(leaderId < 0 ? null : leaderId, leaderEpoch, this.#clock.now())
       }
+      this.#setCompaction(name)
     }
     this.#session.wake()
+  }
+
+  #setCompaction(name: string): void {
+    const options = this.#options.get(name)
+    if (options === undefined) return
+    const compaction = { isOn: mayBeCompacted(options), tombstoneMs: tombstoneMsOf(options) }
+    const isKnown = 'cleanup.policy' in options.options || 'cleanup.policy' in options.inherited
+    for (const log of this.#session.topics.get(name)!) {
+      // A topic that was compacted once may have gaps for ever.
+      if (compaction.isOn || !log.compaction.isOn) log.compaction = compaction
+      if (compaction.isOn && isKnown) log.remember({ wasCompacted: true })
+    }
   }
 
   #findAbsence({ topic, topicId, partition }: SourceLog, found: TopicMetadata | undefined): string | null {
@@ -236,8 +283,8 @@ export class TopicFollower {
           session.end(error)
         session.signal.throwIfAborted()
         const lacksNodes = hasCode(error, ErrorCode.INVALID_REPLICATION_FACTOR)
-        const since = this.#refused.get(name)?.since ?? now()
-        this.#refused.set(name, { reason: (error as Failure).message, since, at: now(), lacksNodes })
+        const since = this.#refused.get(name)?.since ?? this.#clock.now()
+        this.#refused.set(name, { reason: (error as Failure).message, since, at: this.#clock.now(), lacksNodes })
       }
     })
     this.#setLeaders()
@@ -260,15 +307,15 @@ export class TopicFollower {
       sourceId: topicId === ZERO_UUID ? null : topicId,
       id: null,
       isUnfinished: !isNew,
-      leftOutSinceMs: isNew ? null : wallTime(),
+      leftOutSinceMs: isNew ? null : this.#clock.wallTime(),
       options: Object.fromEntries(options),
     }
     // Store the row first, so that a successor knows every topic that it must claim.
-    await session.vital(target.update(() => ({ topics: [[name, row]] })))
+    await session.endOnFailure(target.update(() => ({ topics: [[name, row]] })))
     const wanted = { name, partitions: partitions.length, replicationFactor, options }
     const id = await createCopy(target.client, wanted, target.writer)
-    await session.vital(target.update(() => ({ topics: [[name, { ...row, id }]] })))
-    this.#addLogs(await session.vital(target.adopt(copyIds(name, id, 0, partitions.length))))
+    await session.endOnFailure(target.update(() => ({ topics: [[name, { ...row, id }]] })))
+    this.#addLogs(await session.endOnFailure(target.adopt(copyIds(name, id, 0, partitions.length))))
     for (const note of notes) job.say('note', note)
   }
 
@@ -277,7 +324,9 @@ export class TopicFollower {
     const logs = topics.get(name)!
     const count = this.listed.get(name)!.partitions.length
     await createPartitions(target.client, name, count).catch(fallback(null, ErrorCode.INVALID_PARTITIONS))
-    this.#addLogs(await this.#session.vital(target.adopt(copyIds(name, logs[0]!.copy.topicId, logs.length, count))))
+    this.#addLogs(
+      await this.#session.endOnFailure(target.adopt(copyIds(name, logs[0]!.copy.topicId, logs.length, count))),
+    )
   }
 
   #addLogs(copies: readonly Copy[]): void {

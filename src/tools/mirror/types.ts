@@ -1,10 +1,12 @@
 import type { Client } from '../../kafka-client/client.js'
 import type { TopicPartition } from '../../kafka-client/partitions.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
+import type { JobClock } from '../transfer/clock.js'
+import type { Acceptances, Problem } from '../transfer/report.js'
 import type { TopicSelection } from '../transfer/source/selection.js'
 
 /** What a mirror copies. The target stores this, so that a promotion can finish the work of a stopped mirror. */
-export interface MirrorSettings {
+export interface MirrorSettings extends Acceptances {
   /** The bootstrap addresses of the source, separated by commas. */
   readonly source: string
   readonly selection: TopicSelection
@@ -30,6 +32,7 @@ export interface MirrorJob {
   readonly settings: MirrorSettings
   /** The most bytes to fetch per second, or Infinity. */
   readonly bytesPerSecond: number
+  readonly clock: JobClock
   readonly signal: AbortSignal
   /** Gets a sentence for the user. A problem is told once when it begins. */
   say(kind: 'note' | 'problem', sentence: string): void
@@ -42,7 +45,7 @@ export interface PartitionStatus extends TopicPartition {
   readonly endOffset: number
   readonly sourceEndOffset: number
   readonly lagRecords: number
-  /** How long ago the source had nothing that the target lacks now. */
+  /** The replication lag in time: the target has everything older than that. */
   readonly lagMs: number
   /** Why the partition is no longer copied, or null. */
   readonly stopped: string | null
@@ -67,6 +70,9 @@ export interface MirrorStatus {
   readonly lagMs: number
   readonly partitions: readonly PartitionStatus[]
   readonly problems: readonly string[]
+  readonly problemDetails: readonly Problem[]
+  /** What holds up the next checkpoint, or a promotion. These are no problems. */
+  readonly waitsFor: readonly Problem[]
 }
 
 export interface PromotionJob {
@@ -78,22 +84,36 @@ export interface PromotionJob {
   readonly waitMs: number | null
   /** Whether to promote although the first copy of a topic is unfinished, which may show transactions in part. */
   readonly acceptsUnfinished: boolean
+  /** Whether to promote nothing if anything is or may be missing. */
+  readonly isStrict?: boolean | undefined
+  /** Whose offsets a group keeps if it is ahead in the target. Without a choice, the target's stay, with a warning. */
+  readonly groupOffsets?: 'source' | 'target' | undefined
   readonly isDryRun: boolean
+  readonly clock: JobClock
   readonly signal: AbortSignal
   say(kind: 'note' | 'problem', sentence: string): void
   /** Shows the plan before anything is changed for good. Rejects to cancel. A dry run does not call it. */
   confirm(plan: PromotionPlan): Promise<void>
 }
 
+/** A group whose consumers have read further in the target than in the source. */
+export interface GroupAhead extends TopicPartition {
+  readonly group: string
+  readonly offset: number
+  readonly sourceOffset: number
+}
+
 export interface PromotionPlan {
   readonly name: string
   readonly topics: readonly string[]
-  /** Whether the source has answered, and the lag was 0. */
+  /** Whether the source has answered, and the lag of every selected partition was 0. */
   readonly isCaughtUp: boolean
   /** What the source got after this time may be missing. Null if the first copy is unfinished. */
   readonly checkpointMs: number | null
   /** Sentences that say what is or may be missing. */
   readonly missing: readonly string[]
+  readonly missingDetails: readonly Problem[]
+  readonly groupsAhead: readonly GroupAhead[]
   /** The producers whose last transaction is not proven to be whole. */
   readonly unprovenProducers: readonly number[]
   /** Whether the offsets of groups match the committed transactions exactly. */

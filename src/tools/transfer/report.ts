@@ -1,3 +1,5 @@
+import { matches } from './source/selection.js'
+
 const LISTED_MAX = 100
 
 /** Programs match problems by these names, so they never change. docs/reference/copy-problems.md explains them. */
@@ -7,7 +9,7 @@ export type ProblemKind =
   | `records-${'unread' | 'missing' | 'deleted' | 'overtaken' | 'skipped' | 'lost-in-target' | 'after-checkpoint'}`
   | `${'topic' | 'group' | 'groups' | 'configs' | 'schemas' | 'security'}-not-copied`
   | `unproven-${'tombstones' | 'values' | 'transaction' | 'offsets'}`
-  | 'topic-unfinished'
+  | `topic-${'unfinished' | 'left-out'}`
   | 'group-ahead'
   | 'staging-full'
   | 'task-failing'
@@ -40,10 +42,31 @@ export function partitionOf({ topic, partition }: Required<Pick<ProblemSubject, 
   return { topic, partition }
 }
 
+/** The flags with which a user accepts problems. */
+export interface Acceptances {
+  /** The patterns of --allow-gaps. */
+  readonly allowGaps?: readonly string[] | undefined
+  /** Whether --without names `hidden`. */
+  readonly acceptsHidden?: boolean | undefined
+}
+
+export function isAccepted(
+  { kind, topic = '' }: Omit<Problem, 'text'>,
+  { allowGaps = [], acceptsHidden }: Acceptances,
+) {
+  if (kind === 'records-missing' || kind === 'records-deleted') return allowGaps.some(one => matches(one, topic))
+  return acceptsHidden === true && (kind === 'source-hides-topics' || kind === 'source-hides-groups')
+}
+
 /** Collects problems and notes, without duplicates. Each list is cut to 100 entries and a count of the rest. */
 export class Report {
   readonly #problems = new Map<string, Problem>()
   readonly #notes = new Set<string>()
+  readonly #acceptances: Acceptances
+
+  constructor(acceptances: Acceptances = {}) {
+    this.#acceptances = acceptances
+  }
 
   get details(): Problem[] {
     return limited([...this.#problems.values()], text => ({ kind: 'other', text }))
@@ -62,7 +85,8 @@ export class Report {
   }
 
   add(problems: Iterable<Problem>): void {
-    for (const problem of problems) this.#problems.set(problem.text, problem)
+    for (const problem of problems)
+      if (!isAccepted(problem, this.#acceptances)) this.#problems.set(problem.text, problem)
   }
 
   note(sentence: string): void {

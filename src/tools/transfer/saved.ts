@@ -1,5 +1,7 @@
 /** What was read from a source: its topics, logs and groups. These types are part of the format of backups. */
+
 import type { StateBatch } from '../../coordinator/share/share-state.js'
+import type { OffsetRange } from '../../kafka-client/gaps.js'
 
 export interface SavedTopic {
   readonly name: string
@@ -19,7 +21,7 @@ export interface SavedPartition {
   readonly log: string
   /** The log start offset. The first chunk may have batches before it. */
   readonly startOffset: number
-  /** The log end offset. Compaction can leave a gap between the last batch and this offset. */
+  /** The log end offset. There may be a gap after the last batch, which the next backup reads again. */
   readonly endOffset: number
   /** The partition's leader epoch in the source, or -1. */
   readonly leaderEpoch: number
@@ -39,15 +41,12 @@ export interface SavedPartition {
   readonly isStale?: true
   /** Set while the first copy of this log has not yet reached the partition's end. */
   readonly isUnfinished?: true
+  /** The range in which the source had gaps, although the topic is not compacted. */
+  readonly missing?: OffsetRange
   /** If `isStale` is set: the offset range in which unreadable records were skipped. */
-  readonly unread?: UnreadRange
+  readonly unread?: OffsetRange
   /** If `isStale` is set: the state from which the next backup continues the copy. */
   readonly progress?: UnfinishedCopy
-}
-
-export interface UnreadRange {
-  readonly startOffset: number
-  readonly endOffset: number
 }
 
 /** The state that a later backup needs to continue an incomplete copy. `holes.ts` explains the terms. */

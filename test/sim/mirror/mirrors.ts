@@ -1,5 +1,7 @@
 /** Runs `ottla mirror` and `ottla mirror promote`, and checks what they say while they run. */
+
 import { Failure, isOutage } from '#src/kafka-client/failure.js'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import { runMirror } from '#src/tools/mirror/mirror.js'
 import { promoteMirror } from '#src/tools/mirror/promote.js'
 import type { MirrorSource, MirrorStatus, Promotion } from '#src/tools/mirror/types.js'
@@ -89,7 +91,7 @@ export class Mirrors {
 
   #describeJob({ target, signal, process }: Command) {
     const say = (kind: string, sentence: string) => this.#world.target.note(process.name, `${kind}: ${sentence}`)
-    return { name: MIRROR_NAME, target, signal, say }
+    return { name: MIRROR_NAME, target, clock: REAL_TIME, signal, say }
   }
 
   #connect({ process }: Command): MirrorSource {

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { duration, listed, nonEmpty, once, parseKeep } from '../../flag-values.js'
 import { lazy, type RunTask, refuseParentFlags, registryOption, withConfirmationFlags } from '../definition.js'
 
-const PARTS = ['groups', 'acls', 'quotas', 'users']
+const PARTS = ['groups', 'acls', 'quotas', 'users', 'hidden']
 const PLACE = 'a folder, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
 const KEEP = 'delete the backups that are older, such as 30d, but not the last copy of anything'
 const INTERVAL_MS_MAX = 7 * 86_400_000
@@ -16,6 +16,7 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
     .option('--topics <topics>', 'only these, separated by commas; * stands for any text', listed(nonEmpty))
     .option('--exclude <topics>', 'not these', listed(nonEmpty))
     .option('--without <parts>', `leave out some of ${PARTS.join(', ')}`, listed(parsePart))
+    .option('--allow-gaps <topics>', 'accept that the logs of these topics lack records', listed(nonEmpty))
     .addOption(
       new Option('--follow [interval]', 'make a backup after each interval').argParser(parseInterval).preset('1m'),
     )

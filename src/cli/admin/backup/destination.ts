@@ -44,6 +44,7 @@ export function summarizeBackup(manifest: BackupManifest) {
     addedBytes,
     hasExactOffsets,
     problems,
+    problemDetails: manifest.problemDetails ?? problems.map(text => ({ kind: 'other', text })),
     notes,
   }
 }

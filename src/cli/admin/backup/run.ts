@@ -23,6 +23,7 @@ interface Options {
   readonly topics?: readonly string[]
   readonly exclude?: readonly string[]
   readonly without?: readonly string[]
+  readonly allowGaps?: readonly string[]
   readonly follow?: number
   readonly keep?: Keep
   readonly full?: boolean
@@ -66,14 +67,16 @@ class BackupRunner {
     this.#options = options
     this.#store = store
     this.#signal = signal
-    const { topics = [], exclude = [], without = [], full = false, takeOver = false, keep } = options
+    const { topics = [], exclude = [], full = false, takeOver = false, keep, allowGaps } = options
+    const without = options.without?.filter(part => part !== 'hidden') ?? []
+    const acceptances = { allowGaps, acceptsHidden: options.without?.includes('hidden') }
     const flags = { topics, exclude, without, isFull: full, takesOver: takeOver, keep, markName: this.#markName }
     const onProgress = (bytes: number) => session.terminal.progress(`Saved ${sizeText(bytes)}`)
     const ports = { registry: () => session.registry(), signal, wallTime, onProgress }
     this.#job = new BackupJob(
       session.client,
       store,
-      { ...flags, ...ports },
+      { ...flags, ...acceptances, ...ports },
       {
         onBackup: manifest => this.#announce(manifest),
         onPruned: plan => this.#announcePrune(plan),

@@ -5,7 +5,7 @@ import { duration, integer, listed, nonEmpty, once } from '../../flag-values.js'
 import { lazy, type RunTask, refuseParentFlags, withConfirmationFlags } from '../definition.js'
 import { throttle } from '../moves/flags.js'
 
-const PARTS = ['groups', 'schemas']
+const PARTS = ['groups', 'schemas', 'hidden']
 const REPLICAS_MAX = 32_767
 const STAGED_BYTES_MIN = 2 ** 20
 const WAIT_MS_MIN = 1000
@@ -20,6 +20,7 @@ export function addMirror(mirror: Command, run: RunTask): void {
     .option('--topics <names>', 'only these, separated by commas; * stands for any text', listed(nonEmpty))
     .option('--exclude <names>', 'not these', listed(nonEmpty))
     .option('--without <parts>', `leave out some of ${PARTS.join(', ')}`, listed(parsePart))
+    .option('--allow-gaps <topics>', 'accept that the source lacks or has deleted records of these', listed(nonEmpty))
     .option('--acls', 'also follow the ACLs of the topics, groups and transactional ids')
     .option(
       '--replication-factor <count>',
@@ -49,6 +50,13 @@ export function addMirror(mirror: Command, run: RunTask): void {
     .option('--name <mirror>', 'needed if the cluster has several mirrors')
     .addOption(new Option('--wait <duration>', 'how long to wait for a lag of 0 (default: 1m)').argParser(parseWait))
     .option('--no-wait', 'promote what has arrived, even if the source answers')
+    .option('--strict', 'promote nothing, and exit with 4, if anything is or may be missing')
+    .addOption(
+      new Option('--group-offsets <side>', 'whose offsets a group keeps if it is ahead in the target').choices([
+        'source',
+        'target',
+      ]),
+    )
     .option('--accept-unfinished', 'promote even during the first copy, when transactions may be there in part')
     .option('--source <host:port>', 'brokers of the source (default: those that the mirror has used)', once(nonEmpty))
     .action(run(lazy(async () => (await import('./promote.js')).promote)))

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { Failure, Status } from '../../../kafka-client/failure.js'
+import { REAL_TIME } from '../../../runtime/node/real-time.js'
 import type { MirrorJob } from '../../../tools/mirror/types.js'
 import { type AdminSession, interruptible } from '../session.js'
 import type { SourceConnector } from './source.js'
@@ -7,7 +8,7 @@ import type { SourceConnector } from './source.js'
 /** How long an interrupted job may still use the target, to store its status. */
 const GRACE_MS = 3000
 
-type JobPorts = Pick<MirrorJob, 'target' | 'signal' | 'say'>
+type JobPorts = Pick<MirrorJob, 'target' | 'clock' | 'signal' | 'say'>
 
 /** Runs a mirror or a promotion that SIGINT and SIGTERM can interrupt, even while a cluster hangs. */
 export async function runJob(session: AdminSession, source: SourceConnector, work: (ports: JobPorts) => Promise<void>) {
@@ -21,7 +22,7 @@ export async function runJob(session: AdminSession, source: SourceConnector, wor
           timer = setTimeout(resolve, GRACE_MS)
         })
       })
-      await Promise.race([work({ target: session.client, signal, say }), late]).catch(error => {
+      await Promise.race([work({ target: session.client, clock: REAL_TIME, signal, say }), late]).catch(error => {
         throw signal.aborted ? signal.reason : error
       })
     })

@@ -1,7 +1,7 @@
 /** `ottla mirror promote`: ends a mirror, and makes its topics writable. */
 import { once } from 'node:events'
 import { Failure, Status, usage } from '../../../kafka-client/failure.js'
-import { promoteMirror } from '../../../tools/mirror/promote.js'
+import { INCOMPLETE_STATUS, promoteMirror } from '../../../tools/mirror/promote.js'
 import { listMirrors } from '../../../tools/mirror/status.js'
 import type { Promotion, PromotionPlan } from '../../../tools/mirror/types.js'
 import type { AdminSession } from '../session.js'
@@ -18,6 +18,8 @@ interface Options extends SourceFlags {
   /** The value of --wait in ms, or false for --no-wait. */
   readonly wait?: number | false
   readonly acceptUnfinished?: boolean
+  readonly strict?: boolean
+  readonly groupOffsets?: 'source' | 'target'
   readonly source?: string
   readonly dryRun?: boolean
   readonly yes?: boolean
@@ -26,6 +28,10 @@ interface Options extends SourceFlags {
 export async function promote(session: AdminSession, options: Options): Promise<void> {
   const { terminal } = session
   const { wait = WAIT_MS, acceptUnfinished: acceptsUnfinished = false, dryRun: isDryRun = false } = options
+  const { strict: isStrict, groupOffsets } = options
+  if (isStrict && (wait === false || acceptsUnfinished || isDryRun)) {
+    throw usage('--strict waits for a complete copy, so it excludes --no-wait, --accept-unfinished and --dry-run')
+  }
   const connector = await resolveSource(options.source, options, session.env)
   const name = options.name ?? (await findOnlyMirror(session))
   // Refuse before the wait, during which the producers are stopped.
@@ -41,12 +47,16 @@ export async function promote(session: AdminSession, options: Options): Promise<
     }
     if (waitMs !== null && !isDryRun) terminal.progress('Waiting until the lag is 0 and the source gets nothing new')
     const openSource = (addresses: string) => connector.open(addresses)
-    const result = await promoteMirror({ ...ports, name, openSource, waitMs, acceptsUnfinished, isDryRun, confirm })
+    const choices = { waitMs, acceptsUnfinished, isDryRun, isStrict, groupOffsets }
+    const result = await promoteMirror({ ...ports, ...choices, name, openSource, confirm })
     if (isDryRun && !result.wasPromoted) {
       const first = waitMs === null ? '' : 'wait for a lag of 0 if the source answers, and then '
       await session.confirm(first + describeAction(result), result, describePlan(result))
     } else await session.show(result, describeResult(result))
     isShown = true
+    if (isStrict && result.missing.length > 0) {
+      throw new Failure('the topics are writable, but something may be missing (--strict)', INCOMPLETE_STATUS)
+    }
   }).catch(error => {
     if (!isInterruption(error)) throw error
     if (isShown) return
@@ -81,7 +91,7 @@ function describePlan(plan: PromotionPlan): string[] {
   }
   return [
     `Topics: ${listSome(topics) || 'none'}`,
-    ...(isCaughtUp ? ['The source has answered, and the lag was 0.'] : []),
+    ...(isCaughtUp && plan.missing.length === 0 ? ['The source has answered, and the lag was 0.'] : []),
     ...warnings.map(warning => `Warning: ${warning}`),
   ]
 }

@@ -18,6 +18,7 @@ interface Options extends SourceFlags {
   readonly topics?: readonly string[]
   readonly exclude?: readonly string[]
   readonly without?: readonly string[]
+  readonly allowGaps?: readonly string[]
   readonly acls?: boolean
   readonly replicationFactor?: number
   readonly throttle?: number | 'none'
@@ -56,7 +57,9 @@ function chooseSettings(options: Options): Omit<MirrorSettings, 'source'> {
   if (!copiesSchemas && options.sourceRegistry) throw usage('--source-registry has no effect if schemas are left out')
   const limit = options.stagingLimit === undefined ? {} : { stagedBytesMax: options.stagingLimit }
   const copiesGroups = !without.includes('groups')
-  return { selection: { topics, exclude }, copiesGroups, copiesSchemas, copiesAcls: acls, replicationFactor, ...limit }
+  const acceptances = { allowGaps: options.allowGaps ?? [], acceptsHidden: without.includes('hidden') }
+  const parts = { copiesGroups, copiesSchemas, copiesAcls: acls }
+  return { selection: { topics, exclude }, ...parts, replicationFactor, ...limit, ...acceptances }
 }
 
 /** Prints a line when the state changes. In between, a terminal has a progress line, and a log gets few lines. */

@@ -1,6 +1,8 @@
 /** `ottla mirror status`: shows what the mirrors have stored in their target. It does not contact the source. */
+
 import { groupBy, sum } from '../../../base/lists.js'
 import { Failure } from '../../../kafka-client/failure.js'
+import { REAL_TIME } from '../../../runtime/node/real-time.js'
 import { listMirrors, readMirrorStatus } from '../../../tools/mirror/status.js'
 import type { MirrorStatus, PartitionStatus } from '../../../tools/mirror/types.js'
 import type { AdminSession } from '../session.js'
@@ -17,7 +19,7 @@ export async function status(session: AdminSession, options: { readonly name?: s
   const { client } = session
   const all: MirrorStatus[] = []
   for (const name of options.name ? [options.name] : await listMirrors(client))
-    all.push(await readMirrorStatus(client, name))
+    all.push(await readMirrorStatus(client, name, REAL_TIME))
   await session.show(all, all.flatMap(one => ['', ...describeStatus(one, options.verbose ?? false)]).slice(1))
   if (all.length === 0) throw noMirror(session)
   const troubles = all.flatMap(({ name, state, problems }) => {
@@ -44,13 +46,14 @@ export function summarizeStatus({ name, state, partitions, lagRecords, lagMs, pr
 }
 
 function describeStatus(status: MirrorStatus, isVerbose: boolean): string[] {
-  const { source, state, reportedMs, checkpointMs, partitions, problems } = status
+  const { source, state, reportedMs, checkpointMs, partitions, problems, waitsFor } = status
   return [
     summarizeStatus(status),
     `Source: ${source}`,
     `Last checkpoint: ${checkpointMs === null ? 'none' : instantText(checkpointMs)}`,
     ...(state === 'not running' && reportedMs > 0 ? [`Last report: ${instantText(reportedMs)}`] : []),
     ...(partitions.length === 0 ? [] : ['', ...(isVerbose ? partitionTable : topicTable)(partitions)]),
+    ...(waitsFor.length === 0 ? [] : ['', 'A promotion would wait:', ...waitsFor.map(({ text }) => `  ${text}`)]),
     ...(problems.length === 0 ? [] : ['', ...problems.map(problem => `Problem: ${problem}`)]),
   ]
 }

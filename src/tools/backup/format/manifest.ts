@@ -3,6 +3,7 @@
  * refers to, and is never changed. docs/internals/backup-design.md describes the format.
  */
 
+import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { Problem } from '../../transfer/report.js'
 import type {
@@ -12,7 +13,6 @@ import type {
   SavedPartition,
   SavedTopic,
   UnfinishedCopy,
-  UnreadRange,
 } from '../../transfer/saved.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument, encodeDocument } from './document.js'
 import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
@@ -34,6 +34,8 @@ export interface BackupManifest {
   readonly clusterId: string
   /** The command-line flags that selected what to save. Absent in old manifests. */
   readonly selection?: SavedSelection
+  /** The patterns of --allow-gaps: the topics whose gaps are no problem. */
+  readonly allowGaps?: readonly string[]
   /** The selected topics that the user may not read. The next backup asks for them again. */
   readonly refusedTopics?: readonly string[]
   /** The sequence number of the latest `--full` backup among this one and its ancestors, or 0 if none. */
@@ -110,6 +112,8 @@ const UNFINISHED_COPY = recordOf<UnfinishedCopy>({
   digest: nullable(count),
 })
 
+const RANGE = recordOf<OffsetRange>({ startOffset: count, endOffset: count })
+
 export const PARTITION = recordOf<SavedPartition>({
   log: text,
   startOffset: count,
@@ -123,7 +127,8 @@ export const PARTITION = recordOf<SavedPartition>({
   timeMs: count,
   isStale: optional(value => value === true),
   isUnfinished: optional(value => value === true),
-  unread: optional(recordOf<UnreadRange>({ startOffset: count, endOffset: count })),
+  missing: optional(RANGE),
+  unread: optional(RANGE),
   progress: optional(UNFINISHED_COPY),
 })
 
@@ -179,6 +184,7 @@ const MANIFEST = recordOf<BackupManifest>({
   completedMs: count,
   clusterId: text,
   selection: optional(SELECTION),
+  allowGaps: optional(listOf(text)),
   refusedTopics: optional(listOf(text)),
   fullSequence: optional(count),
   producerIdMax: number,

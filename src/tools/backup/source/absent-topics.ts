@@ -7,6 +7,7 @@ import type { Client } from '../../../kafka-client/client.js'
 import { nullIfFailure } from '../../../kafka-client/failure.js'
 import type { Report } from '../../transfer/report.js'
 import type { SavedTopic } from '../../transfer/saved.js'
+import { findHiddenTopics, mayDescribeCluster } from '../../transfer/source/hidden.js'
 import { isSelected, matches, type TopicSelection } from '../../transfer/source/selection.js'
 import type { Partitions } from './partitions.js'
 
@@ -29,6 +30,12 @@ export async function reportAbsentTopics(
     const text = `Topic '${name}' is left out: TOPIC_AUTHORIZATION_FAILED.${hint}`
     report.problem('topic-not-copied', text, { topic: name })
   }
+  const unlisted = await findHiddenTopics(
+    client,
+    selection.topics,
+    isAbsent(SCHEMAS_TOPIC) && !refused.includes(SCHEMAS_TOPIC),
+  )
+  if (unlisted.length > 0 && !(await mayDescribeCluster(client))) report.add(unlisted)
   for (const name of lost.filter(one => !refused.includes(one))) report.note(`Topic '${name}' was deleted.`)
   for (const name of restoring) report.note(`Topic '${name}' is left out, because its restore has not finished.`)
   for (const pattern of selection.topics) {

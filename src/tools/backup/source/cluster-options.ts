@@ -22,8 +22,6 @@ interface Listing {
   /** The groups that have options, whether they exist or not. Null if the cluster cannot list them. */
   readonly groups: readonly string[] | null
   readonly subscriptions: readonly string[]
-  /** Whether the cluster lacks ListConfigResources. Such a cluster has no group options either. */
-  readonly isOld: boolean
 }
 
 /**
@@ -61,12 +59,11 @@ async function listResources(client: Client, report: Report): Promise<Listing> {
     return {
       groups: named(BROKER).length > 0 ? named(GROUP) : null,
       subscriptions: named(CLIENT_METRICS),
-      isOld: false,
     }
   } catch (error) {
     const isOld = hasCode(error, ErrorCode.UNSUPPORTED_VERSION)
     if (!isOld) reportUnread('client metrics, and of groups that do not exist,', error, report)
-    return { groups: null, subscriptions: [], isOld }
+    return { groups: null, subscriptions: [] }
   }
 }
 
@@ -117,7 +114,7 @@ async function addGroupOptions(
   const byId = new Map(groups.map(group => [group.id, group]))
   const modern = groups.filter(({ type, offsets }) => type !== 'classic' && offsets.length > 0).map(({ id }) => id)
   const expected = new Set(listing.groups ?? [...modern, ...before.keys()])
-  const asked = unique([...expected, ...(listing.groups === null && !listing.isOld ? byId.keys() : [])])
+  const asked = unique([...expected, ...(listing.groups === null ? byId.keys() : [])])
   const { found, refusals } = await readOptions(client, 'group', asked)
   for (const [id, sentence] of refusals) {
     if (expected.has(id)) report.problem('configs-not-copied', sentence, { group: id })

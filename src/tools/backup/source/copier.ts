@@ -1,12 +1,14 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { ZERO_UUID } from '#protocol/schema.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
-import { Failure, refusal } from '../../../kafka-client/failure.js'
+import { trustBatches } from '../../../kafka-client/batch-order.js'
+import { checked, Failure, refusal } from '../../../kafka-client/failure.js'
 import { EARLIEST, fetchFromLeader, LATEST, type LeaderFetch } from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { recycleFrame } from '../../../peers/spare-frames.js'
 import { partitionOf, type Report } from '../../transfer/report.js'
+import { isTailEmpty, silence } from '../../transfer/source/empty-tail.js'
+import { REPARTITION_TOPIC } from '../../transfer/source/losses.js'
 import type { OtherHistory } from '../../transfer/source/same-history.js'
 import { SavedLog, type TakenBatches } from '../../transfer/source/saved-log.js'
 import { HeldChunks, type ObjectWriter } from '../object-writer.js'
@@ -18,15 +20,15 @@ const MIB = 1024 * 1024
 const RESPONSES_BYTES = 32 * MIB
 const PARTITIONS_PER_FETCH = 500
 const WAIT_MS = 500
+/** After this many empty responses in a row, the copier looks for the reason. */
 const EMPTY_FETCHES_MAX = 3
 const CATCH_UPS_MAX = 4
 /** How many times a partition's copy may restart because rereading the source gave different batches. */
 const MISMATCHES_MAX = 3
 /** The most unreadable ranges to skip in a partition. Each one costs a timeout. */
 const SKIPS_MAX = 4
-/** Kafka Streams deletes the records of these topics as soon as it has processed them. */
-const REPARTITION_TOPIC = /-(repartition|subscription-(registration|response)(-\d+)?-topic)$/i
 
+type Taken = readonly [SavedLog, TakenBatches]
 type Fail = (log: SavedLog, error: unknown) => void
 type Store = (log: SavedLog, taken: TakenBatches) => Promise<void>
 
@@ -104,7 +106,7 @@ export class Copier {
   /** Records the high watermarks as sample number `slot`. Partitions that missed an earlier sample are skipped. */
   async sample(logs: readonly SavedLog[], slot: number): Promise<void> {
     for (const [log, end] of await this.#parts.partitions.offsets(logs, LATEST)) {
-      if (end < Math.max(log.offset, log.target)) this.#copyAnew(log, 'diverged')
+      if (end < Math.max(log.endOffset, log.target)) this.#copyAnew(log, 'diverged')
       else if (log.sampleCount >= slot) log.setSample(slot, end)
     }
   }
@@ -151,17 +153,20 @@ export class Copier {
 
   /** Moves a copy to the source's log start offset, and reports records that were deleted before they were saved. */
   #startAt(log: SavedLog, offset: number): void {
-    if (offset > log.offset && log.offset > 0) this.markVolatile(log)
-    if (!log.isFirstCopy) reportUnsaved(this.#parts.report, log, log.offset, offset)
+    if (offset > log.endOffset && log.endOffset > 0) this.markVolatile(log)
+    if (!log.isFirstCopy) reportUnsaved(this.#parts.report, log, log.endOffset, offset)
     log.startAt(offset)
   }
 
   /** Restarts a copy because the source's log may have diverged, as after an unclean election. */
   #copyAnew(log: SavedLog, reason: OtherHistory): void {
-    const verb = reason === 'diverged' ? 'no longer has' : 'is copied again, because nothing proves that it still has'
-    const hasSaved = log.offset > 0 && log.topic !== OFFSETS_TOPIC
-    if (hasSaved)
-      this.#parts.report.note(`${log.name} ${verb} the records before offset ${log.offset} that were saved.`)
+    const saved = `the records before offset ${log.endOffset} that were saved`
+    const notes = {
+      diverged: `no longer has ${saved}`,
+      unproven: `is copied again, because nothing proves that it still has ${saved}`,
+      skipped: `is copied again, because earlier backups lack its records from offset ${log.offset} on`,
+    }
+    if (log.endOffset > 0 && log.topic !== OFFSETS_TOPIC) this.#parts.report.note(`${log.name} ${notes[reason]}.`)
     log.restart()
   }
 
@@ -173,13 +178,13 @@ export class Copier {
     for (let next = this.#fetch(queue); next !== null; ) {
       const { asked, sentMs, results, error } = await next
       partitions.signal.throwIfAborted()
-      const taken: [SavedLog, TakenBatches][] = []
+      const taken: Taken[] = []
       for (const [at, log] of asked.entries()) {
         try {
           if (results === undefined) throw error
           const result = results[at]!
           if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#findStart(log)
-          else for (const one of this.#take(log, result, sentMs, at === 0)) taken.push([log, one])
+          else await this.#take(log, result, sentMs, at === 0, taken)
           if (log.isDone || !partitions.isUsable(log)) queue.delete(log)
         } catch (reason) {
           queue.delete(log)
@@ -207,9 +212,7 @@ export class Copier {
     for (const log of queue) if (asked.push(log) === PARTITIONS_PER_FETCH) break
     if (asked.length === 0) return null
     const { client } = this.#parts.partitions
-    const positions = asked.map(({ topic, partition, leader, leaderEpoch, fetchOffset }) => {
-      return { topic, partition, leader, leaderEpoch, topicId: ZERO_UUID, offset: fetchOffset }
-    })
+    const positions = asked.map(log => log.position)
     const sentMs = this.#parts.wallTime()
     const waitMs = Math.min(WAIT_MS, Math.floor(client.timeoutMs / 3))
     return fetchFromLeader(client, positions, { isCommitted: false, waitMs, partitionBytes: this.#responseBytes }).then(
@@ -218,31 +221,30 @@ export class Copier {
     )
   }
 
-  #take(log: SavedLog, fetched: LeaderFetch, sentMs: number, isFirst: boolean): TakenBatches[] {
-    if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return []
-    if (fetched.errorCode !== ErrorCode.NONE) throw refusal(fetched, log.name)
-    const { fetchOffset } = log
-    let taken = log.take(fetched.records, sentMs, this.#parts.wallTime())
-    if (taken !== null || log.fetchOffset !== fetchOffset || log.isDone) this.#emptyFetches.delete(log)
-    else if (isFirst) taken = this.#gotNothing(log, fetched)
-    if (typeof taken === 'string') this.#copyAnew(log, taken)
-    else if (log.holes.isInDoubt && log.holes.digest === null) this.#restartInDoubt(log)
-    else if (taken !== null) return [taken]
-    return []
+  /** Adds the new batches of a response to `all`. Throws if a batch after them is damaged. */
+  async #take(log: SavedLog, fetched: LeaderFetch, sentMs: number, isFirst: boolean, all: Taken[]): Promise<void> {
+    if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return
+    const { position } = log
+    const { records, damage } = await trustBatches(this.#parts.partitions.client, position, checked(fetched, log.name))
+    let taken = log.take(records, sentMs, this.#parts.wallTime())
+    if (taken !== null || log.fetchOffset !== position.offset || log.isDone) this.#emptyFetches.delete(log)
+    else if (isFirst && damage === null) taken = await this.#gotNothing(log, fetched)
+    if (typeof taken === 'string') return this.#copyAnew(log, taken)
+    if (log.holes.isInDoubt && log.holes.digest === null) return this.#restartInDoubt(log)
+    if (taken !== null) all.push([log, taken])
+    if (damage !== null && !log.isDone) throw damage
   }
 
-  #gotNothing(log: SavedLog, { highWatermark, records }: LeaderFetch): OtherHistory | null {
+  /** Throws a temporary error if the responses stay empty, unless the source shows why. */
+  async #gotNothing(log: SavedLog, { highWatermark }: LeaderFetch): Promise<OtherHistory | null> {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)
     if (count < EMPTY_FETCHES_MAX) return null
-    // In a compacted topic, repeated empty responses mean that compaction has removed the remaining records. In other
-    // topics the records must exist, and tiered storage may just be slow, so we retry.
-    const policy = this.#parts.partitions.topicOf(log)
-    const isCompacted = { ...policy?.inherited, ...policy?.options }['cleanup.policy']?.includes('compact')
-    const isAtEnd = isCompacted && records.length === 0 && highWatermark >= log.target
-    // Detect a log that now ends before the target offset, as after an unclean election.
+    // The log now ends before the target offset, as after an unclean election.
     const isLost = highWatermark >= 0 && highWatermark < log.target
-    if (!isAtEnd && !isLost) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
+    if (!isLost && !(await isTailEmpty(this.#parts.partitions.client, log.position, log.target))) {
+      throw silence(log.position)
+    }
     this.#emptyFetches.delete(log)
     return isLost ? 'diverged' : log.takeNothing()
   }

@@ -279,6 +279,7 @@ export class Partitions {
           isCompacted && hasDoubled ? null : saved,
         )
         copy.lifetime = lifetimeOf(current)
+        copy.wasCompacted = previous !== undefined && mayBeCompacted(previous)
         copy.holes.limitTombstones(tombstoneMsOf(previous ?? current))
         copy.needsCheck = this.#mark === 'missing'
         // Each completed backup commits group offsets (its "mark"). If they are gone, the cluster may have been rolled

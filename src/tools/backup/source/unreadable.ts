@@ -5,7 +5,7 @@
  */
 
 import { ErrorCode } from '#protocol/errors.js'
-import { ZERO_UUID } from '#protocol/schema.js'
+import { describeBatch } from '#protocol/records/reader.js'
 import { nullIfFailure } from '../../../kafka-client/failure.js'
 import { fetchFromLeader } from '../../../kafka-client/leader-requests.js'
 import type { SavedLog } from '../../transfer/source/saved-log.js'
@@ -36,22 +36,27 @@ export async function skipUnreadable(partitions: Partitions, log: SavedLog): Pro
   partitions.unavailable.delete(log)
 }
 
+/** Restarts the logs that lack records which the source can send by now. */
 export async function restartRepaired(partitions: Partitions): Promise<void> {
   for (const log of partitions.logs) {
-    if (log.unread !== null && (await isReadable(partitions, log, log.unread.startOffset))) log.restart()
+    const offset = (log.unread ?? log.missing)?.startOffset
+    if (offset !== undefined && ((await findBatch(partitions, log, offset)) ?? Infinity) <= offset) log.restart()
   }
 }
 
-async function isReadable({ client, signal }: Partitions, log: SavedLog, offset: number): Promise<boolean> {
+async function isReadable(partitions: Partitions, log: SavedLog, offset: number): Promise<boolean> {
+  return (await findBatch(partitions, log, offset)) !== null
+}
+
+/** Resolves with the first offset of the batch that a fetch at `offset` returns, or with null. */
+async function findBatch({ client, signal }: Partitions, log: SavedLog, offset: number): Promise<number | null> {
   signal.throwIfAborted()
-  const { topic, partition, leader, leaderEpoch } = log
-  const position = { topic, partition, leader, leaderEpoch, topicId: ZERO_UUID, offset }
   const limits = { isCommitted: false, waitMs: WAIT_MS, partitionBytes: 1 }
   for (let count = 0; count < FETCHES_MAX; count++) {
-    const [fetched] = (await fetchFromLeader(client, [position], limits).catch(nullIfFailure)) ?? []
+    const [fetched] = (await fetchFromLeader(client, [{ ...log.position, offset }], limits).catch(nullIfFailure)) ?? []
     if (fetched === undefined) continue
-    if (fetched.records.length > 0) return true
-    if (fetched.errorCode !== ErrorCode.NONE) return false
+    if (fetched.records.length > 0) return describeBatch(fetched.records, 0).baseOffset
+    if (fetched.errorCode !== ErrorCode.NONE) return null
   }
-  return false
+  return null
 }

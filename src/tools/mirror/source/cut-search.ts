@@ -2,7 +2,6 @@ import { ErrorCode } from '#protocol/errors.js'
 import { sum } from '../../../base/lists.js'
 import { Failure, Status } from '../../../kafka-client/failure.js'
 import { LATEST } from '../../../kafka-client/leader-requests.js'
-import { now } from '../../../runtime/node/real-time.js'
 import { Coordinators } from '../../transfer/source/coordinators.js'
 import { type Cut, findCut, type IdleCoordinatorSample } from '../../transfer/source/cut.js'
 import type { MirrorSession } from '../session.js'
@@ -17,19 +16,19 @@ const SAMPLES_PER_STEP_MAX = 16
 /** The most transactional batches to remember while one partition is still far behind. */
 const BATCHES_MAX = 100_000
 
-/** An error after which the mirror simply tries another checkpoint. */
-export function spoiled(reason: string): Failure {
+/** The error that ends an attempt at a checkpoint. The mirror then makes another attempt. */
+export function checkpointAbandoned(reason: string): Failure {
   return new Failure(reason, Status.FAILED, ErrorCode.OFFSET_NOT_AVAILABLE)
 }
 
-/** Samples the source's high watermarks until they prove a cut (see backup/cut.ts), and the target has all of it. */
+/** Samples the high watermarks until they prove a cut (see transfer/source/cut.ts), and the target has all of it. */
 export class CutSearch {
   /** The sampled high watermarks of each log. */
   readonly samples: readonly number[][]
   readonly #session: MirrorSession
   readonly #logs: readonly SourceLog[]
   readonly #groups: GroupReading
-  readonly #disturbances: readonly number[]
+  readonly #generations: readonly number[]
   readonly #idleSamples: IdleCoordinatorSample[] = []
   #slots = 0
 
@@ -39,7 +38,7 @@ export class CutSearch {
     this.#session = session
     this.#logs = logs
     this.#groups = groups
-    this.#disturbances = logs.map(log => log.disturbances)
+    this.#generations = logs.map(log => log.generation)
     for (const log of logs) log.transactions.windowOffset = log.endOffset
   }
 
@@ -48,39 +47,40 @@ export class CutSearch {
   }
 
   async run(): Promise<Cut> {
-    let doubtful = this.#logs.flatMap(log => [...log.transactions.open.keys()])
-    let doubtingSince: number | null = null
+    const { clock } = this.#session.job
+    let unproven = this.#logs.flatMap(log => [...log.transactions.open.keys()])
+    let unprovenSince: number | null = null
     await this.#sample()
     for (let count = 1; ; count = Math.min(2 * count + 1, SAMPLES_PER_STEP_MAX)) {
-      const coordinators = new Coordinators(this.#session.job.source.client, doubtful)
+      const coordinators = new Coordinators(this.#session.job.source.client, unproven)
       for (let step = 0; step < count; step++) {
         if (step % 4 === 0) await coordinators.askBefore(this.#slots)
         await this.#sample()
       }
       this.#idleSamples.push(...coordinators.idleSamples)
       const cut = await this.#findCut()
-      doubtful = [...cut.guessed, ...cut.assumed]
-      if (doubtful.length === 0 && cut.isCausal) return cut
-      doubtingSince ??= now()
-      if (now() - doubtingSince >= SEARCH_MS_MIN && this.#slots >= SAMPLES_MIN) {
+      unproven = [...cut.guessed, ...cut.assumed]
+      if (unproven.length === 0 && cut.isCausal) return cut
+      unprovenSince ??= clock.now()
+      if (clock.now() - unprovenSince >= SEARCH_MS_MIN && this.#slots >= SAMPLES_MIN) {
         const stuck = cut.assumed.find(id => coordinators.mayBeCommitting(id))
-        if (stuck !== undefined) throw spoiled(`the coordinator of producer ${stuck} does not finish its transaction`)
+        if (stuck !== undefined)
+          throw checkpointAbandoned(`the coordinator of producer ${stuck} does not finish its transaction`)
         return cut
       }
-      await this.#session.pause((now() - doubtingSince) / 4)
+      await this.#session.pause((clock.now() - unprovenSince) / 4)
     }
   }
 
   /** Throws if the samples may no longer describe the batches that were copied. */
-  expectUndisturbed(): void {
-    const reason = this.#findDisturbance()
-    if (reason !== null) throw spoiled(reason)
+  expectValid(): void {
+    const reason = this.#findChange()
+    if (reason !== null) throw checkpointAbandoned(reason)
   }
 
-  #findDisturbance(): string | null {
-    const log = this.#logs.find((one, at) => one.disturbances !== this.#disturbances[at])
-    if (log !== undefined)
-      return log.trouble?.message ?? `${log.name} has a new leader, or records were removed from it`
+  #findChange(): string | null {
+    const log = this.#logs.find((one, at) => one.generation !== this.#generations[at])
+    if (log !== undefined) return log.outage?.message ?? `${log.name} has a new leader, or records were removed from it`
     const isFull = sum(this.#logs.map(({ transactions }) => transactions.size)) > BATCHES_MAX
     return isFull ? 'the mirror is too far behind' : null
   }
@@ -90,7 +90,7 @@ export class CutSearch {
     const fetched = this.#logs.map(log => log.endOffset)
     const ends = await listAll(this.#session.job.source.client, [...this.#logs, ...offsetLogs], LATEST)
     for (const [at, log] of this.#logs.entries()) {
-      if (ends[at]! < Math.max(fetched[at]!, this.samples[at]!.at(-1) ?? 0)) log.distrust()
+      if (ends[at]! < Math.max(fetched[at]!, this.samples[at]!.at(-1) ?? 0)) log.requireRecheck()
       if (this.#slots === 0) log.transactions.windowOffset = ends[at]!
       this.samples[at]!.push(ends[at]!)
       log.neededOffset = ends[at]!
@@ -98,14 +98,15 @@ export class CutSearch {
     }
     for (const [at, log] of offsetLogs.entries()) log.setSample(this.#slots, ends[this.#logs.length + at]!)
     this.#slots++
-    this.expectUndisturbed()
+    this.expectValid()
   }
 
   async #findCut(): Promise<Cut> {
     await this.#groups.catchUp()
-    const isStored = (log: SourceLog, at: number) => !log.needsCheck && log.storedOffset >= this.samples[at]!.at(-1)!
-    await this.#session.until(() => this.#logs.every(isStored) || this.#findDisturbance() !== null)
-    this.expectUndisturbed()
+    const isStored = (log: SourceLog, at: number) =>
+      log.stage.name === 'copying' && log.withEmptyTail(log.storedOffset) >= this.samples[at]!.at(-1)!
+    await this.#session.until(() => this.#logs.every(isStored) || this.#findChange() !== null)
+    this.expectValid()
     const parts = this.#logs.flatMap((log, at) => log.transactions.parts(log.name, this.samples[at]!))
     return findCut([...parts, ...this.#groups.logs.flatMap(log => log.parts)], this.#idleSamples, this.#slots - 1)
   }

@@ -1,9 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { loadCompression } from '#protocol/records/compression/compression.js'
-import { ZERO_UUID } from '#protocol/schema.js'
 import { allFinished } from '../../../base/concurrency.js'
 import { sum } from '../../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
+import { trustBatches } from '../../../kafka-client/batch-order.js'
 import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
 import { checked, refusal } from '../../../kafka-client/failure.js'
 import { fetchFromLeader, LATEST } from '../../../kafka-client/leader-requests.js'
@@ -14,7 +14,7 @@ import type { TxnPart } from '../../transfer/source/cut.js'
 import { askCoordinatorsOnce } from '../../transfer/source/groups.js'
 import { OffsetCommits } from '../../transfer/source/offset-commits.js'
 import { SavedLog } from '../../transfer/source/saved-log.js'
-import { listAll, positionAt } from './requests.js'
+import { listAll } from './requests.js'
 
 /** The most records of `__consumer_offsets` to read for a checkpoint. A hanging transaction makes its tail long. */
 const COMMITS_MAX = 100_000
@@ -41,7 +41,7 @@ export class GroupReading {
   async begin(offsetsTopic: ClusterMetadata['topics'][number] | undefined): Promise<void> {
     this.logs = (offsetsTopic?.partitions ?? []).map(({ partitionIndex: partition, leaderId, leaderEpoch }) => {
       const log = new SavedLog({ topic: OFFSETS_TOPIC, partition }, null)
-      return Object.assign(log, { leader: leaderId < 0 ? null : leaderId, leaderEpoch })
+      return Object.assign(log, { leader: leaderId < 0 ? null : leaderId, leaderEpoch, isCompacted: true })
     })
     for (const [at, stable] of (await listAll(this.#client, this.logs, LATEST, true)).entries()) {
       this.logs[at]!.startAt(stable)
@@ -72,16 +72,22 @@ export class GroupReading {
   }
 
   async #fetch(led: readonly SavedLog[]): Promise<void> {
-    const positions = led.map(log => positionAt({ ...log, topicId: ZERO_UUID }, log.offset))
+    const positions = led.map(log => log.position)
     for (const [at, result] of (await fetchFromLeader(this.#client, positions, LIMITS)).entries()) {
       const log = led[at]!
       if (result.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
         this.logs = []
         return
       }
-      const taken = log.take(checked(result, log.name).records, 0, 0)
-      const isSpoiled = typeof taken === 'string' || log.holes.areNew || (at === 0 && taken === null)
-      if (isSpoiled) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
+      const { records, damage } = await trustBatches(this.#client, positions[at]!, checked(result, log.name))
+      const taken = log.take(records, 0, 0)
+      // Offsets that were asked from the coordinators are still usable, but may not match transactions exactly.
+      if (damage !== null && !log.isDone) {
+        this.logs = []
+        return
+      }
+      const isIncomplete = typeof taken === 'string' || log.holes.areNew || (at === 0 && taken === null && !log.isDone)
+      if (isIncomplete) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
     }
   }
 }

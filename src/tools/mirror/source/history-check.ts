@@ -2,41 +2,62 @@
  * Checks that the source still has what a mirror has copied. A log can only diverge when its leader changes or
  * restarts, so this runs at the start, after each new leader epoch, and after each error.
  *
- * As for a backup (see backup/same-history.ts), the last copied batch is the proof. If retention or compaction has
- * removed it, a backup starts again. A mirror may not, so it accepts what a consumer accepts: the leader epoch of that
- * batch must not have ended before it.
+ * As for a backup (see transfer/source/same-history.ts), the last copied batch is the proof. If retention or compaction
+ * has removed it, a backup starts again. A mirror may not, so it accepts what a consumer accepts: the leader epoch of
+ * that batch must not have ended before it.
  */
 import { ErrorCode } from '#protocol/errors.js'
-import { batchPositions } from '#protocol/records/batch.js'
+import { batchPositions, lastOffset, partitionLeaderEpoch } from '#protocol/records/batch.js'
+import { trustBatches } from '../../../kafka-client/batch-order.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { checked, fallback, refusal } from '../../../kafka-client/failure.js'
-import { EARLIEST, fetchOne, LATEST } from '../../../kafka-client/leader-requests.js'
+import { upgradeLegacyBatches } from '../../../kafka-client/copies/legacy-batches.js'
+import { checked, fallback } from '../../../kafka-client/failure.js'
+import { EARLIEST, type FetchPosition, fetchOne, LATEST } from '../../../kafka-client/leader-requests.js'
+import { isTailEmpty, silence } from '../../transfer/source/empty-tail.js'
 import type { MirrorTarget } from '../target/mirror-target.js'
 import { batchFetcher } from '../target/read-log.js'
+import { identifyBatch, isAdded, type LastBatch } from './batch-identity.js'
 import { findEpochEnd, listAll, positionAt } from './requests.js'
-import { identifyBatch, type SourceLog } from './source-log.js'
+import type { SourceLog } from './source-log.js'
 
-/** 'plausible' means that the last batch is gone, and nothing contradicts it. */
-export type HistoryVerdict = 'same' | 'plausible' | 'diverged'
+/** A stopped partition also fetches what follows its last batch, to see whether the damage is still there. */
+const STOPPED_FETCH_BYTES = 4 * 1024 * 1024
+
+/**
+ * 'plausible' means that the last batch is gone, and nothing contradicts it. 'skipped' means that the copy ends with a
+ * filler where the source has records: versions before 0.12.0 took a slow source for compaction.
+ */
+export type HistoryVerdict = 'same' | 'plausible' | 'skipped' | 'diverged'
 
 export async function checkHistory(source: Client, target: MirrorTarget, log: SourceLog): Promise<HistoryVerdict> {
   const { endOffset } = log
   const led = positionAt(log, endOffset - 1)
   if (endOffset === 0) return 'same'
-  if ((await listAll(source, [led], LATEST))[0]! < endOffset) return 'diverged'
+  const sourceEnd = (await listAll(source, [led], LATEST))[0]!
+  if (sourceEnd < endOffset) return 'diverged'
+
   if (log.lastBatch === undefined) await readLastBatch(target, log)
   const last = log.lastBatch
-  if (last === null) return 'plausible'
-  const found = await readSourceBatch(source, log, led)
-  if (found !== null && found.baseOffset < endOffset) {
-    if (found.endOffset !== endOffset || (log.lastEpoch >= 0 && found.leaderEpoch !== log.lastEpoch)) return 'diverged'
-    if (found.crc === last?.crc) return 'same'
-    return last === undefined || last.isRewritten || found.isRewritten ? 'plausible' : 'diverged'
+  const found = await readSourceBatch(source, log, led, sourceEnd)
+  const isAtEnd = found !== null && found.baseOffset < endOffset
+  if (last === null) return isAtEnd && !found.isAdded ? 'skipped' : 'plausible'
+  if (isAtEnd) {
+    const isOtherEpoch = log.lastEpoch >= 0 && found.leaderEpoch !== log.lastEpoch
+    if (found.endOffset !== endOffset || isOtherEpoch) return 'diverged'
+    return last === undefined ? 'plausible' : compareBatches(last, found)
   }
+
   if (log.lastEpoch < 0 || log.leaderEpoch < 0) return 'plausible'
   if (log.leaderEpoch < log.lastEpoch) return 'diverged'
   const epochEnd = await findEpochEnd(source, led, log.lastEpoch)
   return epochEnd >= 0 && epochEnd < endOffset ? 'diverged' : 'plausible'
+}
+
+function compareBatches(last: LastBatch, found: LastBatch): HistoryVerdict {
+  if (found.crc === last.crc) return 'same'
+  if (found.lastRecord !== null && last.lastRecord !== null)
+    return found.lastRecord === last.lastRecord ? 'same' : 'diverged'
+  return last.isRewritten || found.isRewritten ? 'plausible' : 'diverged'
 }
 
 async function readLastBatch({ client, signal }: MirrorTarget, log: SourceLog): Promise<void> {
@@ -47,16 +68,18 @@ async function readLastBatch({ client, signal }: MirrorTarget, log: SourceLog): 
   if (bytes !== null) log.setLastBatch(bytes, 0)
 }
 
-/** Reads the batch at or after `led.offset`. Resolves with null if the source has deleted or compacted that offset. */
-async function readSourceBatch(source: Client, log: SourceLog, led: ReturnType<typeof positionAt>) {
-  const fetched = await fetchOne(source, led, led.offset)
+/** Reads the batch at or after `led.offset`. Resolves with null if the source shows that it has none. */
+async function readSourceBatch(source: Client, log: SourceLog, led: FetchPosition, sourceEnd: number) {
+  const fetched = await fetchOne(source, led, led.offset, log.history.stopped === null ? 1 : STOPPED_FETCH_BYTES)
   const isOutOfRange = fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
   if (isOutOfRange && (await listAll(source, [led], EARLIEST))[0]! > led.offset) return null
-  const { records } = checked(fetched, log.name)
-  for (const at of batchPositions(records)) {
-    const found = identifyBatch(records, at)
-    if (found.endOffset > led.offset) return found
-  }
-  if (!log.isCompacted) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
-  return null
+  const trusted = await trustBatches(source, led, checked(fetched, log.name))
+  const records = upgradeLegacyBatches(trusted.records)
+  const positions = [...batchPositions(records)].filter(at => lastOffset(records, at) >= led.offset)
+  if (trusted.damage !== null && positions.every(at => lastOffset(records, at) === led.offset)) throw trusted.damage
+  const [at] = positions
+  if (at !== undefined)
+    return { ...identifyBatch(records, at, partitionLeaderEpoch(records, at)), isAdded: isAdded(records, at) }
+  if (await isTailEmpty(source, led, sourceEnd)) return null
+  throw silence(led)
 }

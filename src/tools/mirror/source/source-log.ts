@@ -1,21 +1,20 @@
+import { strict as assert } from 'node:assert'
 import * as batch from '#protocol/records/batch.js'
-import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
-import { InvalidRecordError } from '#protocol/records/error.js'
 import { buildFiller, sourceProducerId } from '#protocol/records/foreign-producers.js'
-import { legacyHasValidCrc } from '#protocol/records/legacy.js'
 import { sortedBy } from '../../../base/lists.js'
-import { isThinned } from '../../../kafka-client/gaps.js'
-import type { TopicPartition } from '../../../kafka-client/partitions.js'
-import { describeBatch, type SourceBatch } from '../../transfer/source/same-history.js'
+import type { Failure } from '../../../kafka-client/failure.js'
+import { type Gap, GapFinder } from '../../../kafka-client/gaps.js'
+import { leaderless, type TopicPartition } from '../../../kafka-client/partitions.js'
+import { REPARTITION_TOPIC, widen } from '../../transfer/source/losses.js'
 import type { Copy } from '../target/mirror-target.js'
 import { type Chunk, isCommitMarker } from '../target/staging.js'
 import type { HistoryRow } from '../target/state.js'
+import { identifyBatch, isAdded, type LastBatch } from './batch-identity.js'
 import { Freshness } from './freshness.js'
+import { extendOutage, type Outage, type SourceStage } from './stage.js'
 import { producerOf, type TrackedPart, TransactionTracker } from './transaction-tracker.js'
 
-/** The position of the first field after the producer id in a batch. */
-const PRODUCER_EPOCH_AT = 51
 /** How many leader epochs before those of the newest chunk are kept, in case the target loses its last records. */
 const EPOCHS_KEPT = 4
 
@@ -24,68 +23,56 @@ export interface TakenChunk extends Chunk {
   readonly hasCommit: boolean
 }
 
-/** Describes a batch with a checksum that leaves out the producer id, so that its copy has the same one. */
-export function identifyBatch(bytes: Uint8Array, at: number): SourceBatch {
-  const found = describeBatch(bytes, at)
-  if (batch.magic(bytes, at) < batch.CURRENT_MAGIC) return found
-  const rest = crc32c(bytes, at + PRODUCER_EPOCH_AT, at + batch.sizeInBytes(bytes, at))
-  return { ...found, crc: (rest ^ batch.maxTimestamp(bytes, at)) >>> 0 }
+/** Trusted batches in the current format, and their gaps. */
+export interface Arrival {
+  readonly records: Uint8Array
+  readonly gaps: readonly Gap[]
+}
+
+/** What the mirror knows about the compaction of a topic. */
+export interface Compaction {
+  readonly isOn: boolean
+  /** How long the source keeps tombstones, and the markers of removed transactions. */
+  readonly tombstoneMs: number
 }
 
 /**
  * How far one partition of the source is read. It does no I/O.
  *
- *   copy.endOffset       storedOffset        endOffset         sourceEndOffset
- *   ---- in the copy ----|---- staged ----|-- being written --|-- not fetched --|
+ *   copy.endOffset       storedOffset        endOffset       reachedOffset     sourceEndOffset
+ *   ---- in the copy ----|---- staged ----|-- being written --|-- no batches --|-- not fetched --|
  */
 export class SourceLog implements TopicPartition {
   readonly topic: string
   readonly partition: number
   readonly name: string
-  /** The id of the topic in the source. */
-  topicId: string
   readonly copy: Copy
   readonly transactions = new TransactionTracker()
+  readonly gaps = new GapFinder()
   readonly freshness: Freshness
-  history: HistoryRow
-  leader: number | null = null
-  leaderEpoch = -1
-  highestLeaderEpoch: number
-  isCompacted = false
-  /** How long compaction at the source keeps tombstones and the markers of removed transactions. */
-  tombstoneMs = 0
+  /** The id of the topic in the source. */
+  topicId: string
+  compaction: Compaction = { isOn: false, tombstoneMs: 0 }
   storedOffset: number
-  endOffset: number
   sourceEndOffset: number
   /** The offset that the last attempt at a checkpoint has waited for. */
   neededOffset = 0
-  /** When it last got batches. Others go first in a fetch, because the first partitions fill a response. */
-  servedAt = -Infinity
-  /** Why the source does not offer the partition now, or null. */
-  absence: string | null = null
-  isForbidden = false
-  /** The last error of the source, and the monotonic times of the first one and of the next attempt. */
-  trouble: { readonly message: string; readonly since: number; readonly retryAt: number } | null = null
-  /** Whether the source must prove that it has the copied records before more are fetched. */
-  needsCheck = true
-  /** Counts the events that spoil a checkpoint in progress: errors, new leaders, and records that were removed. */
-  disturbances = 0
-  /** Counts the holes that may have been tombstones. */
-  doubts = 0
-  /** Whether a check of those holes has found keys that the source has deleted. */
-  hasDeletedKeys = false
-  /** Whether a fetch has reached the high watermark since the mirror has started. */
-  hasCaughtUp = false
-  /** Resolves when the chunks that were taken so far are stored. */
-  stored: Promise<unknown> = Promise.resolve()
-  /** The last batch from the source. It is null if the log ends with an added one, and undefined if not read yet. */
-  lastBatch: SourceBatch | null | undefined
-  #startOffset = 0
-  #idleSinceMs: ReadonlyMap<number, number> = new Map()
+  #history: HistoryRow
+  #stage: SourceStage = { name: 'checking', outage: null }
+  #leader: { readonly id: number | null; readonly epoch: number; readonly highestEpoch: number }
+  #generation = 0
+  #gapCounts = { suspect: 0, ofTransactions: 0 }
+  #endOffset: number
+  #emptyTailEnd = 0
+  #lastBatch: LastBatch | null | undefined
+  /** Where the source's log starts, if that is after `endOffset`, and when each producer last wrote to it. */
+  #start = { offset: 0, idleSinceMs: new Map() as ReadonlyMap<number, number> }
+  /** 'resumed' means that the source may have got records while no mirror ran. */
+  #pass: 'new' | 'resumed' | 'caught up'
   /** When a fetch last reached the high watermark, or else when the copy began. */
   #completeMs: number
+  /** Whether a checkpoint had covered the topic when this session began. */
   readonly #wasComplete: boolean
-  #isResumed: boolean
 
   constructor(copy: Copy, topicId: string, history: HistoryRow | undefined, sinceMs: number, wasComplete: boolean) {
     const { topic, partition } = copy
@@ -95,7 +82,7 @@ export class SourceLog implements TopicPartition {
     this.topicId = topicId
     this.copy = copy
     this.freshness = new Freshness(sinceMs)
-    this.history = history ?? {
+    this.#history = history ?? {
       topic,
       partition,
       epochs: [],
@@ -103,160 +90,275 @@ export class SourceLog implements TopicPartition {
       stopped: null,
       mayLackTombstones: false,
     }
-    this.highestLeaderEpoch = Math.max(-1, ...this.history.epochs.map(([epoch]) => epoch))
-    this.storedOffset = this.endOffset = this.sourceEndOffset = copy.endOffset
+    this.#leader = { id: null, epoch: -1, highestEpoch: Math.max(-1, ...this.#history.epochs.map(([epoch]) => epoch)) }
+    this.storedOffset = this.#endOffset = this.sourceEndOffset = copy.endOffset
     this.#completeMs = sinceMs
     this.#wasComplete = wasComplete
-    this.#isResumed = copy.endOffset > 0
+    this.#pass = copy.endOffset > 0 ? 'resumed' : 'new'
     for (const one of copy.open) {
       this.transactions.begin(sourceProducerId(one.producerId), one.producerEpoch, one.firstOffset)
     }
   }
 
-  /** Why the partition is not copied now, or null. */
-  get stopped(): string | null {
-    return (
-      this.absence ?? this.history.stopped ?? (this.isForbidden ? 'the source does not let this user read it' : null)
-    )
+  /** The row that must be stored before the batches that were taken so far. Each change replaces the object. */
+  get history(): HistoryRow {
+    return this.#history
   }
 
-  /** Whether it reads what the source got while no mirror ran. The topic may have had other options then. */
-  get readsUnwatched(): boolean {
-    return this.#isResumed && !this.hasCaughtUp && this.endOffset > this.#startOffset
+  get stage(): SourceStage {
+    return this.#stage
+  }
+
+  get outage(): Outage | null {
+    return 'outage' in this.#stage ? this.#stage.outage : null
+  }
+
+  /** Why the partition is not copied now, or null. */
+  get stopped(): string | null {
+    if (this.#stage.name === 'absent') return this.#stage.reason
+    return this.#history.stopped ?? (this.outage?.isForbidden ? 'the source does not let this user read it' : null)
+  }
+
+  get leader(): number | null {
+    return this.#leader.id
+  }
+
+  get leaderEpoch(): number {
+    return this.#leader.epoch
+  }
+
+  /** Whether the source has named a later leader before. Then this one is replaced, and may not know it yet. */
+  get hasOldLeader(): boolean {
+    return this.#leader.epoch < this.#leader.highestEpoch
+  }
+
+  /** Rises with each error, new leader and removal of records. Responses and samples of earlier ones are void. */
+  get generation(): number {
+    return this.#generation
+  }
+
+  /** The numbers of gaps that may have been tombstones, and of those that transactions explain. */
+  get gapCounts() {
+    return this.#gapCounts
+  }
+
+  get endOffset(): number {
+    return this.#endOffset
+  }
+
+  /** The end offset, or the end of the empty tail after it. See transfer/source/empty-tail.ts. */
+  get reachedOffset(): number {
+    return Math.max(this.#endOffset, this.#emptyTailEnd)
   }
 
   get fetchOffset(): number {
-    return Math.max(this.endOffset, this.#startOffset)
+    return Math.max(this.#endOffset, this.#start.offset)
+  }
+
+  /** Whether a fetch has reached the high watermark in this session. */
+  get hasCaughtUp(): boolean {
+    return this.#pass === 'caught up'
+  }
+
+  /** The last batch from the source. It is null if the log ends with an added one, and undefined if not read yet. */
+  get lastBatch(): LastBatch | null | undefined {
+    return this.#lastBatch
   }
 
   /** The source's leader epoch at the last copied offset, or -1. */
   get lastEpoch(): number {
-    return this.history.epochs.findLast(([, offset]) => offset < this.endOffset)?.[0] ?? -1
+    return this.#history.epochs.findLast(([, offset]) => offset < this.#endOffset)?.[0] ?? -1
   }
 
-  setLeader(leader: number | null, leaderEpoch: number): void {
-    if (leader === this.leader && leaderEpoch === this.leaderEpoch) return
-    this.leader = leader
-    this.leaderEpoch = leaderEpoch
-    this.highestLeaderEpoch = Math.max(this.highestLeaderEpoch, leaderEpoch)
-    this.distrust()
+  /** The offset up to which the target has all of the log, if its batches end at `offset`. */
+  withEmptyTail(offset: number): number {
+    return offset === this.#endOffset ? this.reachedOffset : offset
   }
 
-  distrust(): void {
-    this.needsCheck = true
-    this.disturbances++
+  /** Whether no known cause explains a gap, so that the source may have lost records there. */
+  isLoss({ cause }: Gap): boolean {
+    return cause === 'unknown' && !this.compaction.isOn && !this.#history.wasCompacted
+  }
+
+  remember(change: Partial<HistoryRow>): void {
+    const isNew = Object.entries(change).some(([name, value]) => this.#history[name as keyof HistoryRow] !== value)
+    if (isNew) this.#history = { ...this.#history, ...change }
+  }
+
+  setLeader(id: number | null, epoch: number, now: number): void {
+    const isSame = id === this.leader && epoch === this.leaderEpoch && this.#stage.name !== 'absent'
+    this.#leader = { id, epoch, highestEpoch: Math.max(this.#leader.highestEpoch, epoch) }
+    if (!isSame) this.#enter({ name: 'checking', outage: this.outage })
+    if (id === null && this.outage === null) this.fail(leaderless(this), now)
+  }
+
+  setAbsent(reason: string): void {
+    this.#leader = { ...this.#leader, id: null, epoch: -1 }
+    this.#enter({ name: 'absent', reason })
+  }
+
+  requireRecheck(): void {
+    if (this.#stage.name !== 'absent') this.#enter({ name: 'checking', outage: this.outage })
+  }
+
+  fail(error: Failure, now: number): void {
+    if (this.#stage.name !== 'absent') this.#enter({ name: 'checking', outage: extendOutage(this.outage, error, now) })
+  }
+
+  /** Ends a check that has found no divergence. A stopped partition resumes only if the source has its last batch. */
+  passCheck(hasLastBatch: boolean): void {
+    assert.equal(this.#stage.name, 'checking')
+    if (hasLastBatch && this.#history.stopped !== null) this.remember({ stopped: null })
+    this.#stage = this.#history.stopped === null ? { name: 'copying', outage: this.outage } : { name: 'stopped' }
+  }
+
+  stop(reason: string): void {
+    assert.notEqual(this.#stage.name, 'absent')
+    this.remember({ stopped: reason })
+    this.#enter({ name: 'stopped' })
+  }
+
+  /** Asks for a check whether the copy has keys that the source lacks. See tombstone-check.ts. */
+  suspectTombstones(): void {
+    this.#gapCounts = { ...this.#gapCounts, suspect: this.#gapCounts.suspect + 1 }
+    this.remember({ mayLackTombstones: true })
   }
 
   /** Continues at the source's start offset. `idleSinceMs` has the time of each producer's last write there. */
-  skipTo(startOffset: number, idleSinceMs: ReadonlyMap<number, number>): void {
-    this.#startOffset = startOffset
-    this.#idleSinceMs = idleSinceMs
-    this.disturbances++
+  skipTo(offset: number, idleSinceMs: ReadonlyMap<number, number>): void {
+    assert(offset > this.fetchOffset)
+    const startOffset = Math.max(this.fetchOffset, this.reachedOffset)
+    // A first copy begins at the start offset. The records before it were gone before the mirror began.
+    const isLoss = (this.#endOffset > 0 || this.#wasComplete || this.hasCaughtUp) && offset > startOffset
+    if (isLoss && !REPARTITION_TOPIC.test(this.topic)) {
+      this.remember({ deleted: widen(this.#history.deleted, { startOffset, endOffset: offset }) })
+    }
+    this.#start = { offset, idleSinceMs }
+    this.#generation++
   }
 
-  /** Notes a high watermark from a fetch that was sent at `sentMs`. */
+  /** Notes a high watermark from a successful fetch that was sent at `sentMs`. */
   seeEnd(highWatermark: number, sentMs: number): void {
-    if (highWatermark < this.endOffset) return
+    assert.equal(this.#stage.name, 'copying')
+    if (this.outage !== null) this.#stage = { name: 'copying', outage: null }
+    if (highWatermark < this.#endOffset) return
     this.sourceEndOffset = highWatermark
     this.freshness.see(highWatermark, sentMs)
-    if (highWatermark > this.endOffset) return
-    if (this.isCompacted && this.#isFirstPass) this.history = { ...this.history, caughtUpOffset: highWatermark }
-    this.hasCaughtUp = true
+    if (highWatermark > this.reachedOffset) return
+    if (this.compaction.isOn && this.#isFirstPass) this.remember({ caughtUpOffset: this.#endOffset })
+    this.#pass = 'caught up'
     this.#completeMs = sentMs
+  }
+
+  /** Notes that `isTailEmpty` holds up to `endOffset`. The next fetch still asks for the same offset. */
+  seeEmptyTail(endOffset: number, nowMs: number): void {
+    assert(endOffset > this.fetchOffset)
+    this.#addGap(this.gaps.explain({ startOffset: this.fetchOffset, endOffset }), nowMs)
+    this.#emptyTailEnd = endOffset
   }
 
   /** Continues after a chunk that an earlier run has staged. */
   replay({ afterOffset, records }: Chunk): void {
-    if (afterOffset > this.endOffset) return
+    if (afterOffset > this.#endOffset) return
     for (const at of batch.batchPositions(records)) {
-      if (batch.baseOffset(records, at) >= this.endOffset) this.#advance(records, at)
+      if (batch.baseOffset(records, at) >= this.#endOffset) this.#advance(records, at)
     }
-    this.storedOffset = this.sourceEndOffset = this.endOffset
-    this.#isResumed = true
+    this.storedOffset = this.sourceEndOffset = this.#endOffset
+    this.#pass = 'resumed'
   }
 
   /** Remembers the batch that ends the log. It may come from the copy, which has other leader epochs. */
   setLastBatch(bytes: Uint8Array, at: number): void {
-    const leaderEpoch = this.lastEpoch
-    const isControl = batch.magic(bytes, at) === batch.CURRENT_MAGIC && batch.isControl(bytes, at)
-    // Fillers, and the ABORT markers in a gap, are the only markers without a timestamp.
-    const isAdded = isControl && batch.maxTimestamp(bytes, at) === batch.NO_TIMESTAMP
-    this.lastBatch = isAdded ? null : { ...identifyBatch(bytes, at), leaderEpoch }
+    this.#lastBatch = isAdded(bytes, at) ? null : identifyBatch(bytes, at, this.lastEpoch)
   }
 
-  /** Takes the new batches of a response for `fetchOffset`. Throws InvalidRecordError if the first one is damaged. */
-  take(bytes: Uint8Array, sentMs: number, nowMs: number): TakenChunk | null {
-    let [start, end, next, hasHoles] = [-1, 0, this.fetchOffset, false]
-    for (const at of batch.batchPositions(bytes)) {
-      const isLegacy = batch.magic(bytes, at) < batch.CURRENT_MAGIC
-      const { baseOffset, endOffset } = describeBatch(bytes, at)
-      // A batch may begin in a gap of the copy, if it comes from a replica that has not compacted it yet.
-      if (start < 0 && baseOffset < this.endOffset && endOffset > next) return this.fillUpTo(endOffset, nowMs)
-      if (start < 0 && endOffset <= next) continue
-      const isInOrder = Number.isSafeInteger(endOffset) && endOffset > baseOffset && (start < 0 || baseOffset >= next)
-      if (!isInOrder || !(isLegacy ? legacyHasValidCrc : batch.hasValidCrc)(bytes, at)) {
-        if (start >= 0) break
-        throw new InvalidRecordError('CORRUPT_MESSAGE', 'wrong checksum or offsets')
-      }
-      hasHoles ||= isLegacy ? this.isCompacted : baseOffset > next || isThinned(bytes, at)
-      if (start < 0) start = at
-      end = at + batch.sizeInBytes(bytes, at)
-      next = endOffset
+  /** Takes the new batches of a response for `fetchOffset`. Returns null if it has none. */
+  take({ records, gaps }: Arrival, sentMs: number, nowMs: number): TakenChunk | null {
+    assert.equal(this.#stage.name, 'copying')
+    let start = 0
+    while (start < records.length && batch.lastOffset(records, start) < this.fetchOffset)
+      start += batch.sizeInBytes(records, start)
+    if (start === records.length) return null
+    const baseOffset = batch.baseOffset(records, start)
+    if (baseOffset < this.#endOffset) {
+      this.stop(`the source has diverged: its batch at offset ${baseOffset} overlaps the copied records`)
+      return null
     }
-    if (start < 0) return null
-    if (hasHoles) this.#addHole(nowMs)
-    if (this.endOffset <= this.#startOffset) this.#beginCopy(sentMs)
-    const aborts = this.#abortSkipped(Math.min(batch.baseOffset(bytes, start), this.#startOffset))
-    const fetched = bytes.subarray(start, end)
+
+    // The tail was not empty after all, so a checkpoint in progress must wait for it.
+    if (baseOffset < this.#emptyTailEnd) this.#generation++
+    this.#emptyTailEnd = 0
+    for (const gap of gaps) {
+      this.#addGap(gap, nowMs)
+      if (this.isLoss(gap)) this.remember({ missing: widen(this.#history.missing, gap) })
+    }
+    if (this.#endOffset <= this.#start.offset) this.#beginCopy(sentMs)
+    const aborts = this.#abortSkipped(Math.min(baseOffset, this.#start.offset))
+    const fetched = records.subarray(start)
     return this.#accept(aborts.length === 0 ? fetched : Buffer.concat([...aborts, fetched]))
   }
 
-  /** Pads the log, because the source has no records before `endOffset` that the copy lacks. */
-  fillUpTo(endOffset: number, nowMs: number): TakenChunk {
-    if (endOffset > this.fetchOffset) this.#addHole(nowMs)
-    const aborts = this.#abortSkipped(this.#startOffset)
-    const filler = this.endOffset + aborts.length < endOffset ? [buildFiller(endOffset - 1)] : []
+  /** Pads the log up to the source's start offset, because the source has deleted all of its records. */
+  padToStart(): TakenChunk {
+    const { offset } = this.#start
+    assert(offset > this.#endOffset)
+    const aborts = this.#abortSkipped(offset)
+    const filler = this.#endOffset + aborts.length < offset ? [buildFiller(offset - 1)] : []
     return this.#accept(Buffer.concat([...aborts, ...filler]))
   }
 
-  /** The open transactions whose marker compaction may have removed from the offsets that `bytes` covers. */
-  findEndangered(bytes: Uint8Array, nowMs: number): TrackedPart[] {
+  /** The open transactions whose marker compaction may have removed from the offsets that `records` covers. */
+  findTransactionsAtRisk(records: Uint8Array, nowMs: number): TrackedPart[] {
     if (this.transactions.open.size === 0 || !this.#mayMissRemovals(nowMs)) return []
     const open = new Map(this.transactions.open)
     let next = this.fetchOffset
-    for (const at of batch.batchPositions(bytes)) {
-      const { baseOffset, endOffset } = describeBatch(bytes, at)
-      const isControl = batch.magic(bytes, at) === batch.CURRENT_MAGIC && batch.isControl(bytes, at)
-      if (baseOffset > next || (isControl && isThinned(bytes, at))) return [...open.values()]
-      if (isControl) open.delete(producerOf(bytes, at))
-      next = endOffset
+    for (const at of batch.batchPositions(records)) {
+      const isControl = batch.isControl(records, at)
+      const isEmptied = isControl && batch.recordsCount(records, at) === 0
+      if (batch.baseOffset(records, at) > next || isEmptied) return [...open.values()]
+      if (isControl) open.delete(producerOf(records, at))
+      next = batch.lastOffset(records, at) + 1
     }
     return []
   }
 
+  #enter(stage: SourceStage): void {
+    this.#stage = stage
+    this.#generation++
+    // Another replica may have the records that this one has compacted away.
+    this.#emptyTailEnd = 0
+  }
+
   get #isFirstPass(): boolean {
-    return !this.#wasComplete && this.endOffset < (this.history.caughtUpOffset ?? Infinity)
+    return !this.#wasComplete && this.#endOffset < (this.#history.caughtUpOffset ?? Infinity)
   }
 
-  /** Whether a tombstone or a marker may be gone whose earlier records the copy has. See backup/holes.ts. */
+  /** True while we copy records that were produced while no mirror ran. The topic may have been compacted then. */
+  get #readsUnwatched(): boolean {
+    return this.#pass === 'resumed' && this.#endOffset > this.#start.offset
+  }
+
+  /** Whether a tombstone or a marker may be gone whose earlier records the copy has. See transfer/source/holes.ts. */
   #mayMissRemovals(nowMs: number): boolean {
-    if (!(this.isCompacted || this.readsUnwatched) || this.endOffset <= this.#startOffset) return false
-    const isOtherReplica = this.#isFirstPass && !this.hasCaughtUp && this.leader !== this.history.firstLeader
-    return isOtherReplica || Math.abs(nowMs - this.#completeMs) >= this.tombstoneMs / 2
+    const { isOn, tombstoneMs } = this.compaction
+    if (!(isOn || this.#readsUnwatched) || this.#endOffset <= this.#start.offset) return false
+    const isOtherReplica = this.#isFirstPass && !this.hasCaughtUp && this.leader !== this.#history.firstLeader
+    return isOtherReplica || Math.abs(nowMs - this.#completeMs) >= tombstoneMs / 2
   }
 
-  #addHole(nowMs: number): void {
-    this.disturbances++
-    // A new hole proves a compaction, even if the mirror has not seen the options that allowed it.
-    const isUnexplained = !this.isCompacted && this.hasCaughtUp && this.endOffset > this.#startOffset
-    if (!isUnexplained && !this.readsUnwatched && !this.#mayMissRemovals(nowMs)) return
-    this.doubts++
-    if (!this.history.mayLackTombstones) this.history = { ...this.history, mayLackTombstones: true }
+  #addGap({ cause }: Gap, nowMs: number): void {
+    // Some sources leave a gap for each transaction. If each abandoned the checkpoint, none would ever complete.
+    const isRemoval = cause !== 'transactions'
+    if (isRemoval) this.#generation++
+    else this.#gapCounts = { ...this.#gapCounts, ofTransactions: this.#gapCounts.ofTransactions + 1 }
+    // The topic may have been compacted for a moment, between two readings of its configs.
+    const isUnexpected = isRemoval && !this.compaction.isOn && this.hasCaughtUp && this.#endOffset > this.#start.offset
+    if (isUnexpected || this.#readsUnwatched || this.#mayMissRemovals(nowMs)) this.suspectTombstones()
   }
 
   #beginCopy(sentMs: number): void {
     this.#completeMs = sentMs
-    this.history = { ...this.history, firstLeader: this.leader, caughtUpOffset: null, mayLackTombstones: false }
+    this.remember({ firstLeader: this.leader, caughtUpOffset: null, mayLackTombstones: false })
   }
 
   /**
@@ -265,39 +367,41 @@ export class SourceLog implements TopicPartition {
    * transactions have outlasted the gap. Those are of the producers that have written last, and need no marker.
    */
   #abortSkipped(gapEnd: number): Buffer[] {
-    if (gapEnd <= this.endOffset) return []
-    const open = sortedBy(this.transactions.open.values(), ({ producerId }) => this.#idleSinceMs.get(producerId) ?? 0)
-    return open.slice(0, gapEnd - this.endOffset).map(({ producerId, batches }, index) =>
+    if (gapEnd <= this.#endOffset) return []
+    const { idleSinceMs } = this.#start
+    const open = sortedBy(this.transactions.open.values(), ({ producerId }) => idleSinceMs.get(producerId) ?? 0)
+    return open.slice(0, gapEnd - this.#endOffset).map(({ producerId, batches }, index) =>
       buildEndTransactionMarker({
         type: 'ABORT',
         producerId,
         producerEpoch: batches.at(-1)!.epoch,
         coordinatorEpoch: 0,
         timestamp: batch.NO_TIMESTAMP,
-        baseOffset: this.endOffset + index,
+        baseOffset: this.#endOffset + index,
       }),
     )
   }
 
   #accept(records: Uint8Array): TakenChunk {
-    const afterOffset = this.endOffset
-    const earlier = this.history.epochs.filter(([, offset]) => offset < afterOffset)
+    const afterOffset = this.#endOffset
+    const earlier = this.#history.epochs.filter(([, offset]) => offset < afterOffset)
     const epochs = earlier.slice(-EPOCHS_KEPT)
     const known = epochs.length
     let hasCommit = false
     for (const at of batch.batchPositions(records)) {
-      const { leaderEpoch, baseOffset } = describeBatch(records, at)
-      if (leaderEpoch !== epochs.at(-1)?.[0]) epochs.push([leaderEpoch, baseOffset])
+      const leaderEpoch = batch.partitionLeaderEpoch(records, at)
+      if (leaderEpoch !== epochs.at(-1)?.[0]) epochs.push([leaderEpoch, batch.baseOffset(records, at)])
       hasCommit ||= isCommitMarker(records, at)
     }
-    if (epochs.length > known || earlier.length < this.history.epochs.length) this.history = { ...this.history, epochs }
+    if (epochs.length > known || earlier.length < this.#history.epochs.length) this.remember({ epochs })
     for (const at of batch.batchPositions(records)) this.#advance(records, at)
-    return { log: this, copy: this.copy, afterOffset, endOffset: this.endOffset, records, hasCommit }
+    return { log: this, copy: this.copy, afterOffset, endOffset: this.#endOffset, records, hasCommit }
   }
 
   #advance(records: Uint8Array, at: number): void {
+    assert(batch.baseOffset(records, at) >= this.#endOffset, 'a mirror takes nothing back')
     this.transactions.add(records, at)
-    this.endOffset = describeBatch(records, at).endOffset
+    this.#endOffset = batch.lastOffset(records, at) + 1
     if (at + batch.sizeInBytes(records, at) === records.length) this.setLastBatch(records, at)
   }
 }

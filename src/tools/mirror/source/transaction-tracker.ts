@@ -35,7 +35,7 @@ export class TransactionTracker {
   }
 
   add(bytes: Uint8Array, at: number): void {
-    if (batch.magic(bytes, at) !== batch.CURRENT_MAGIC || !batch.isTransactional(bytes, at)) return
+    if (!batch.isTransactional(bytes, at)) return
     const producerId = producerOf(bytes, at)
     const offset = batch.baseOffset(bytes, at)
     const epoch = batch.producerEpoch(bytes, at)

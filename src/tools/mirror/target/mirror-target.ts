@@ -1,4 +1,6 @@
+import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
+import { buildFiller } from '#protocol/records/foreign-producers.js'
 import { unique } from '../../../base/lists.js'
 import type { CopyWriter } from '../../../config/copy-writer.js'
 import { mirrorTopicOf } from '../../../kafka-client/admin/mirror-marks.js'
@@ -7,7 +9,7 @@ import { CopyAppender, type CopyEnd } from '../../../kafka-client/copies/copy-ap
 import { claimCopies, fencedClient, readCopyWriters } from '../../../kafka-client/copies/copy-topics.js'
 import { refusal } from '../../../kafka-client/failure.js'
 import { nameOf, type Topic, type TopicPartition } from '../../../kafka-client/partitions.js'
-import { wallTime } from '../../../runtime/node/real-time.js'
+import type { JobClock } from '../../transfer/clock.js'
 import { readOptions } from '../../transfer/source/options.js'
 import type { Chunk } from './staging.js'
 import type { MirrorState, StateChange } from './state.js'
@@ -27,6 +29,7 @@ export class MirrorTarget {
   readonly client: Client
   readonly writer: CopyWriter
   readonly signal: AbortSignal
+  readonly clock: JobClock
   readonly state: MirrorState
   readonly staging: Journal
   readonly copies = new Map<string, Copy>()
@@ -40,7 +43,7 @@ export class MirrorTarget {
    * Takes over the state and the copies from the previous writer. `writer` must have claimed the state topic. A leader
    * tells its log end only to the writer that it knows, so no write of the predecessor can follow that answer.
    */
-  static async open(plain: Client, writer: CopyWriter, signal: AbortSignal): Promise<MirrorTarget> {
+  static async open(plain: Client, writer: CopyWriter, signal: AbortSignal, clock: JobClock): Promise<MirrorTarget> {
     const topic = mirrorTopicOf(writer.name)
     const client = fencedClient(plain, topic, writer)
     const appender = new CopyAppender(plain, writer, signal)
@@ -48,21 +51,22 @@ export class MirrorTarget {
     const topicId = topics.get(topic)!.id
     const ids = [STATE_PARTITION, STAGING_PARTITION].map(partition => ({ topic, topicId, partition }))
     const ends = await appender.append(ids.map(id => ({ ...id, afterOffset: 0 })))
-    const [changes, staging] = ids.map((id, at) => new Journal(appender, id, ends[at]!))
+    const [changes, staging] = ids.map((id, at) => new Journal(appender, id, ends[at]!, clock))
     const state = await new StateReader(client, writer.name).read(changes!.neededOffset, changes!.endOffset, signal)
-    const target = new MirrorTarget({ client, writer, signal, state, staging: staging! }, appender, changes!)
+    const target = new MirrorTarget({ client, writer, signal, clock, state, staging: staging! }, appender, changes!)
     await target.#claimCopies()
     return target
   }
 
   private constructor(
-    parts: Pick<MirrorTarget, 'client' | 'writer' | 'signal' | 'state' | 'staging'>,
+    parts: Pick<MirrorTarget, 'client' | 'writer' | 'signal' | 'clock' | 'state' | 'staging'>,
     appender: CopyAppender,
     changes: Journal,
   ) {
     this.client = parts.client
     this.writer = parts.writer
     this.signal = parts.signal
+    this.clock = parts.clock
     this.state = parts.state
     this.staging = parts.staging
     this.#appender = appender
@@ -86,6 +90,7 @@ export class MirrorTarget {
   }
 
   async append(chunks: readonly Chunk[]): Promise<void> {
+    for (const { copy, afterOffset } of chunks) assert(afterOffset <= copy.endOffset, 'a chunk follows its copy')
     const writes = chunks.map(({ copy, afterOffset, records }) => ({ ...emptyWrite(copy), afterOffset, records }))
     await this.#appender.append(writes)
     for (const { copy, endOffset } of chunks) copy.endOffset = Math.max(copy.endOffset, endOffset)
@@ -96,7 +101,19 @@ export class MirrorTarget {
     return this.#appender.append(copies.map(emptyWrite))
   }
 
+  /** Pads the copies whose logs in the source have ended with a gap, so that no offset is used a second time. */
+  async padEmptyTails(): Promise<void> {
+    assert.equal(this.writer.kind, 'promotion', 'only a promotion pads a copy')
+    const chunks = [...this.copies.values()].flatMap(copy => {
+      const { endOffset: afterOffset, paddedEndOffset: endOffset } = this.state.cuts.get(copy.name) ?? {}
+      if (endOffset === undefined || afterOffset !== copy.endOffset) return []
+      return { copy, afterOffset, endOffset, records: buildFiller(endOffset - 1) }
+    })
+    await this.append(chunks)
+  }
+
   async abortOpenTransactions(): Promise<void> {
+    assert.equal(this.writer.kind, 'promotion', 'only a promotion ends transactions')
     await this.#appender.append([...this.copies.values()].map(copy => ({ ...emptyWrite(copy), abortsOpen: true })))
   }
 
@@ -122,7 +139,7 @@ export class MirrorTarget {
     const isKnown = ({ name, id }: Topic) => state.topics.has(name) && (state.topics.get(name)!.id ?? id) === id
     const orphans = own.filter(topic => !isKnown(topic))
     await this.update(() => forget(state, new Set(orphans.map(({ name }) => name))))
-    await this.update(() => adoptOrphans(orphans))
+    await this.update(() => adoptOrphans(orphans, this.clock.wallTime()))
     const kept = new Set(own.map(({ name }) => name))
     await claimCopies(this.client, [...kept], writer)
     await this.update(() => ({ topics: own.map(({ name, id }) => [name, { ...state.topics.get(name)!, id }]) }))
@@ -144,8 +161,8 @@ function isOfMirror(writer: CopyWriter | undefined, mirror: string): boolean {
 }
 
 /** Makes rows for copies whose state was deleted or lost. Each partition goes on once the source has its last batch. */
-function adoptOrphans(orphans: readonly Topic[]): StateChange {
-  const row = { sourceId: null, isUnfinished: true, leftOutSinceMs: wallTime(), options: {} }
+function adoptOrphans(orphans: readonly Topic[], nowMs: number): StateChange {
+  const row = { sourceId: null, isUnfinished: true, leftOutSinceMs: nowMs, options: {} }
   const stopped = "the mirror's state was lost, and nothing proves that the source has the same history"
   const history = { epochs: [], firstLeader: null, stopped, mayLackTombstones: false }
   return {

@@ -8,8 +8,9 @@
  *   partition A   a1 C1 |                 The checkpoint has transaction 1, but not 2.
  *   partition B   b1 b2 | C2 C1           All after | is staged. A promotion appends it, and turns C2 into ABORT.
  *
- * A staged record has a `ChunkKey` as JSON in its key, and batches as the source has sent them in its value.
+ * A staged record has a `ChunkKey` as JSON in its key, and the batches in its value.
  */
+import { strict as assert } from 'node:assert'
 import * as batch from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { entryOf, sum } from '../../../base/lists.js'
@@ -63,6 +64,7 @@ export async function* readStaged({ client, staging, copies, signal }: MirrorTar
  * either waits for the next checkpoint, or gets an ABORT marker instead. Resolves with the number of such aborts.
  */
 export async function release(target: MirrorTarget, atLateCommit: 'wait' | 'abort'): Promise<number> {
+  assert.equal(atLateCommit === 'abort', target.writer.kind === 'promotion', 'only a promotion ends transactions')
   const waiting = new Set<Copy>()
   let neededOffset = target.staging.endOffset
   let releasedBytes = target.stagedBytes

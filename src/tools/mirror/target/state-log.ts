@@ -1,3 +1,4 @@
+import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
 import { baseOffset, lastOffset } from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
@@ -10,7 +11,7 @@ import { hasCode } from '../../../kafka-client/failure.js'
 import { listRanges } from '../../../kafka-client/offsets.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
 import { frameBuffer, recycleFrame } from '../../../peers/spare-frames.js'
-import { wallTime } from '../../../runtime/node/real-time.js'
+import type { JobClock } from '../../transfer/clock.js'
 import { readLog } from './read-log.js'
 import { MirrorState, type StateChange } from './state.js'
 
@@ -37,6 +38,7 @@ export class Journal {
   neededOffset: number
   endOffset: number
   readonly #appender: CopyAppender
+  readonly #clock: JobClock
   #startOffset: number
   #queued: JournalEntry[] = []
   /** The needed batches that have fitted into memory, in order. They are read without a fetch. */
@@ -44,7 +46,8 @@ export class Journal {
   /** After a failure all later appends fail too, because the failed one may still arrive and take their offsets. */
   #last: Promise<void> = Promise.resolve()
 
-  constructor(appender: CopyAppender, id: CopyId, { startOffset, endOffset }: CopyEnd) {
+  constructor(appender: CopyAppender, id: CopyId, { startOffset, endOffset }: CopyEnd, clock: JobClock) {
+    this.#clock = clock
     this.id = id
     this.neededOffset = startOffset
     this.endOffset = endOffset
@@ -86,6 +89,8 @@ export class Journal {
   async trim(): Promise<void> {
     const startOffset = this.neededOffset
     if (startOffset <= this.#startOffset) return
+    // The state needs its last snapshot. Staged batches may all be released.
+    assert(startOffset < this.endOffset + Number(this.id.partition === STAGING_PARTITION), 'needed records stay')
     await this.#appender.append([{ ...this.id, afterOffset: this.endOffset, startOffset }])
     this.#startOffset = startOffset
   }
@@ -93,7 +98,7 @@ export class Journal {
   async #write(entries: readonly JournalEntry[]): Promise<void> {
     const kept = this.#kept
     while (kept.length > 0 && lastOffset(kept[0]!, 0) < this.neededOffset) recycleFrame(kept.shift()!)
-    const timestamp = wallTime()
+    const timestamp = this.#clock.wallTime()
     const stamped = entries.map(one => ({ ...one, timestamp }))
     const records = buildBatch({ baseOffset: this.endOffset, records: stamped, allocate: frameBuffer })
     await this.#appender.append([{ ...this.id, afterOffset: this.endOffset, records }])

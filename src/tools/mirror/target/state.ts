@@ -2,8 +2,11 @@
  * The format of a mirror's state, version 1. Partition 0 of the state topic has one JSON record for each change. A
  * record sets or removes rows of several tables at once, so a checkpoint is stored whole or not at all.
  */
+
 import { Failure } from '../../../kafka-client/failure.js'
+import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
+import { type Problem, textOf } from '../../transfer/report.js'
 import type { TopicSelection } from '../../transfer/source/selection.js'
 import type { MirrorSettings, Promotion } from '../types.js'
 
@@ -25,6 +28,8 @@ export interface Checkpoint {
   readonly isQuiet: boolean
   readonly hasExactOffsets: boolean
   readonly unprovenProducers: readonly number[]
+  /** The compacted partitions whose keys may lack their last values. */
+  readonly unprovenTables?: readonly TopicPartition[]
   readonly selection: TopicSelection
   /** The selected topics that have no copy in the target. */
   readonly absentTopics: readonly string[]
@@ -38,6 +43,7 @@ export interface Heartbeat {
   readonly isRunning: boolean
   /** Whether this run has taken no checkpoint yet, so that its lag may be higher than it knows. */
   readonly isCatchingUp?: boolean
+  readonly waitsFor?: readonly Problem[]
 }
 
 /** The options that a mirror has set. Null stands for a change that the target may or may not have taken. */
@@ -60,6 +66,8 @@ export interface TopicRow {
 export interface CutRow extends TopicPartition {
   readonly startOffset: number
   readonly endOffset: number
+  /** Where the source's log ends, if it has no batches from `endOffset` on. A promotion pads the copy up to there. */
+  readonly paddedEndOffset?: number
   /** The offsets of the COMMIT markers before `endOffset` whose transactions the checkpoint does not include. */
   readonly lateCommits: readonly number[]
 }
@@ -77,6 +85,14 @@ export interface HistoryRow extends TopicPartition {
   readonly stopped: string | null
   /** Whether the source may have removed tombstones before they were copied. */
   readonly mayLackTombstones: boolean
+  /** Whether a mirror has ever seen the topic as compacted, which explains its gaps. */
+  readonly wasCompacted?: boolean
+  /** The range of the gaps that nothing explains. */
+  readonly missing?: OffsetRange | null
+  /** The range of the records that the source deleted before they were copied. */
+  readonly deleted?: OffsetRange | null
+  /** The end of a padding under which the source has records. */
+  readonly skippedBefore?: number
 }
 
 export interface ProgressRow extends TopicPartition {
@@ -102,7 +118,9 @@ export interface Singles {
   readonly origin: MirrorOrigin
   readonly checkpoint: Checkpoint
   readonly heartbeat: Heartbeat
+  /** The sentences of `problemDetails`. Versions before 0.12.0 read and write only these. */
   readonly problems: readonly string[]
+  readonly problemDetails: readonly Problem[]
   /** The keys of the ACLs that the mirror has created. */
   readonly acls: readonly string[]
   /** It is stored when all staged batches are appended. Once it `isSettled`, the topics only need to be released. */
@@ -130,6 +148,11 @@ export function offsetKey({ group, topic, partition }: Pick<OffsetRow, 'group' |
   return `${topic} ${partition} ${group}`
 }
 
+/** Where a promotion ends the partition if no later batch arrives. */
+export function paddedEndOf(cut: CutRow | undefined): number {
+  return cut?.paddedEndOffset ?? cut?.endOffset ?? 0
+}
+
 export class MirrorState {
   values: Partial<Singles> = {}
   readonly topics = new Map<string, TopicRow>()
@@ -138,6 +161,17 @@ export class MirrorState {
   readonly progress = new Map<string, ProgressRow>()
   readonly offsets = new Map<string, OffsetRow>()
   readonly groupOptions = new Map<string, Rows['groupOptions']>()
+
+  /** The problems that the mirror has last reported. */
+  get problems(): Problem[] {
+    const { problems = [], problemDetails = [] } = this.values
+    const details = new Map(problemDetails.map(one => [textOf(one), one]))
+    // Earlier versions end a sentence with the advice to delete the copy, which a promotion must not repeat.
+    return problems.map(sentence => {
+      const [text, remedy] = sentence.split(/ (?=To give the copy up and start again)/)
+      return details.get(sentence) ?? { kind: 'other', text: text!, ...(remedy && { remedy }) }
+    })
+  }
 
   /** Encodes the part of `change` that differs from the state. Returns null if nothing does. */
   encodeChange(change: StateChange): Buffer | null {

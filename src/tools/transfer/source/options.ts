@@ -1,5 +1,7 @@
 /** Reads the options of topics, groups and client metrics subscriptions. */
+
 import { ErrorCode, errorName } from '#protocol/errors.js'
+import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartbeat.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { batches } from '../../../base/lists.js'
 import { COPY_WRITER_OPTION, type CopyWriter, parseCopyWriter } from '../../../config/copy-writer.js'
@@ -28,7 +30,9 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
   const found = new Map<string, SavedOptions>()
   const refusals = new Map<string, string>()
   const writers = new Map<string, CopyWriter>()
-  for (const some of batches(names, RESOURCES_PER_REQUEST)) {
+  // Brokers before Kafka 4.0 have no group configs, and log an error for each request for them.
+  const isOld = kind === 'group' && names.length > 0 && !(await client.supports(ConsumerGroupHeartbeat, 1))
+  for (const some of batches(isOld ? [] : names, RESOURCES_PER_REQUEST)) {
     const resources = some.map(resourceName => ({ resourceType, resourceName, configurationKeys: null }))
     const results = await client.retrying(async () => {
       const { results } = await client.toAny(DescribeConfigs, { resources })
@@ -37,7 +41,7 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
       return results
     })
     for (const { errorCode, resourceName, configs } of results) {
-      // Skip deleted resources. Also skip INVALID_REQUEST, which Kafka before 4.0 returns for group options.
+      // Skip deleted resources. Also skip INVALID_REQUEST, with which other brokers refuse a kind of resource.
       if (GONE.includes(errorCode) || errorCode === ErrorCode.INVALID_REQUEST) continue
       if (errorCode !== ErrorCode.NONE) {
         refusals.set(resourceName, `The options of ${kind} '${resourceName}' cannot be read: ${errorName(errorCode)}.`)

@@ -19,8 +19,11 @@ import * as batch from '#protocol/records/batch.js'
 import { isThinned } from '../../../kafka-client/gaps.js'
 import type { LastBatch, SavedPartition } from '../saved.js'
 
-/** Why a copy cannot be continued: the source's log has diverged, or nothing proves that it has not. */
-export type OtherHistory = 'diverged' | 'unproven'
+/**
+ * Why a saved log cannot be continued: the source's log has diverged, nothing proves that it has not, or the source has
+ * records where an earlier backup has seen a gap.
+ */
+export type OtherHistory = 'diverged' | 'unproven' | 'skipped'
 
 export interface SourceBatch extends LastBatch {
   readonly baseOffset: number

@@ -1,14 +1,18 @@
+import { strict as assert } from 'node:assert'
 import { randomBytes } from 'node:crypto'
 import * as batch from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { isForeignProducerId } from '#protocol/records/foreign-producers.js'
-import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.js'
-import { Failure } from '../../../kafka-client/failure.js'
-import { isThinned } from '../../../kafka-client/gaps.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import { maxTimestampAt } from '#storage/segment/any-batch.js'
+import type { OffsetRange } from '../../../kafka-client/gaps.js'
+import { type Gap, GapFinder } from '../../../kafka-client/gaps.js'
+import type { FetchPosition } from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
-import type { LastBatch, SavedPartition, SavedTopic, UnreadRange } from '../saved.js'
+import type { LastBatch, SavedPartition, SavedTopic } from '../saved.js'
 import type { TxnPart } from './cut.js'
 import { Holes } from './holes.js'
+import { trim, widen } from './losses.js'
 import { compareHistory, describeBatch, type OtherHistory, type SourceBatch } from './same-history.js'
 
 /** Consecutive batches from one fetch, ready to be stored as a chunk. */
@@ -31,7 +35,12 @@ interface Sample {
   readonly leaderEpoch: number
 }
 
-/** Tracks the copy of one partition: its offsets and the transactions in its batches. It does no I/O. */
+/**
+ * Tracks how far one partition is saved, and the transactions in its batches. It does no I/O.
+ *
+ *   startOffset            offset             endOffset          target
+ *   |---- saved batches ----|-- no batches --|-- not fetched --|
+ */
 export class SavedLog implements TopicPartition {
   readonly topic: string
   /** The id of the topic, or null if the source has no topic ids. */
@@ -42,6 +51,8 @@ export class SavedLog implements TopicPartition {
   leader: number | null = null
   leaderEpoch = -1
   isCompacted = false
+  /** Whether the topic was compacted at the time of the previous backup. */
+  wasCompacted = false
   topicOptions: Pick<SavedTopic, 'options' | 'inherited'> = { options: {}, inherited: {} }
   /**
    * The topic's retention class, which decides which partitions share a data object. It must stay fixed during a run,
@@ -65,9 +76,15 @@ export class SavedLog implements TopicPartition {
   #log: string
   #startOffset: number
   #offset: number
+  /** Where the gap after the last batch ends, or 0. */
+  #gapEnd: number
+  /** Whether the source has shown that gap in this run. An earlier version took a slow source for such a gap. */
+  #isGapShown = false
+  readonly #gaps = new GapFinder()
+  #missing: OffsetRange | null
   #lastBatch: LastBatch | null
   #bytes: number
-  #unread: UnreadRange | null
+  #unread: OffsetRange | null
   /** The last leader epoch in which the source's log was verified to match the copy. */
   #provenEpoch: number
   #cutMs = 0
@@ -84,7 +101,9 @@ export class SavedLog implements TopicPartition {
     this.#previous = previous
     this.#log = previous?.log ?? newLogId()
     this.#startOffset = previous?.startOffset ?? 0
-    this.#offset = previous?.endOffset ?? 0
+    this.#offset = Math.max(this.#startOffset, previous?.lastBatch?.endOffset ?? 0, previous?.unread?.endOffset ?? 0)
+    this.#gapEnd = previous?.endOffset ?? 0
+    this.#missing = previous?.missing ?? null
     this.#lastBatch = previous?.lastBatch ?? null
     this.#bytes = previous?.bytes ?? 0
     this.#unread = previous?.unread ?? null
@@ -104,8 +123,13 @@ export class SavedLog implements TopicPartition {
     return this.#after
   }
 
-  get unread(): UnreadRange | null {
+  get unread(): OffsetRange | null {
     return this.#unread
+  }
+
+  /** The range of the gaps that nothing explains. Compaction may have been turned on during this run. */
+  get missing(): OffsetRange | null {
+    return this.isCompacted ? trim(this.#previous?.missing ?? null, this.#startOffset) : this.#missing
   }
 
   get startOffset(): number {
@@ -117,6 +141,10 @@ export class SavedLog implements TopicPartition {
     return this.#offset
   }
 
+  get endOffset(): number {
+    return Math.max(this.#offset, this.#gapEnd)
+  }
+
   get target(): number {
     return this.#samples.at(-1)?.offset ?? 0
   }
@@ -126,11 +154,17 @@ export class SavedLog implements TopicPartition {
   }
 
   get isDone(): boolean {
-    return this.#offset >= this.target && !this.#isChecking
+    return (this.#isGapShown ? this.endOffset : this.#offset) >= this.target && !this.#isChecking
   }
 
   get fetchOffset(): number {
     return this.#isChecking ? this.#offset - 1 : this.#offset
+  }
+
+  /** The next fetch. It goes by name, which all brokers understand. */
+  get position(): FetchPosition {
+    const { topic, partition, leader, leaderEpoch, fetchOffset: offset } = this
+    return { topic, topicId: ZERO_UUID, partition, leader, leaderEpoch, offset }
   }
 
   get parts(): TxnPart[] {
@@ -158,7 +192,7 @@ export class SavedLog implements TopicPartition {
   /** Appends a high-watermark sample, or overwrites the latest one. Offsets must not decrease. */
   setSample(slot: number, offset: number): void {
     this.#samples[slot] = { offset, leaderEpoch: this.leaderEpoch }
-    this.needsCheck ||= this.#previous?.endOffset === this.#offset && offset > this.#offset
+    this.needsCheck ||= this.#previous !== null && this.#after === null && offset > this.#offset
   }
 
   /** Marks the copy as complete. It must have reached its target, and `holes.isInDoubt` must be false. */
@@ -179,53 +213,57 @@ export class SavedLog implements TopicPartition {
     if (offset > this.#offset || offset < this.#startOffset) this.#forget(offset)
     this.#startOffset = offset
     if (this.#isEmpty) this.#open.clear()
-    if (this.#unread === null || offset <= this.#unread.startOffset) return
-    this.#unread = offset < this.#unread.endOffset ? { ...this.#unread, startOffset: offset } : null
+    this.#unread = trim(this.#unread, offset)
+    this.#missing = trim(this.#missing, offset)
   }
 
   skipUnread(endOffset: number): void {
-    this.#unread = { startOffset: this.#unread?.startOffset ?? this.#offset, endOffset }
+    assert(endOffset > this.#offset)
+    this.#unread = widen(this.#unread, { startOffset: this.#offset, endOffset })
     this.#offset = endOffset
     this.needsCheck = false
   }
 
-  /** Skips to the target offset when no records remain before it. Returns a reason if the log may have diverged. */
+  /** Notes that `isTailEmpty` holds from `fetchOffset` to the target. Returns a reason if the log may have diverged. */
   takeNothing(): OtherHistory | null {
     const history = this.#check(null)
     if (history !== 'same') return history
-    this.#skipToTarget()
+    this.#endWithGap(this.#gaps.explain({ startOffset: this.#offset, endOffset: this.target }))
     return null
   }
 
   /**
-   * Processes a fetch response. The fetch must have been sent at `sentMs`, for `fetchOffset`. Returns the new batches
-   * before the target offset, or null if there are none. If the source's log may have diverged from the copy, returns
-   * the reason instead.
+   * Takes the trusted batches of a fetch that was sent at `sentMs`, for `fetchOffset`. Returns the new batches before
+   * the target offset, or null if there are none. If the saved log cannot be continued, returns the reason instead.
    */
   take(bytes: Uint8Array, sentMs: number, nowMs: number): TakenBatches | null | OtherHistory {
     if (this.#isEmpty) this.holes.begin(sentMs)
     else this.holes.continueAt(nowMs)
     const baseOffset = this.#lastBatch?.endOffset ?? this.#startOffset
-    let start = -1
-    let end = 0
-    let maxTimestamp = -1
+    const gaps = this.#gaps.find(bytes, this.#offset)
+    let [start, end, maxTimestamp, nextGap] = [-1, 0, -1, 0]
     for (const at of batch.batchPositions(bytes)) {
-      const isLegacy = batch.magic(bytes, at) < batch.CURRENT_MAGIC
       const found = describeBatch(bytes, at)
       if (found.endOffset <= this.fetchOffset) continue
       const history = this.#check(found)
       if (history !== 'same') return history
       if (found.endOffset <= this.#offset) continue
-      if (!isLegacy && found.baseOffset >= this.target) this.#skipToTarget()
-      if (this.#offset >= this.target) break
+
+      const gap = gaps[nextGap]?.startOffset === this.#offset ? gaps[nextGap]! : null
+      const isLegacy = batch.magic(bytes, at) < batch.CURRENT_MAGIC
+      const firstOffset = isLegacy ? (gap?.endOffset ?? this.#offset) : found.baseOffset
+      if (firstOffset >= this.target) {
+        if (gap !== null) this.#endWithGap(gap)
+        break
+      }
+      if (this.#gapEnd > Math.max(firstOffset, this.#offset)) return 'skipped'
       if (this.#isAfterItsSample(found)) return 'diverged'
-      if (!(isLegacy ? legacyHasValidCrc : batch.hasValidCrc)(bytes, at) || !Number.isSafeInteger(found.endOffset)) {
-        if (start >= 0) break
-        throw new Failure(`${this.name}: the batch at offset ${this.#offset} has a wrong checksum`)
+
+      for (; (gaps[nextGap]?.startOffset ?? Infinity) < found.endOffset; nextGap++) {
+        if (gaps[nextGap]!.endOffset > this.#gapEnd) this.#addGap(gaps[nextGap]!)
       }
       if (!isLegacy) this.#follow(bytes, at)
-      else if (this.isCompacted) this.holes.addHole()
-      maxTimestamp = Math.max(maxTimestamp, (isLegacy ? legacyMaxTimestamp : batch.maxTimestamp)(bytes, at))
+      maxTimestamp = Math.max(maxTimestamp, maxTimestampAt(bytes, at))
       if (start < 0) start = at
       end = at + batch.sizeInBytes(bytes, at)
       this.holes.addBatch(found)
@@ -249,7 +287,7 @@ export class SavedLog implements TopicPartition {
     return {
       log: this.#log,
       startOffset: this.#startOffset,
-      endOffset: this.#offset,
+      endOffset: this.endOffset,
       leaderEpoch: this.leaderEpoch,
       lastBatch: this.#lastBatch,
       openTransactions: [...this.#open.values()].map(({ producerId, epoch, firstOffset }) => {
@@ -259,6 +297,7 @@ export class SavedLog implements TopicPartition {
       bytes: this.#bytes,
       firstBytes: this.isFirstCopy ? this.#bytes : this.#previous!.firstBytes,
       timeMs,
+      ...(this.missing !== null && { missing: this.missing }),
     }
   }
 
@@ -279,6 +318,8 @@ export class SavedLog implements TopicPartition {
     this.#log = newLogId()
     this.#startOffset = offset
     this.#offset = offset
+    this.#gapEnd = 0
+    this.#missing = null
     this.#lastBatch = null
     this.#bytes = 0
     this.#unread = null
@@ -286,10 +327,17 @@ export class SavedLog implements TopicPartition {
     this.holes.dropDoubt()
   }
 
-  #skipToTarget(): void {
-    if (this.#offset >= this.target) return
-    this.#offset = this.target
-    this.holes.addHole()
+  /** Notes that the source has no batch between the last saved one and the target. */
+  #endWithGap(gap: Gap): void {
+    if (this.target > this.endOffset) this.#addGap({ ...gap, endOffset: this.target })
+    this.#gapEnd = Math.max(this.#gapEnd, this.target)
+    this.#isGapShown = true
+  }
+
+  #addGap({ cause, ...range }: Gap): void {
+    const mayBeCompaction = this.isCompacted || this.wasCompacted
+    if (cause !== 'transactions' || mayBeCompaction) this.holes.addHole()
+    if (cause === 'unknown' && !mayBeCompaction) this.#missing = widen(this.#missing, range)
   }
 
   #check(found: SourceBatch | null): 'same' | OtherHistory {
@@ -299,6 +347,9 @@ export class SavedLog implements TopicPartition {
       if (history !== 'same') return history
       if (this.leaderEpoch !== this.#provenEpoch) this.holes.changeLeader(this.isCompacted)
     }
+    // Another replica may have had other records in the gap, so the gap counts as a new one.
+    if (this.leaderEpoch !== this.#provenEpoch && this.#gapEnd > this.#offset)
+      this.#addGap(this.#gaps.explain({ startOffset: this.#offset, endOffset: this.#gapEnd }))
     this.needsCheck = false
     this.mayBeRolledBack = false
     this.#provenEpoch = this.leaderEpoch
@@ -315,15 +366,13 @@ export class SavedLog implements TopicPartition {
   }
 
   #follow(bytes: Uint8Array, at: number): void {
-    const offset = batch.baseOffset(bytes, at)
     const producerId = batch.producerId(bytes, at)
-    if (offset > this.#offset || isThinned(bytes, at)) this.holes.addHole()
     if (!isForeignProducerId(producerId)) this.producerIdMax = Math.max(this.producerIdMax, producerId)
     if (batch.isControl(bytes, at)) return this.#end(bytes, at)
     if (!batch.isTransactional(bytes, at)) return this.onBatch?.(bytes, at, null)
     const epoch = batch.producerEpoch(bytes, at)
-    const part = this.#open.get(producerId) ?? this.#begin(producerId, epoch, offset)
-    const slot = this.slotOf(offset)
+    const part = this.#open.get(producerId) ?? this.#begin(producerId, epoch, batch.baseOffset(bytes, at))
+    const slot = this.slotOf(batch.baseOffset(bytes, at))
     // A new producer epoch with no marker before it means that the earlier records belong to a hanging transaction.
     // Forget which samples included them, because they say nothing about the current transaction.
     if (epoch !== part.epoch) part.slots.length = 0

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Place } from '#src/base/place.js'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
 import { readSubjects, registerSubjects } from '#src/testing/controls/schemas/subjects.js'
 import { SchemaFollower } from '#src/tools/mirror/schema-follower.js'
@@ -57,7 +58,7 @@ test("a restore and a mirror keep the target's inherited settings, unless the so
   await source.call('PUT', '/config/:.eu:a', { compatibility: 'FULL' })
   const notes: string[] = []
   const from = { client: source.client, registry: null }
-  const follower = new SchemaFollower(from, target.client, t.signal, note => notes.push(note))
+  const follower = new SchemaFollower(from, target.client, t.signal, REAL_TIME, note => notes.push(note))
   assert.deepEqual(await follower.sync(), [])
   assert.deepEqual(await target.call('GET', '/config/:.eu:'), { ...INHERITED, ...FULL, validateFields: true })
   assert.deepEqual(await target.call('GET', '/config/:.eu:a'), { ...INHERITED, ...FULL })

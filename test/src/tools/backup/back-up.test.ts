@@ -199,10 +199,10 @@ test('a batch with a wrong checksum is not saved', async () => {
 test('empty responses for a tiered topic are never taken for its end', async () => {
   const { cluster, log, store } = setUp()
   log.write(['a'])
-  const remote = log.batches.splice(0)
+  log.isSilent = () => true
   assert.match((await cluster.backUp(store)).problems.join(), /t-0 cannot be read, and is empty/)
   let fetches = 0
-  cluster.before = api => api === 'Fetch' && ++fetches === 8 && log.batches.push(...remote)
+  log.isSilent = () => ++fetches < 8
   await cluster.backUp(store)
   assert.deepEqual(await savedRecords(store), { 't-0': ['0:a'] })
 })

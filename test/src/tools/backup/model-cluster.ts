@@ -32,6 +32,8 @@ export class ModelLog {
   end = 0
   leader = 1
   epoch = 0
+  /** Whether a fetch at this offset gets no records, as from slow storage. */
+  isSilent: (offset: number) => boolean = () => false
   /** The first offsets of the open transactions, by producer. */
   readonly open = new Map<number, number>()
 
@@ -55,6 +57,11 @@ export class ModelLog {
     batch.stamp(bytes, 0, this.end, this.epoch)
     this.end = batch.lastOffset(bytes, 0) + 1
     this.batches.push({ bytes, end: this.end })
+  }
+
+  findByTime(timestamp: number): number {
+    const records = this.batches.flatMap(({ bytes }) => [...readRecords(bytes, 0)])
+    return records.find(one => one.timestamp >= timestamp && one.offset >= this.start)?.offset ?? -1
   }
 
   /** Keeps the last record of each key, unless it is a tombstone. Each batch must have one record. */
@@ -106,6 +113,7 @@ export class ModelCluster {
     }
     this.client = Object.assign(client, {
       retry,
+      supports: async () => this.isModern,
       toAny: send,
       toCoordinator: (_: string, api: Api, request: never) => send(api, request),
       toBroker: (_: number, api: Api, request: never) => send(api, request),
@@ -123,7 +131,9 @@ export class ModelCluster {
   }
 
   async #respond(api: Api, request: never): Promise<unknown> {
-    await this.before(api.name)
+    // The fetches that only check an earlier response do not wait.
+    const name = (request as { maxWaitMs?: number }).maxWaitMs === 0 ? 'checking Fetch' : api.name
+    await this.before(name)
     const response = this.handlers[api.name]?.(request)
     if (response === undefined) throw new Failure(`no ${api.name}`, Status.FAILED, ErrorCode.UNSUPPORTED_VERSION)
     const codec = responseCodec(api, VERSIONS[api.name] ?? api.versions.to)
@@ -143,6 +153,7 @@ export class ModelCluster {
       errorCode: this.errorOf('ListGroups', '', 0),
       groups: [...this.groups.keys()].map(groupId => ({ groupId, protocolType: '', groupState: '', groupType: '' })),
     }),
+    DescribeGroups: () => ({ groups: [] }),
     DescribeAcls: () => ({ errorCode: ErrorCode.SECURITY_DISABLED, errorMessage: null, resources: [] }),
     DescribeClientQuotas: () => ({ errorCode: 0, errorMessage: null, entries: [] }),
     DescribeUserScramCredentials: () => ({ errorCode: 0, errorMessage: null, results: [] }),
@@ -176,22 +187,24 @@ export class ModelCluster {
         partitions: partitions.map(({ partitionIndex, timestamp, currentLeaderEpoch }) => {
           this.before('partition')
           const { log, errorCode } = this.#find('ListOffsets', name, partitionIndex, currentLeaderEpoch)
-          const offset = timestamp === -2 ? log.start : isolationLevel === 1 ? log.stableOffset : log.end
+          const end = isolationLevel === 1 ? log.stableOffset : log.end
+          const offset = timestamp === -2 ? log.start : timestamp === -1 ? end : log.findByTime(timestamp)
           return { partitionIndex, errorCode, offset }
         }),
       })),
     }
   }
 
-  #fetch({ topics, maxBytes }: RequestOf<typeof Fetch>) {
+  #fetch({ topics, maxBytes, maxWaitMs }: RequestOf<typeof Fetch>) {
     let left = Math.min(maxBytes!, this.responseBytes)
     let isFirst = true
+    const name = maxWaitMs === 0 ? 'checking Fetch' : 'Fetch'
     const responses = topics.map(({ topic, partitions }) => ({
       topic,
       partitions: partitions.map(({ partition, fetchOffset, currentLeaderEpoch }) => {
-        const { log, errorCode: code } = this.#find('Fetch', topic!, partition, currentLeaderEpoch)
+        const { log, errorCode: code } = this.#find(name, topic!, partition, currentLeaderEpoch)
         const errorCode = code || (fetchOffset < log.start || fetchOffset > log.end ? ErrorCode.OFFSET_OUT_OF_RANGE : 0)
-        const all = errorCode ? [] : log.batches.filter(({ end }) => end > fetchOffset).map(({ bytes }) => bytes)
+        const all = errorCode || log.isSilent(fetchOffset) ? [] : log.batches.filter(({ end }) => end > fetchOffset).map(({ bytes }) => bytes)
         // Like Kafka, this cuts the last batch off.
         const records = Buffer.concat(all).subarray(0, Math.max(left, isFirst ? (all[0]?.length ?? 0) : 0))
         isFirst &&= records.length === 0

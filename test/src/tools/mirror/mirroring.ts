@@ -3,6 +3,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { Api } from '#protocol/schema.js'
 import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from '#src/index.js'
 import { Failure, Status } from '#src/kafka-client/failure.js'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import { runMirror } from '#src/tools/mirror/mirror.js'
 import { promoteMirror } from '#src/tools/mirror/promote.js'
 import type { MirrorSettings, MirrorStatus, PromotionJob } from '#src/tools/mirror/types.js'
@@ -63,6 +64,7 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       target: await connect(target.bootstrapServers),
       settings: { source: source.bootstrapServers, replicationFactor: null, ...settings, ...changes },
       bytesPerSecond: Infinity,
+      clock: REAL_TIME,
       signal: stopping.signal,
       say: (_, text) => void said.push(text),
       onStatus: latest => {
@@ -98,6 +100,7 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       waitMs: 60_000,
       acceptsUnfinished: false,
       isDryRun: false,
+      clock: REAL_TIME,
       signal: new AbortController().signal,
       say: () => {},
       confirm: async () => {},

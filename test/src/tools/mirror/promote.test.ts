@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import { readMirrorStatus } from '#src/tools/mirror/status.js'
 import { readTargetOffsets } from '#src/tools/transfer/group-offsets.js'
 import { setTransactionVersion } from '../../../support/transaction-version.js'
@@ -56,7 +57,7 @@ describe('a promotion', { concurrency: 4 }, () => {
     await mirror.settled()
     await mirror.stop()
     const client = await connect(target.bootstrapServers)
-    assert.equal((await readMirrorStatus(client, 'default')).state, 'not running')
+    assert.equal((await readMirrorStatus(client, 'default', REAL_TIME)).state, 'not running')
     const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
     await producer.init()
     await producer.send('t', 0, ['open'])

@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { claimCopies, createCopy, fencedClient, newCopyWriter } from '#src/kafka-client/copies/copy-topics.js'
 import * as time from '#src/runtime/node/real-time.js'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import type { RegistryAccess } from '#src/serde/registry/registry-calls.js'
 import { planSchemaChanges } from '#src/tools/mirror/schema-changes.js'
 import { SchemaFollower } from '#src/tools/mirror/schema-follower.js'
@@ -19,7 +20,7 @@ const folder = testFolder()
 async function startPair(t: TestContext, ofSource: Options = {}, ofTarget: Options = {}) {
   const [source, target] = await Promise.all([startRegistry(t, ofSource), startRegistry(t, ofTarget)])
   const follow = (client = target.client, registry: RegistryAccess | null = null) =>
-    new SchemaFollower({ client: source.client, registry }, client, t.signal)
+    new SchemaFollower({ client: source.client, registry }, client, t.signal, REAL_TIME)
   return { source, target, follow, follower: follow() }
 }
 
@@ -110,7 +111,7 @@ test('an absent or hidden _schemas is ordinary, and one that is only unreadable 
   const target = await startRegistry(t, { registry: false })
   const sync = async (options: Options) => {
     const { client } = await startRegistry(t, options)
-    return (await new SchemaFollower({ client, registry: null }, target.client, t.signal).sync()).join()
+    return (await new SchemaFollower({ client, registry: null }, target.client, t.signal, REAL_TIME).sync()).join()
   }
   assert.equal(await sync({ registry: false }), '')
   assert.equal(await sync({ acls: [] }), '')
@@ -160,7 +161,7 @@ test('the settings of the default context do not become those of the registry', 
 test('a mirror says once what a REST API cannot list', async t => {
   const { source, target } = await startPair(t, { options: { 'registry.topic': 'elsewhere' } })
   const notes: string[] = []
-  const follower = new SchemaFollower(source, target.client, t.signal, note => notes.push(note))
+  const follower = new SchemaFollower(source, target.client, t.signal, REAL_TIME, note => notes.push(note))
   assert.deepEqual([await follower.sync(), await follower.sync(), notes.length], [[], [], 1])
   assert.match(notes[0]!, /subjects without versions/)
 })

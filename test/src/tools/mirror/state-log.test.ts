@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CopyAppender } from '#src/kafka-client/copies/copy-appender.js'
 import { createCopy, newCopyWriter } from '#src/kafka-client/copies/copy-topics.js'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import { Journal, STAGING_PARTITION } from '#src/tools/mirror/target/state-log.js'
 import { startPair } from './mirroring.js'
 
@@ -15,7 +16,12 @@ test('a journal yields each needed record once, from memory or from the target, 
     writer,
   )
   const id = { topic: 't', topicId, partition: STAGING_PARTITION }
-  const journal = new Journal(new CopyAppender(client, writer), id, { startOffset: 0, endOffset: 0, open: [] })
+  const journal = new Journal(
+    new CopyAppender(client, writer),
+    id,
+    { startOffset: 0, endOffset: 0, open: [] },
+    REAL_TIME,
+  )
   const valueAt = (offset: number) => Buffer.alloc(700_000, offset)
   const append = () => journal.append([0, 1].map(at => ({ key: null, value: valueAt(journal.endOffset + at) })))
   // Six batches fit into memory. Those that are written after room was made leave gaps between the kept ones.

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import { guidOfDigest, hashContent } from '#src/serde/registry/state/content.js'
 import { decodeRecord } from '#src/serde/registry/stored/decode.js'
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
@@ -74,7 +75,7 @@ test('encoding rules and records of unknown types pass through a restore and a m
     decodeRecord(JSON.stringify({ keytype: 'ASSOC', subject }), '{"frozen":true}', 0) as RegistryRecord
   const backup = [saved('orders-value', 1, 1, { ruleSet }), association('orders-value'), association('other-value')]
   await (await planSchemas(restored.client, backup, wanted('orders'))).apply()
-  const follower = new SchemaFollower({ client: restored.client, registry: null }, mirrored.client, t.signal)
+  const follower = new SchemaFollower({ client: restored.client, registry: null }, mirrored.client, t.signal, REAL_TIME)
   assert.deepEqual(await follower.sync(), [])
   assert.deepEqual((await mirrored.call('GET', '/schemas/ids/1')).ruleSet, ruleSet)
   const { reader } = await openSchemasWriter(mirrored.client)

@@ -74,7 +74,14 @@ test('a log gets a line for each state, and one a minute while the mirror is beh
   const restore = time.replaceTime({ ...time, now: () => seconds * 1000 })
   t.after(restore)
   for (; seconds < 600; seconds++)
-    print({ ...status, state: seconds < 90 ? 'first copy' : 'following', partitions: [], problems: [] })
+    print({
+      ...status,
+      state: seconds < 90 ? 'first copy' : 'following',
+      partitions: [],
+      problems: [],
+      problemDetails: [],
+      waitsFor: [],
+    })
   restore()
   assert.equal(String(stdio.stdout.read()), "Mirror 'm': first copy\nMirror 'm': first copy\nMirror 'm': following\n")
   assert.match(String(stdio.stderr.read()), /^Mirror 'm' copies [ -~]+ \(profile ann\)\.\n$/)

@@ -1,0 +1,97 @@
+/** Tells what a promotion lacks, from the state of its mirror. */
+import { nameOf } from '../../kafka-client/partitions.js'
+import { dateOf } from '../../runtime/node/real-time.js'
+import { type Problem, partitionOf, Report } from '../transfer/report.js'
+import { describeLosses } from './reporter.js'
+import { type MirrorState, paddedEndOf } from './target/state.js'
+import type { GroupAhead, PromotionPlan } from './types.js'
+
+const SPLIT = 'Transactions that wrote to it may be there in part.'
+
+/**
+ * `isQuiet` says that the source has answered, and got nothing new. `ends` has the real ends of the copies. Without it,
+ * the plan assumes those that the mirror has last reported.
+ */
+export function describePlan(
+  name: string,
+  state: MirrorState,
+  isQuiet: boolean,
+  ends?: ReadonlyMap<string, number>,
+): PromotionPlan {
+  const { checkpoint, origin } = state.values
+  const report = new Report(origin?.settings)
+  const time = (ms: number) => dateOf(ms).toISOString()
+  if (checkpoint !== undefined && !isQuiet) {
+    const text = `What the source got after ${time(checkpoint.timeMs)} may be missing. Transactions that committed later are aborted.`
+    report.problem('records-after-checkpoint', text)
+  }
+  for (const one of checkpoint?.unprovenTables ?? []) {
+    report.problem('unproven-values', `Keys of ${nameOf(one)} may lack their last value.`, one)
+  }
+
+  const topics = [...state.topics].filter(([, { id }]) => id !== null)
+  const partial = topics.filter(([, row]) => row.isUnfinished || row.leftOutSinceMs !== null)
+  for (const [topic, { isUnfinished, leftOutSinceMs }] of partial) {
+    if (isUnfinished)
+      report.problem('topic-unfinished', `The first copy of topic '${topic}' is unfinished. ${SPLIT}`, { topic })
+    else
+      report.problem('topic-left-out', `Topic '${topic}' may lack records since ${time(leftOutSinceMs!)}. ${SPLIT}`, {
+        topic,
+      })
+  }
+  const absent = checkpoint?.absentTopics ?? []
+  for (const topic of absent)
+    report.problem('topic-not-copied', `Topic '${topic}' was not mirrored, or not completely. ${SPLIT}`, { topic })
+  reportPartitions(state, ends, report)
+
+  return {
+    name,
+    topics: topics.map(([topic]) => topic).sort(),
+    isCaughtUp: isQuiet && partial.length + absent.length === 0,
+    checkpointMs: checkpoint?.timeMs ?? null,
+    missing: report.problems,
+    missingDetails: report.details,
+    groupsAhead: [],
+    unprovenProducers: checkpoint?.unprovenProducers ?? [],
+    hasExactOffsets: checkpoint?.hasExactOffsets ?? false,
+  }
+}
+
+function reportPartitions(state: MirrorState, ends: ReadonlyMap<string, number> | undefined, report: Report): void {
+  for (const [key, cut] of state.cuts) {
+    const end = ends === undefined ? cut.endOffset : (ends.get(key) ?? 0)
+    const text = `${key}: the target has lost offsets ${end} to ${cut.endOffset - 1}, which it had.`
+    if (end < cut.endOffset) report.problem('records-lost-in-target', text, partitionOf(cut))
+  }
+  // Leave out the remedies. They may advise to delete a copy, which may be the last one now.
+  for (const [key, history] of state.histories) {
+    const { stopped, mayLackTombstones } = history
+    if (stopped !== null) report.problem('partition-stopped', `${key} was stopped: ${stopped}.`, partitionOf(history))
+    const text = `${key} may lack tombstones, and so have keys that the source has deleted.`
+    if (mayLackTombstones) report.problem('unproven-tombstones', text, partitionOf(history))
+    report.add(describeLosses(history, state.cuts.get(key)?.startOffset ?? 0).map(({ remedy: _, ...loss }) => loss))
+  }
+  for (const { remedy: _, ...problem } of state.problems) {
+    const isLoss = problem.kind.startsWith('records-')
+    report.add([isLoss ? problem : { ...problem, text: `The mirror has reported: ${problem.text}` }])
+  }
+  for (const [key, row] of state.progress) {
+    const end = ends?.get(key) ?? Math.max(row.endOffset, paddedEndOf(state.cuts.get(key)))
+    const text = `${key}: offsets ${end} to at least ${row.sourceEndOffset - 1} have not arrived.`
+    if (end < row.sourceEndOffset) report.problem('partition-behind', text, partitionOf(row))
+  }
+}
+
+/** Adds problems to a plan or a result. Results of earlier versions have only sentences. */
+export function withProblems<T extends PromotionPlan>(plan: T, problems: readonly Problem[]): T {
+  const report = new Report()
+  report.add(plan.missingDetails ?? plan.missing.map(text => ({ kind: 'other', text })))
+  report.add(problems)
+  return { ...plan, groupsAhead: plan.groupsAhead ?? [], missing: report.problems, missingDetails: report.details }
+}
+
+export function describeAhead({ offset, sourceOffset, ...subject }: GroupAhead): Problem {
+  const places = `offset ${offset} of ${nameOf(subject)} in the target, but at ${sourceOffset} in the source`
+  const text = `Group '${subject.group}' is at ${places}. Consumers from the source would skip records.`
+  return { kind: 'group-ahead', ...subject, startOffset: sourceOffset, endOffset: offset, text }
+}

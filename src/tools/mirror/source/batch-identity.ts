@@ -1,0 +1,39 @@
+/** Recognizes a batch of the source in its copy, which has another producer id and another leader epoch. */
+
+import { createHash } from 'node:crypto'
+import * as batch from '#protocol/records/batch.js'
+import { crc32c } from '#protocol/records/checksum/crc32c.js'
+import { compressionTypeOf } from '#protocol/records/compression/compression.js'
+import { readRecords } from '#protocol/records/reader.js'
+import { describeBatch, type SourceBatch } from '../../transfer/source/same-history.js'
+
+/** The position of the first field after the producer id in a batch. */
+const PRODUCER_EPOCH_AT = 51
+
+export interface LastBatch extends SourceBatch {
+  /** A hash of the last record, if the batch has no leader epoch. The bytes of a converted message may vary. */
+  readonly lastRecord: string | null
+}
+
+/** Fillers, and the ABORT markers in a gap, are the only markers without a timestamp. */
+export function isAdded(bytes: Uint8Array, at: number): boolean {
+  return batch.isControl(bytes, at) && batch.maxTimestamp(bytes, at) === batch.NO_TIMESTAMP
+}
+
+/** Describes a batch with a checksum that leaves out the producer id. `leaderEpoch` is that in the source. */
+export function identifyBatch(bytes: Uint8Array, at: number, leaderEpoch: number): LastBatch {
+  const rest = crc32c(bytes, at + PRODUCER_EPOCH_AT, at + batch.sizeInBytes(bytes, at))
+  const crc = (rest ^ batch.maxTimestamp(bytes, at)) >>> 0
+  const mayBeConverted = leaderEpoch < 0 && compressionTypeOf(batch.compressionCode(bytes, at)) !== 'zstd'
+  return { ...describeBatch(bytes, at), crc, leaderEpoch, lastRecord: mayBeConverted ? hashLast(bytes, at) : null }
+}
+
+function hashLast(bytes: Uint8Array, at: number): string | null {
+  const { offset, timestamp, key, value } = [...readRecords(bytes, at)].at(-1) ?? {}
+  if (offset !== batch.lastOffset(bytes, at)) return null
+  const hash = createHash('sha256').update(`${timestamp} ${key?.length} ${value?.length} `)
+  return hash
+    .update(key ?? '')
+    .update(value ?? '')
+    .digest('base64')
+}

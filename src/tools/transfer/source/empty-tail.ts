@@ -1,0 +1,60 @@
+/*
+ * Decides whether a log has no batches at its end.
+ *
+ * The cleaner of older brokers can remove the last batches of a log. A fetch then returns nothing, although the high
+ * watermark is ahead. But so does a fetch from a slow disk or from tiered storage, so that alone proves nothing:
+ *
+ *   first record ... last batch | offset ... no batches? ... | endOffset
+ *
+ * The tail counts as empty only if the broker shows that it can read the log, and finds no record in the tail by time.
+ * Even then a reader keeps its position at `offset`, and asks again later.
+ */
+import { ErrorCode } from '#protocol/errors.js'
+import { baseOffset, batchPositions } from '#protocol/records/batch.js'
+import { lastOffsetAt, maxTimestampAt } from '#storage/segment/any-batch.js'
+import { checked, Failure, Status } from '../../../kafka-client/failure.js'
+import {
+  type FetchPosition,
+  fetchOne,
+  type LeaderTransport,
+  listFromLeader,
+} from '../../../kafka-client/leader-requests.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
+
+const FETCH_BYTES = 1024 * 1024
+
+/** The temporary error for a source that sends nothing, although nothing shows that the log ends there. */
+export function silence(position: FetchPosition): Failure {
+  const message = `${nameOf(position)}: the source sends no records at offset ${position.offset}, although its log goes on.`
+  return new Failure(message, Status.FAILED, ErrorCode.OFFSET_NOT_AVAILABLE)
+}
+
+/** Whether there is evidence that the log has no batch from `position.offset` up to `endOffset`. */
+export async function isTailEmpty(client: LeaderTransport, position: FetchPosition, endOffset: number) {
+  const { offset } = position
+  const name = nameOf(position)
+  const isInTail = (found: number) => found >= offset && found < endOffset
+  const findByTime = async (timestamp: number) =>
+    checked((await listFromLeader(client, [position], timestamp))[0]!, name).offset
+  const fetch = async (from: number, bytes?: number) => {
+    const fetched = await fetchOne(client, position, from, bytes)
+    if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && from < offset) return []
+    const { records } = checked(fetched, name)
+    return [...batchPositions(records)].map(at => ({
+      isInTail: lastOffsetAt(records, at) >= offset && baseOffset(records, at) < endOffset,
+      timestamp: maxTimestampAt(records, at),
+    }))
+  }
+
+  // The end of a log is the part that is least likely to be slow.
+  if ((await fetch(endOffset - 1)).some(one => one.isInTail)) return false
+  const first = await findByTime(0)
+  if (isInTail(first)) return false
+
+  // If the log has earlier records, a fetch must return some of them.
+  let earlier = await fetch(Math.max(0, offset - 1), FETCH_BYTES)
+  if (earlier.length === 0 && first >= 0) earlier = await fetch(first, FETCH_BYTES)
+  if (earlier.length === 0) return first < 0
+  if (earlier.some(one => one.isInTail)) return false
+  return !isInTail(await findByTime(earlier.reduce((latest, one) => Math.max(latest, one.timestamp), -1) + 1))
+}
