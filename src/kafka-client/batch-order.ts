@@ -27,14 +27,11 @@ const SUCCESSOR_BYTES = 1024
 const PROBE_WAIT_MS = 500
 const WRONG_OFFSET = 'has a wrong base offset'
 
-/** The source has sent a batch with a wrong checksum or wrong offsets. Asking the same replica again does not help. */
-export class DamagedBatch extends Failure {}
-
 export interface TrustedBatches {
   /** The whole batches at the start of the response that are intact and in order. */
   readonly records: Uint8Array
-  /** What is wrong with the batch after them, or null. */
-  readonly damage: DamagedBatch | null
+  /** What is wrong with the batch after them, or null. Asking the same replica again does not help. */
+  readonly damage: Failure | null
 }
 
 /** A batch in a response. For a compressed message of an old format, `baseOffset` is its last offset. */
@@ -58,8 +55,7 @@ export async function trustBatches(
 ): Promise<TrustedBatches> {
   const cutAt = ({ at, expectedOffset }: Pick<PlacedBatch, 'at' | 'expectedOffset'>, fault: string | null) => ({
     records: records.subarray(0, at),
-    damage:
-      fault === null ? null : new DamagedBatch(`${nameOf(position)}: the batch at offset ${expectedOffset} ${fault}`),
+    damage: fault === null ? null : new Failure(`${nameOf(position)}: the batch at offset ${expectedOffset} ${fault}`),
   })
   const { first, last, rest, fault } = scan(records, position.offset)
   if (first === null || last === null) return cutAt(rest, fault)

@@ -108,6 +108,8 @@ async function leaderOf(addresses: Addresses, topic: string, partition: number):
  * transaction when they are written, and each transaction has a new epoch.
  */
 export class TransactionalProducer {
+  /** The key of all records. A compacted topic needs one. */
+  recordKey: Buffer | null = null
   readonly transactionalId: string
   readonly #addresses: Addresses
   readonly #version: 0 | 2
@@ -151,7 +153,7 @@ export class TransactionalProducer {
     const key = `${topic}-${partition}`
     const baseSequence = this.#sequences.get(key) ?? 0
     const records = buildBatch({
-      records: values.map(value => ({ timestamp: Date.now(), key: null, value: Buffer.from(value) })),
+      records: values.map(value => ({ timestamp: Date.now(), key: this.recordKey, value: Buffer.from(value) })),
       ...this.identity,
       baseSequence,
       isTransactional: true,

@@ -10,7 +10,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { allFinished, mapConcurrently } from '../../base/concurrency.js'
 import { sortedBy, sum } from '../../base/lists.js'
-import { DamagedBatch, trustBatches } from '../../kafka-client/batch-order.js'
+import { trustBatches } from '../../kafka-client/batch-order.js'
 import { upgradeLegacyBatches } from '../../kafka-client/copies/legacy-batches.js'
 import { checked, Failure, refusal } from '../../kafka-client/failure.js'
 import { EARLIEST, type FetchPosition, fetchOne, type LeaderFetch } from '../../kafka-client/leader-requests.js'
@@ -91,10 +91,10 @@ export class Pumps {
   }
 
   async #check(log: SourceLog): Promise<void> {
-    const { job, target } = this.#session
+    const { job } = this.#session
     const { generation, endOffset } = log
     if (log.stage.name !== 'checking') return
-    const verdict = await checkHistory(job.source.client, target, log)
+    const verdict = await checkHistory(this.#session, log)
     if (log.generation !== generation) return
     if (verdict === 'diverged') {
       // A replaced leader that does not know it yet has a short log too. So give the metadata time to catch up.
@@ -269,7 +269,7 @@ export class Pumps {
   }
 
   #fail(log: SourceLog, generation: number, error: unknown): void {
-    const isDamage = error instanceof DamagedBatch || error instanceof InvalidRecordError
+    const isDamage = error instanceof InvalidRecordError
     if (!isDamage && !(error instanceof Failure)) throw error
     const isCurrent = log.generation === generation
     if (isDamage && isCurrent) stopAtDamage(log)

@@ -11,7 +11,7 @@ import { createCopy } from '../../kafka-client/copies/copy-topics.js'
 import { upgradeLegacyBatches } from '../../kafka-client/copies/legacy-batches.js'
 import { Failure, fallback, hasCode, isOutage, refusal, Status } from '../../kafka-client/failure.js'
 import type { JobClock } from '../transfer/clock.js'
-import { isAccepted, Report } from '../transfer/report.js'
+import { allowsGaps, Report } from '../transfer/report.js'
 import { findHiddenGroups, findHiddenTopics } from '../transfer/source/hidden.js'
 import { mayBeCompacted, readOptions, type SavedOptions, tombstoneMsOf } from '../transfer/source/options.js'
 import { isSelected, matches } from '../transfer/source/selection.js'
@@ -79,8 +79,7 @@ export class TopicFollower {
     }
     for (const log of this.#session.logs) {
       log.sourceEndOffset = Math.max(log.endOffset, target.state.progress.get(log.name)?.sourceEndOffset ?? 0)
-      const allowsGaps = isAccepted({ kind: 'records-missing', topic: log.topic }, job.settings)
-      if (allowsGaps) log.remember({ missing: null, deleted: null })
+      if (allowsGaps(job.settings, log.topic)) log.remember({ missing: null, deleted: null })
     }
   }
 

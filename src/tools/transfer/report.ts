@@ -50,22 +50,23 @@ export interface Acceptances {
   readonly acceptsHidden?: boolean | undefined
 }
 
-export function isAccepted(
-  { kind, topic = '' }: Omit<Problem, 'text'>,
-  { allowGaps = [], acceptsHidden }: Acceptances,
-) {
-  if (kind === 'records-missing' || kind === 'records-deleted') return allowGaps.some(one => matches(one, topic))
-  return acceptsHidden === true && (kind === 'source-hides-topics' || kind === 'source-hides-groups')
+export function allowsGaps({ allowGaps = [] }: Acceptances, topic: string): boolean {
+  return allowGaps.some(pattern => matches(pattern, topic))
+}
+
+function isAccepted({ kind, topic = '' }: Problem, acceptances: Acceptances): boolean {
+  if (kind === 'records-missing' || kind === 'records-deleted') return allowsGaps(acceptances, topic)
+  return acceptances.acceptsHidden === true && (kind === 'source-hides-topics' || kind === 'source-hides-groups')
 }
 
 /** Collects problems and notes, without duplicates. Each list is cut to 100 entries and a count of the rest. */
 export class Report {
   readonly #problems = new Map<string, Problem>()
   readonly #notes = new Set<string>()
-  readonly #acceptances: Acceptances
+  readonly acceptances: Acceptances
 
   constructor(acceptances: Acceptances = {}) {
-    this.#acceptances = acceptances
+    this.acceptances = acceptances
   }
 
   get details(): Problem[] {
@@ -86,7 +87,7 @@ export class Report {
 
   add(problems: Iterable<Problem>): void {
     for (const problem of problems)
-      if (!isAccepted(problem, this.#acceptances)) this.#problems.set(problem.text, problem)
+      if (!isAccepted(problem, this.acceptances)) this.#problems.set(problem.text, problem)
   }
 
   note(sentence: string): void {

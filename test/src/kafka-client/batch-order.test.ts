@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { baseOffset, batchPositions, lastOffset } from '#protocol/records/batch.js'
-import { DamagedBatch, trustBatches } from '#src/kafka-client/batch-order.js'
+import { trustBatches } from '#src/kafka-client/batch-order.js'
 import { GapFinder } from '#src/kafka-client/gaps.js'
 import { fetchFromLeader, type LeaderTransport } from '#src/kafka-client/leader-requests.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
@@ -87,7 +87,6 @@ class Leader {
   async summarize(offset: number, partitionBytes?: number): Promise<string> {
     this.fetches = 0
     const { records, damage } = await this.trust(offset, partitionBytes)
-    assert.ok(damage === null || damage instanceof DamagedBatch)
     return `${offsetsIn(records)}|${damage?.message.replace('t-0: the batch at offset ', '') ?? ''}|${this.fetches - 1}`
   }
 }

@@ -6,7 +6,7 @@ import { checked, Failure, refusal } from '../../../kafka-client/failure.js'
 import { EARLIEST, fetchFromLeader, LATEST, type LeaderFetch } from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { recycleFrame } from '../../../peers/spare-frames.js'
-import { partitionOf, type Report } from '../../transfer/report.js'
+import { allowsGaps, partitionOf, type Report } from '../../transfer/report.js'
 import { isTailEmpty, silence } from '../../transfer/source/empty-tail.js'
 import { REPARTITION_TOPIC } from '../../transfer/source/losses.js'
 import type { OtherHistory } from '../../transfer/source/same-history.js'
@@ -242,7 +242,9 @@ export class Copier {
     if (count < EMPTY_FETCHES_MAX) return null
     // The log now ends before the target offset, as after an unclean election.
     const isLost = highWatermark >= 0 && highWatermark < log.target
-    if (!isLost && !(await isTailEmpty(this.#parts.partitions.client, log.position, log.target))) {
+    const { partitions, report } = this.#parts
+    const isExpected = log.tail.cause === 'transactions' || allowsGaps(report.acceptances, log.topic)
+    if (!isLost && !(await isTailEmpty(partitions.client, log.position, log.target, isExpected))) {
       throw silence(log.position)
     }
     this.#emptyFetches.delete(log)

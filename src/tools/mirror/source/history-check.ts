@@ -6,14 +6,18 @@
  * has removed it, a backup starts again. A mirror may not, so it accepts what a consumer accepts: the leader epoch of
  * that batch must not have ended before it.
  */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { batchPositions, lastOffset, partitionLeaderEpoch } from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
 import { trustBatches } from '../../../kafka-client/batch-order.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { upgradeLegacyBatches } from '../../../kafka-client/copies/legacy-batches.js'
 import { checked, fallback } from '../../../kafka-client/failure.js'
 import { EARLIEST, type FetchPosition, fetchOne, LATEST } from '../../../kafka-client/leader-requests.js'
+import { allowsGaps } from '../../transfer/report.js'
 import { isTailEmpty, silence } from '../../transfer/source/empty-tail.js'
+import type { MirrorSession } from '../session.js'
 import type { MirrorTarget } from '../target/mirror-target.js'
 import { batchFetcher } from '../target/read-log.js'
 import { identifyBatch, isAdded, type LastBatch } from './batch-identity.js'
@@ -29,7 +33,8 @@ const STOPPED_FETCH_BYTES = 4 * 1024 * 1024
  */
 export type HistoryVerdict = 'same' | 'plausible' | 'skipped' | 'diverged'
 
-export async function checkHistory(source: Client, target: MirrorTarget, log: SourceLog): Promise<HistoryVerdict> {
+export async function checkHistory({ job, target }: MirrorSession, log: SourceLog): Promise<HistoryVerdict> {
+  const source = job.source.client
   const { endOffset } = log
   const led = positionAt(log, endOffset - 1)
   if (endOffset === 0) return 'same'
@@ -38,8 +43,10 @@ export async function checkHistory(source: Client, target: MirrorTarget, log: So
 
   if (log.lastBatch === undefined) await readLastBatch(target, log)
   const last = log.lastBatch
-  const found = await readSourceBatch(source, log, led, sourceEnd)
-  const isAtEnd = found !== null && found.baseOffset < endOffset
+  const found = await readSourceBatch(source, log, led)
+  const isExpected = allowsGaps(job.settings, log.topic)
+  if (found === undefined && !(await isTailEmpty(source, led, sourceEnd, isExpected))) throw silence(led)
+  const isAtEnd = found != null && found.baseOffset < endOffset
   if (last === null) return isAtEnd && !found.isAdded ? 'skipped' : 'plausible'
   if (isAtEnd) {
     const isOtherEpoch = log.lastEpoch >= 0 && found.leaderEpoch !== log.lastEpoch
@@ -68,18 +75,18 @@ async function readLastBatch({ client, signal }: MirrorTarget, log: SourceLog): 
   if (bytes !== null) log.setLastBatch(bytes, 0)
 }
 
-/** Reads the batch at or after `led.offset`. Resolves with null if the source shows that it has none. */
-async function readSourceBatch(source: Client, log: SourceLog, led: FetchPosition, sourceEnd: number) {
+/** Reads the batch at or after `led.offset`. Resolves with null if it is deleted, or undefined if none comes. */
+async function readSourceBatch(source: Client, log: SourceLog, led: FetchPosition) {
   const fetched = await fetchOne(source, led, led.offset, log.history.stopped === null ? 1 : STOPPED_FETCH_BYTES)
   const isOutOfRange = fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
   if (isOutOfRange && (await listAll(source, [led], EARLIEST))[0]! > led.offset) return null
   const trusted = await trustBatches(source, led, checked(fetched, log.name))
   const records = upgradeLegacyBatches(trusted.records)
   const positions = [...batchPositions(records)].filter(at => lastOffset(records, at) >= led.offset)
-  if (trusted.damage !== null && positions.every(at => lastOffset(records, at) === led.offset)) throw trusted.damage
+  if (trusted.damage !== null && positions.every(at => lastOffset(records, at) === led.offset)) {
+    throw new InvalidRecordError('CORRUPT_MESSAGE', trusted.damage.message)
+  }
   const [at] = positions
-  if (at !== undefined)
-    return { ...identifyBatch(records, at, partitionLeaderEpoch(records, at)), isAdded: isAdded(records, at) }
-  if (await isTailEmpty(source, led, sourceEnd)) return null
-  throw silence(led)
+  if (at === undefined) return undefined
+  return { ...identifyBatch(records, at, partitionLeaderEpoch(records, at)), isAdded: isAdded(records, at) }
 }

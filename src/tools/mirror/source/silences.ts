@@ -1,6 +1,7 @@
 import { BackOff, doubling } from '../../../base/back-off.js'
 import { mapConcurrently } from '../../../base/concurrency.js'
 import { nullIfFailure } from '../../../kafka-client/failure.js'
+import { allowsGaps } from '../../transfer/report.js'
 import { isTailEmpty } from '../../transfer/source/empty-tail.js'
 import type { MirrorSession } from '../session.js'
 import { positionAt } from './requests.js'
@@ -45,14 +46,15 @@ export class Silences {
 
   /** Looks for evidence that the silent partitions have no further batches. Without it, they stay behind. */
   async examine(session: MirrorSession): Promise<void> {
-    const { clock, source } = session.job
+    const { clock, source, settings } = session.job
     const isDue = ([log, { dueAt }]: [SourceLog, Silence]) =>
       log.stage.name === 'copying' && this.sinceAt(log) !== null && dueAt <= clock.now()
     await mapConcurrently([...this.#silences].filter(isDue), async ([log, silence]) => {
       const { generation, fetchOffset, sourceEndOffset } = log
-      const finding =
-        sourceEndOffset > fetchOffset && isTailEmpty(source.client, positionAt(log, fetchOffset), sourceEndOffset)
-      const isEmpty = finding && (await finding.catch(nullIfFailure))
+      const { cause } = log.gaps.explain({ startOffset: fetchOffset, endOffset: sourceEndOffset })
+      const isExpected = cause === 'transactions' || allowsGaps(settings, log.topic)
+      const examine = () => isTailEmpty(source.client, positionAt(log, fetchOffset), sourceEndOffset, isExpected)
+      const isEmpty = sourceEndOffset > fetchOffset && (await examine().catch(nullIfFailure))
       silence.dueAt = clock.now() + silence.backOff.next()
       if (!isEmpty || log.generation !== generation || log.fetchOffset !== fetchOffset) return
       log.seeEmptyTail(sourceEndOffset, clock.wallTime())

@@ -6,20 +6,19 @@
  *
  *   first record ... last batch | offset ... no batches? ... | endOffset
  *
- * The tail counts as empty only if the broker shows that it can read the log, and finds no record in the tail by time.
- * Even then a reader keeps its position at `offset`, and asks again later.
+ * Kafka 4 and Ottla always keep the last batch. For other brokers, the tail counts as empty only if the broker shows
+ * that it can read the log, and finds no record in the tail by time. Even then a reader keeps its position at `offset`,
+ * and asks again later.
  */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { baseOffset, batchPositions } from '#protocol/records/batch.js'
 import { lastOffsetAt, maxTimestampAt } from '#storage/segment/any-batch.js'
+import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, Status } from '../../../kafka-client/failure.js'
-import {
-  type FetchPosition,
-  fetchOne,
-  type LeaderTransport,
-  listFromLeader,
-} from '../../../kafka-client/leader-requests.js'
+import { type FetchPosition, fetchOne, listFromLeader } from '../../../kafka-client/leader-requests.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
+import { isKafka4 } from './options.js'
 
 const FETCH_BYTES = 1024 * 1024
 
@@ -29,8 +28,12 @@ export function silence(position: FetchPosition): Failure {
   return new Failure(message, Status.FAILED, ErrorCode.OFFSET_NOT_AVAILABLE)
 }
 
-/** Whether there is evidence that the log has no batch from `position.offset` up to `endOffset`. */
-export async function isTailEmpty(client: LeaderTransport, position: FetchPosition, endOffset: number) {
+/**
+ * Whether there is evidence that the log has no batch from `position.offset` up to `endOffset`. `isExpected` says that
+ * transactions explain such a gap, or that the user has allowed it.
+ */
+export async function isTailEmpty(client: Client, position: FetchPosition, endOffset: number, isExpected: boolean) {
+  if (!isExpected && (await isKafka4(client))) return false
   const { offset } = position
   const name = nameOf(position)
   const isInTail = (found: number) => found >= offset && found < endOffset

@@ -31,7 +31,7 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
   const refusals = new Map<string, string>()
   const writers = new Map<string, CopyWriter>()
   // Brokers before Kafka 4.0 have no group configs, and log an error for each request for them.
-  const isOld = kind === 'group' && names.length > 0 && !(await client.supports(ConsumerGroupHeartbeat, 1))
+  const isOld = kind === 'group' && names.length > 0 && !(await isKafka4(client))
   for (const some of batches(isOld ? [] : names, RESOURCES_PER_REQUEST)) {
     const resources = some.map(resourceName => ({ resourceType, resourceName, configurationKeys: null }))
     const results = await client.retrying(async () => {
@@ -60,6 +60,11 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
     }
   }
   return { found, refusals, writers }
+}
+
+/** Whether the cluster runs Kafka 4.0 or later, or Ottla. */
+export function isKafka4(client: Client): Promise<boolean> {
+  return client.supports(ConsumerGroupHeartbeat, 1)
 }
 
 function hasBrokerDefault(name: string): boolean {

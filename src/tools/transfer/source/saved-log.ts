@@ -149,6 +149,11 @@ export class SavedLog implements TopicPartition {
     return this.#samples.at(-1)?.offset ?? 0
   }
 
+  /** The gap that the log has if no batch comes before the target. */
+  get tail(): Gap {
+    return this.#gaps.explain({ startOffset: this.fetchOffset, endOffset: this.target })
+  }
+
   get sampleCount(): number {
     return this.#samples.length
   }
@@ -228,7 +233,7 @@ export class SavedLog implements TopicPartition {
   takeNothing(): OtherHistory | null {
     const history = this.#check(null)
     if (history !== 'same') return history
-    this.#endWithGap(this.#gaps.explain({ startOffset: this.#offset, endOffset: this.target }))
+    this.#endWithGap(this.tail)
     return null
   }
 

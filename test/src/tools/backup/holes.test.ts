@@ -57,7 +57,8 @@ test('half of a first copy is continued after days, unless compaction has change
     const { cluster, log, store } = setUp(HOUR_MS, 'a=1', 'b=1', 'b=2', 'c=1', 'c=2')
     log.compact()
     let fetches = 0
-    cluster.errorOf = api => (api === 'Fetch' && ++fetches > 2 ? ErrorCode.KAFKA_STORAGE_ERROR : 0)
+    cluster.before = api => api === 'Fetch' && fetches++
+    cluster.errorOf = api => (api === 'Fetch' && fetches > 2 ? ErrorCode.KAFKA_STORAGE_ERROR : 0)
     await cluster.backUp(store)
     cluster.errorOf = () => 0
     if (isChanged) log.write(['a='])

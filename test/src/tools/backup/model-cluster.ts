@@ -24,6 +24,7 @@ import type { SavedOffset } from '#src/tools/transfer/saved.js'
 import { SeededRandom } from '../../../support/random.js'
 
 export const HOUR_MS = 3_600_000
+const TIMEOUT_MS = 300
 const VERSIONS: Readonly<Record<string, number>> = { Fetch: 12, Metadata: 12, OffsetFetch: 9, ListOffsets: 7 }
 
 export class ModelLog {
@@ -87,6 +88,8 @@ export class ModelCluster {
   nowMs = 1_800_000_000_000
   /** False for a Kafka without topic ids and leader epochs in its metadata. */
   isModern = true
+  /** `ModelLog.compact` may remove the last batch, as the cleaner before Kafka 4 does. */
+  isKafka4 = false
   fetchedBytes = 0
   /** The most that a fetch returns, apart from its first batch. */
   responseBytes = Infinity
@@ -101,7 +104,7 @@ export class ModelCluster {
   readonly #random = new SeededRandom(1)
 
   constructor() {
-    const settings = { timeoutMs: 300, bootstrap: [{ host: '127.0.0.1', port: 1 }] } as unknown as ClientSettings
+    const settings = { timeoutMs: TIMEOUT_MS, bootstrap: [{ host: '127.0.0.1', port: 1 }] } as unknown as ClientSettings
     const client = new Client(settings, () => {})
     const send = (api: Api, request: never) => this.#respond(api, request)
     // The time of retries passes only in their pauses, so a busy machine causes no timeout.
@@ -113,7 +116,7 @@ export class ModelCluster {
     }
     this.client = Object.assign(client, {
       retry,
-      supports: async () => this.isModern,
+      supports: async () => this.isModern && this.isKafka4,
       toAny: send,
       toCoordinator: (_: string, api: Api, request: never) => send(api, request),
       toBroker: (_: number, api: Api, request: never) => send(api, request),
@@ -131,9 +134,9 @@ export class ModelCluster {
   }
 
   async #respond(api: Api, request: never): Promise<unknown> {
-    // The fetches that only check an earlier response do not wait.
-    const name = (request as { maxWaitMs?: number }).maxWaitMs === 0 ? 'checking Fetch' : api.name
-    await this.before(name)
+    // Only the fetches that copy records wait for a third of the timeout.
+    const { maxWaitMs = TIMEOUT_MS / 3 } = request as { maxWaitMs?: number }
+    await this.before(maxWaitMs === TIMEOUT_MS / 3 ? api.name : 'checking Fetch')
     const response = this.handlers[api.name]?.(request)
     if (response === undefined) throw new Failure(`no ${api.name}`, Status.FAILED, ErrorCode.UNSUPPORTED_VERSION)
     const codec = responseCodec(api, VERSIONS[api.name] ?? api.versions.to)
@@ -195,16 +198,18 @@ export class ModelCluster {
     }
   }
 
-  #fetch({ topics, maxBytes, maxWaitMs }: RequestOf<typeof Fetch>) {
+  #fetch({ topics, maxBytes }: RequestOf<typeof Fetch>) {
     let left = Math.min(maxBytes!, this.responseBytes)
     let isFirst = true
-    const name = maxWaitMs === 0 ? 'checking Fetch' : 'Fetch'
     const responses = topics.map(({ topic, partitions }) => ({
       topic,
       partitions: partitions.map(({ partition, fetchOffset, currentLeaderEpoch }) => {
-        const { log, errorCode: code } = this.#find(name, topic!, partition, currentLeaderEpoch)
+        const { log, errorCode: code } = this.#find('Fetch', topic!, partition, currentLeaderEpoch)
         const errorCode = code || (fetchOffset < log.start || fetchOffset > log.end ? ErrorCode.OFFSET_OUT_OF_RANGE : 0)
-        const all = errorCode || log.isSilent(fetchOffset) ? [] : log.batches.filter(({ end }) => end > fetchOffset).map(({ bytes }) => bytes)
+        const all =
+          errorCode || log.isSilent(fetchOffset)
+            ? []
+            : log.batches.filter(({ end }) => end > fetchOffset).map(({ bytes }) => bytes)
         // Like Kafka, this cuts the last batch off.
         const records = Buffer.concat(all).subarray(0, Math.max(left, isFirst ? (all[0]?.length ?? 0) : 0))
         isFirst &&= records.length === 0

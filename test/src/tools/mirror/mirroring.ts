@@ -9,6 +9,7 @@ import { promoteMirror } from '#src/tools/mirror/promote.js'
 import type { MirrorSettings, MirrorStatus, PromotionJob } from '#src/tools/mirror/types.js'
 import { clientOf } from '../../../support/clients/kafka-client.js'
 import { until } from '../../../support/wait.js'
+import { Relay } from './relay.js'
 
 const options = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 }
 
@@ -36,8 +37,13 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
   /** The topics of each fetch of the mirror, joined by commas. */
   const fetches = new Set<string>()
 
+  const relay = new Relay()
+  /** Adding to `skippedMs` lets the mirror's patience run out at once. */
+  const clock = { ...REAL_TIME, skippedMs: 0, now: (): number => REAL_TIME.now() + clock.skippedMs }
+  const connectSource = async () => relay.attach(await connect(source.bootstrapServers))
+
   async function start(changes: Partial<MirrorSettings> = {}) {
-    const client = await connect(source.bootstrapServers)
+    const client = await connectSource()
     const toLeader = client.toLeader.bind(client)
     Object.assign(client, {
       async toLeader(led: never, api: Api, request: { topics: { topic?: string; name?: string }[] }) {
@@ -64,7 +70,7 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       target: await connect(target.bootstrapServers),
       settings: { source: source.bootstrapServers, replicationFactor: null, ...settings, ...changes },
       bytesPerSecond: Infinity,
-      clock: REAL_TIME,
+      clock,
       signal: stopping.signal,
       say: (_, text) => void said.push(text),
       onStatus: latest => {
@@ -96,7 +102,7 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
     return promoteMirror({
       name: 'default',
       target: await connect(target.bootstrapServers),
-      openSource: async addresses => ({ client: await connect(addresses), registry: null }),
+      openSource: async () => ({ client: await connectSource(), registry: null }),
       waitMs: 60_000,
       acceptsUnfinished: false,
       isDryRun: false,
@@ -107,5 +113,5 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       ...changes,
     })
   }
-  return { source, target, blocked, fetches, connect, start, promote }
+  return { source, target, relay, clock, blocked, fetches, connect, start, promote }
 }

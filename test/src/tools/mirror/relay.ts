@@ -1,0 +1,94 @@
+import type { FetchRequest, FetchResponse } from '#protocol/messages/fetch.js'
+import type { ListOffsets, ListOffsetsRequest } from '#protocol/messages/list-offsets.js'
+import type { MetadataResponse } from '#protocol/messages/metadata.js'
+import { batchPositions, sizeInBytes } from '#protocol/records/batch.js'
+import { readRecords } from '#protocol/records/reader.js'
+import { type Api, type ResponseOutputOf, ZERO_UUID } from '#protocol/schema.js'
+import type { Client } from '#src/kafka-client/client.js'
+import { message, wrapper } from '../../../protocol/records/legacy-messages.js'
+
+const MIB = 1024 * 1024
+
+/** Changes the responses that clients get, so that a healthy broker plays a slow, old or damaged one. */
+export class Relay {
+  /** Whether a fetch at this offset gets no records. */
+  isSilent: (topic: string, offset: number) => boolean = () => false
+  /** Whether the source has no batch that begins at this offset. */
+  lacks: (topic: string, offset: number) => boolean = () => false
+  edit: (batch: Buffer) => Buffer = batch => batch
+  /** Plays a broker without topic ids, leader epochs and group configs, whose logs have magic 1. */
+  isOld = false
+  /** Plays a broker before Kafka 4 that is otherwise modern. */
+  hasOldCleaner = false
+  emptyResponses = 0
+  readonly configRequests: number[] = []
+
+  attach(client: Client): Client {
+    const toAddress = client.toAddress.bind(client)
+    const supports = client.supports.bind(client)
+    return Object.assign(client, {
+      supports: async (api: Api, version: number) => !this.isOld && !this.hasOldCleaner && supports(api, version),
+      toAddress: async (address: never, api: Api, request: never) => {
+        const send = (changed: unknown = request) => toAddress(address, api, changed as never) as Promise<never>
+        if (api.name.includes('Fetch') && api.name !== 'OffsetFetch') return this.#fetch(request, send)
+        if (api.name === 'ListOffsets') return this.#list(request, await send())
+        if (api.name === 'Metadata' && this.isOld) return withoutIds(await send())
+        const { resources = [] } = request as { resources?: { resourceType: number }[] }
+        if (api.name === 'DescribeConfigs') this.configRequests.push(...resources.map(one => one.resourceType))
+        return send()
+      },
+    })
+  }
+
+  async #fetch(request: FetchRequest, send: (request: object) => Promise<FetchResponse>) {
+    // Ask for enough, so that a hidden batch is followed by the next one.
+    const topics = request.topics.map(one => ({
+      ...one,
+      partitions: one.partitions.map(partition => ({
+        ...partition,
+        partitionMaxBytes: Math.max(MIB, partition.partitionMaxBytes),
+      })),
+    }))
+    const response = await send({ ...request, maxBytes: Math.max(MIB, request.maxBytes), topics })
+    for (const { topic: name, topicId, partitions } of response.responses) {
+      const asked = topics.find(one => (name ? one.topic === name : one.topicId === topicId))!
+      for (const one of partitions) {
+        const bytes = Buffer.from(one.records ?? [])
+        if (bytes.length === 0 || asked.topic.startsWith('_')) continue
+        const { fetchOffset } = asked.partitions.find(({ partition }) => partition === one.partitionIndex)!
+        const batches = [...batchPositions(bytes)]
+          .map(at => bytes.subarray(at, at + sizeInBytes(bytes, at)))
+          .filter(batch => !this.lacks(asked.topic, Number(batch.readBigInt64BE())))
+          .map(batch => this.edit(this.isOld ? toMagic1(batch) : batch))
+        const records = Buffer.concat(this.isSilent(asked.topic, fetchOffset) ? [] : batches)
+        if (records.length === 0) this.emptyResponses++
+        Object.assign(one, { records })
+      }
+    }
+    return response
+  }
+
+  #list({ topics }: ListOffsetsRequest, response: ResponseOutputOf<typeof ListOffsets>) {
+    if (topics[0]!.partitions[0]!.timestamp < 0) return response
+    const { name, partitions } = response.topics[0]!
+    if (this.lacks(name, partitions[0]!.offset ?? -1)) Object.assign(partitions[0]!, { offset: -1 })
+    return response
+  }
+}
+
+function withoutIds(metadata: MetadataResponse) {
+  const topics = metadata.topics.map(topic => {
+    return { ...topic, topicId: ZERO_UUID, partitions: topic.partitions.map(one => ({ ...one, leaderEpoch: -1 })) }
+  })
+  return { ...metadata, topics }
+}
+
+/** Converts a batch to a compressed message. */
+function toMagic1(batch: Buffer): Buffer {
+  const records = [...readRecords(batch, 0)]
+  const inner = records.map(({ timestamp, key, value }, offset) =>
+    message({ offset, magic: 1, timestamp, key: key && Buffer.from(key), value: value && Buffer.from(value) }),
+  )
+  const { offset, timestamp } = records.at(-1)!
+  return wrapper(Buffer.concat(inner), 'gzip', { offset, timestamp, magic: 1 })
+}

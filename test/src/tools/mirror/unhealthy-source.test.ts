@@ -1,0 +1,361 @@
+/** A mirror of a source that is slow, old, damaged or restricted is complete, or says what it lacks. */
+
+import assert from 'node:assert/strict'
+import { describe, type TestContext, test } from 'node:test'
+import { DeleteRecords } from '#protocol/messages/delete-records.js'
+import { buildFiller } from '#protocol/records/foreign-producers.js'
+import type { StartBrokerOptions } from '#src/index.js'
+import type { Client } from '#src/kafka-client/client.js'
+import { CopyAppender } from '#src/kafka-client/copies/copy-appender.js'
+import { readCopyWriters } from '#src/kafka-client/copies/copy-topics.js'
+import { listRanges } from '#src/kafka-client/offsets.js'
+import type { MirrorStatus } from '#src/tools/mirror/types.js'
+import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
+import type { Problem } from '#src/tools/transfer/report.js'
+import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { until } from '../../../support/wait.js'
+import { commandsFor } from '../../cli/admin/run.js'
+import { readRecords, startPair } from './mirroring.js'
+
+const TABLE = { partitions: 1, config: { 'cleanup.policy': 'compact' } }
+const GROUP = { id: 'g', type: 'classic' }
+const GROUP_RESOURCE = 32
+
+/** Starts a pair whose source has one batch for each of `values` in topic `t`. */
+async function startWith(context: TestContext, values: string, options: StartBrokerOptions = { topics: ['t'] }) {
+  const pair = await startPair(context, options)
+  const write = async (more: string) => {
+    for (const value of more) await pair.source.produce('t', { key: value, value })
+  }
+  await write(values)
+  const copied = async () => (await readRecords(pair.target, 't')).map(text => text.at(-1)).join('')
+  const [from, to] = [
+    await pair.connect(pair.source.bootstrapServers),
+    await pair.connect(pair.target.bootstrapServers),
+  ]
+  return { ...pair, write, copied, from, to }
+}
+
+function brief(problems: readonly Problem[]): string[] {
+  return problems.map(({ kind, topic, partition, startOffset, endOffset }) =>
+    [kind, topic, partition, startOffset, endOffset].filter(one => one !== undefined).join(' '),
+  )
+}
+
+function has(kind: Problem['kind']) {
+  return ({ problemDetails }: MirrorStatus) => problemDetails.some(one => one.kind === kind)
+}
+
+function commit(client: Client, offset: number) {
+  return writeTargetOffsets(client, GROUP, [{ topic: 't', partition: 0, offset, leaderEpoch: -1, metadata: '' }])
+}
+
+describe('empty responses', { concurrency: 4 }, () => {
+  for (const silentFrom of [0, 2]) {
+    test(`from offset ${silentFrom} on are reported, hold up the promotion, and lose nothing`, async context => {
+      const { relay, clock, start, promote, write, copied } = await startWith(context, 'abcd'.slice(0, silentFrom), {
+        topics: { t: TABLE },
+      })
+      const mirror = await start()
+      await mirror.settled()
+      relay.hasOldCleaner = true
+      relay.isSilent = (_, offset) => offset >= silentFrom
+      await write('abcd'.slice(silentFrom))
+      await until(
+        () => relay.emptyResponses,
+        count => count > 20,
+      )
+      assert.deepEqual((await mirror.reaches(({ lagRecords }) => lagRecords > 0)).problems, [])
+      clock.skippedMs += 11_000
+      const { problemDetails, waitsFor } = await mirror.reaches(has('partition-unreadable'))
+      assert.deepEqual(brief(problemDetails), ['partition-unreadable t 0'])
+      assert.ok(brief(waitsFor).includes('partition-behind t 0'))
+      await assert.rejects(promote({ waitMs: 1 }), /t-0 cannot be read: .* sends no records at offset/)
+      relay.isSilent = () => false
+      assert.deepEqual([(await promote({ isStrict: true })).missing, await copied()], [[], 'abcd'])
+    })
+  }
+
+  test('for a compacted tail are padded only by the promotion', async context => {
+    const { target, relay, start, promote, from, to } = await startWith(context, 'abcd', { topics: { t: TABLE } })
+    relay.hasOldCleaner = true
+    relay.lacks = (_, offset) => offset >= 2
+    await commit(from, 4)
+    assert.deepEqual((await (await start()).settled()).problems, [])
+    assert.equal((await listRanges(to, [{ topic: 't', partition: 0 }]))[0]!.end, 2)
+    const { isCaughtUp, missing, ends } = await promote()
+    assert.deepEqual([isCaughtUp, missing, ends[0]!.endOffset], [true, [], 4])
+    await target.produce('t', { key: 'e', value: 'e' })
+    assert.deepEqual(await readRecords(target, 't'), ['0:a=a', '1:b=b', '4:e=e'])
+    assert.equal((await readTargetOffsets(to, GROUP))[0]!.offset, 4)
+  })
+
+  test('of Kafka 4 never count as a compacted tail, unless the user allows gaps', async context => {
+    const { relay, start } = await startWith(context, 'abcd', { topics: { t: TABLE } })
+    relay.lacks = (_, offset) => offset >= 2
+    const first = await start()
+    await until(
+      () => relay.emptyResponses,
+      count => count > 60,
+    )
+    assert.equal((await first.reaches(() => true)).lagRecords, 2)
+    await first.stop()
+    assert.deepEqual((await (await start({ allowGaps: ['t'] })).settled()).problems, [])
+  })
+
+  test('for a tail that turns up later are asked again', async context => {
+    const { relay, start, promote, copied } = await startWith(context, 'abcd')
+    relay.hasOldCleaner = true
+    relay.lacks = (_, offset) => offset >= 2
+    const mirror = await start()
+    assert.deepEqual(brief((await mirror.reaches(has('records-missing'))).problemDetails), ['records-missing t 0 2 4'])
+    await mirror.settled()
+    relay.lacks = () => false
+    await until(copied, values => values === 'abcd', { pause: 50 })
+    assert.deepEqual((await promote()).missing, [])
+  })
+
+  test('that an earlier version has padded are found', async context => {
+    const { start, promote, write, to } = await startWith(context, 'a', { topics: { t: TABLE } })
+    const first = await start()
+    await first.settled()
+    await first.stop()
+    await write('bc')
+    const [writer, topicId] = [(await readCopyWriters(to, ['t'])).get('t')!, (await to.topics(['t']))[0]!.id]
+    await new CopyAppender(to, writer).append([
+      { topic: 't', topicId, partition: 0, afterOffset: 1, records: buildFiller(2) },
+    ])
+    await (await start()).reaches(has('records-skipped'))
+    assert.deepEqual(brief((await promote()).missingDetails), ['records-skipped t 0'])
+  })
+})
+
+describe('a mirror', { concurrency: 4 }, () => {
+  for (const [topic, bit] of [
+    [{ partitions: 1 }, 1024],
+    [TABLE, 1024],
+    [TABLE, 1],
+    [TABLE, 2],
+  ] as const) {
+    test(`stops before a flipped bit ${bit} in a base offset of ${JSON.stringify(topic)}`, async context => {
+      const { relay, start, promote, copied } = await startWith(context, 'abcde', { topics: { t: topic } })
+      relay.edit = batch => {
+        if (batch.readUInt16BE(6) === 2) batch.writeUInt16BE(2 ^ bit, 6)
+        return batch
+      }
+      const first = await start()
+      assert.match(
+        String((await first.reaches(has('partition-stopped'))).problems),
+        /damaged batch at or after offset 2/,
+      )
+      await first.stop()
+      const { isCaughtUp, missingDetails } = await promote({ acceptsUnfinished: true })
+      assert.ok(brief(missingDetails).includes('partition-stopped t 0'))
+      assert.deepEqual([isCaughtUp, await copied()], [false, 'ab'])
+    })
+  }
+
+  test('continues when the source no longer has the damaged batch', async context => {
+    const { relay, start, copied } = await startWith(context, 'abc')
+    relay.edit = batch => (batch[7] === 1 ? Buffer.from(batch).fill(9, batch.length - 1) : batch)
+    const first = await start()
+    await first.reaches(has('partition-stopped'))
+    await first.stop()
+    relay.edit = batch => batch
+    await (await start()).reaches(({ problems, partitions }) => problems.length === 0 && partitions[0]?.endOffset === 3)
+    assert.equal(await copied(), 'abc')
+  })
+
+  test('copies past a missing segment, and reports it until the user accepts it', async context => {
+    const { relay, start, promote, copied } = await startWith(context, 'abcde')
+    relay.lacks = (_, offset) => offset === 1 || offset === 2
+    const first = await start()
+    assert.deepEqual(brief((await first.settled()).problemDetails), ['records-missing t 0 1 3'])
+    await first.stop()
+    await assert.rejects(promote({ isStrict: true }), { status: 4, message: /t-0 lacks records at offsets 1 to 2/ })
+    const second = await start({ allowGaps: ['t*'] })
+    assert.deepEqual((await second.settled()).problems, [])
+    await second.stop()
+    await (await start()).settled()
+    assert.deepEqual([(await promote({ isStrict: true })).missing, await copied()], [[], 'ade'])
+  })
+
+  test('takes no gap for a loss if compaction was turned on a moment ago', async context => {
+    const { source, relay, start, write } = await startWith(context, 'a')
+    const mirror = await start()
+    await mirror.settled()
+    relay.lacks = (_, offset) => offset === 1
+    await source.createTopics({ t: TABLE })
+    await write('bb')
+    assert.deepEqual((await mirror.settled()).problems, [])
+  })
+
+  test('reports records that the source has deleted before they were copied', async context => {
+    const { start, promote, write, from } = await startWith(context, 'a')
+    const first = await start()
+    await first.settled()
+    await first.stop()
+    await write('bcd')
+    await from.toAny(DeleteRecords, {
+      topics: [{ name: 't', partitions: [{ partitionIndex: 0, offset: 3 }] }],
+      timeoutMs: 60_000,
+    })
+    const second = await start()
+    assert.deepEqual(brief((await second.settled()).problemDetails), ['records-deleted t 0 1 3'])
+    await second.stop()
+    const { missing, missingDetails } = await promote()
+    assert.deepEqual(brief(missingDetails), ['records-deleted t 0 1 3'])
+    assert.doesNotMatch(missing[0]!, /--allow-gaps/)
+  })
+
+  for (const isRecreated of [false, true]) {
+    test(`${isRecreated ? 'stops' : 'continues'} a topic of an old broker that was ${isRecreated ? 'created again' : 'kept'}`, async context => {
+      const { source, relay, start, write, copied, from } = await startWith(context, 'ab')
+      relay.isOld = true
+      await commit(from, 1)
+      const first = await start()
+      await first.settled()
+      await first.stop()
+      if (isRecreated) await commandsFor(source).ok('topics delete t --yes')
+      await write('xyz')
+      const second = await start()
+      await until(
+        () => relay.configRequests.length,
+        count => count > 4,
+      )
+      assert.deepEqual(brief((await second.settled()).problemDetails), isRecreated ? ['partition-stopped t 0'] : [])
+      assert.equal(await copied(), isRecreated ? 'ab' : 'abxyz')
+      assert.ok(!relay.configRequests.includes(GROUP_RESOURCE))
+    })
+  }
+
+  for (const kind of ['a stream', 'a table', 'an old table'] as const) {
+    test(`takes checkpoints of ${kind} whose offsets seem to have gaps all the time`, async context => {
+      const topics = { t: kind === 'a stream' ? 1 : TABLE }
+      const { source, target, relay, start, promote } = await startWith(context, '', { topics })
+      relay.isOld = kind === 'an old table'
+      // Each round writes three offsets. The first plays the start of the transaction on Redpanda.
+      relay.lacks = (_, offset) => !relay.isOld && offset % 3 === 0
+      const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
+      producer.recordKey = Buffer.from('k')
+      await producer.init()
+      const mirror = await start()
+      await mirror.settled()
+      let isBusy = true
+      const writing = (async () => {
+        while (isBusy) {
+          await source.produce('t', { key: 'k', value: 'v' })
+          if (relay.isOld) continue
+          await producer.send('t', 0, ['committed'])
+          await producer.end(true)
+          await producer.init()
+        }
+      })()
+      for (let count = 0; count < 3; count++) {
+        const nowMs = Date.now()
+        await mirror.reaches(({ checkpointMs }) => checkpointMs! > nowMs)
+      }
+      const { missingDetails } = await promote({ waitMs: null })
+      isBusy = false
+      await writing
+      assert.ok((await readRecords(target, 't')).length > 0)
+      const allowed = [
+        'records-after-checkpoint',
+        'partition-behind',
+        ...(kind === 'a table' ? ['unproven-values'] : []),
+      ]
+      assert.deepEqual(
+        missingDetails.filter(one => !allowed.includes(one.kind)),
+        [],
+      )
+    })
+  }
+})
+
+describe('a promotion', { concurrency: 4 }, () => {
+  const ofTopics = (topic: string) => [{ user: 'ANONYMOUS', allow: ['read', 'describeConfigs'], topic }] as const
+
+  test('reports a user who may not see the groups, unless that is accepted', async context => {
+    const { start, promote } = await startWith(context, 'a', { topics: ['t'], acls: ofTopics('*') })
+    const first = await start()
+    assert.deepEqual(brief((await first.settled()).problemDetails), ['source-hides-groups'])
+    const { missingDetails, hasExactOffsets } = await promote({ isDryRun: true })
+    assert.deepEqual([brief(missingDetails).at(-1), hasExactOffsets], ['source-hides-groups', false])
+    await first.stop()
+    for (const choice of [{ copiesGroups: false }, { acceptsHidden: true }]) {
+      const mirror = await start(choice)
+      assert.deepEqual((await mirror.settled()).problems, [])
+      await mirror.stop()
+    }
+  })
+
+  test('reports a user who may not see all selected topics, or the schemas', async context => {
+    const { start } = await startWith(context, 'a', { topics: ['t'], acls: ofTopics('t*') })
+    const countHidden = async (topics: string[], copiesSchemas: boolean) => {
+      const mirror = await start({ selection: { topics, exclude: [] }, copiesGroups: false, copiesSchemas })
+      const { problemDetails } = await mirror.settled()
+      await mirror.stop()
+      return problemDetails.filter(({ kind }) => kind === 'source-hides-topics').length
+    }
+    assert.deepEqual(
+      [await countHidden([], false), await countHidden(['t*'], false), await countHidden(['t'], true)],
+      [1, 0, 1],
+    )
+  })
+
+  for (const [groupOffsets, offset] of [
+    [undefined, 4],
+    ['target', 4],
+    ['source', 1],
+  ] as const) {
+    test(`lists a group that is ahead in the target, and takes the offsets of side ${groupOffsets}`, async context => {
+      const { start, promote, from, to } = await startWith(context, 'abcd')
+      await commit(from, 1)
+      await (await start()).settled()
+      await until(
+        () => readTargetOffsets(to, GROUP),
+        offsets => offsets.length > 0,
+      )
+      assert.deepEqual((await promote({ isDryRun: true })).groupsAhead, [])
+      await commit(to, 4)
+      const ahead = [{ group: 'g', topic: 't', partition: 0, offset: 4, sourceOffset: 1 }]
+      await assert.rejects(promote({ isStrict: true }), /Group 'g' is at offset 4 of t-0 .* --group-offsets source/)
+      const result = await promote({ groupOffsets, confirm: async plan => assert.deepEqual(plan.groupsAhead, ahead) })
+      assert.deepEqual(result.groupsAhead, groupOffsets === 'source' ? [] : ahead)
+      assert.deepEqual(brief(result.missingDetails), groupOffsets === undefined ? ['group-ahead t 0 1 4'] : [])
+      assert.equal((await readTargetOffsets(to, GROUP))[0]!.offset, offset)
+    })
+  }
+
+  test('does not say that the lag was 0 if a partition is stopped', async context => {
+    const { source, target, start, write } = await startWith(context, 'a')
+    const mirror = await start()
+    await mirror.settled()
+    await commandsFor(source).ok('topics delete t --yes')
+    await write('xyz')
+    await mirror.reaches(has('partition-stopped'))
+    const { ok, fails } = commandsFor(target)
+    await fails('mirror promote --yes --strict', 4, /nothing was promoted/)
+    await fails('mirror promote --yes --strict --no-wait', 2, /--strict waits/)
+    assert.doesNotMatch(JSON.stringify(await ok('mirror promote --yes')), /lag was 0|topics delete/)
+    const { stdout } = await fails('mirror promote --yes --strict --json', 4, /topics are writable/)
+    assert.equal(JSON.parse(stdout).isCaughtUp, false)
+  })
+
+  test('names the partition that still gets records', async context => {
+    const { start, promote, write } = await startWith(context, 'a')
+    const mirror = await start()
+    await mirror.settled()
+    let isBusy = true
+    const writing = until(
+      () => write('b').then(() => isBusy),
+      busy => !busy,
+      { pause: 20 },
+    )
+    await mirror.reaches(({ waitsFor }) => String(brief(waitsFor)) === 'partition-receiving t 0')
+    await assert.rejects(promote({ waitMs: 1 }), /t-0 still gets records/)
+    isBusy = false
+    await writing
+    await mirror.reaches(({ waitsFor }) => waitsFor.length === 0)
+  })
+})

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { buildBatch } from '#protocol/records/build.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import { isTailEmpty } from '#src/tools/transfer/source/empty-tail.js'
+import { ModelCluster } from '../../backup/model-cluster.js'
+
+/** The log has one character for each offset: the timestamp of its record, or '-' if it has none. The tail is 3 to 5. */
+function examine(
+  timestamps: string,
+  silent: string,
+  change: (cluster: ModelCluster) => void = () => {},
+  isExpected = false,
+) {
+  const cluster = new ModelCluster()
+  const log = cluster.create('t')[0]!
+  for (const digit of timestamps) {
+    if (digit === '-') log.end++
+    else log.append(buildBatch({ records: [{ timestamp: Number(digit), key: null, value: null }] }))
+  }
+  log.isSilent = offset => silent.includes(String(offset))
+  change(cluster)
+  return isTailEmpty(
+    cluster.client,
+    { topic: 't', topicId: ZERO_UUID, partition: 0, leader: 1, offset: 3 },
+    6,
+    isExpected,
+  )
+}
+
+test('a tail is empty if the source reads the records before it, and finds none in it', async () => {
+  for (const timestamps of ['123---', '1-----', '------', '123---7', '921---']) {
+    assert.equal(await examine(timestamps, ''), true, timestamps)
+  }
+  assert.equal(
+    await examine('------', '', ({ topics }) => Object.assign(topics.get('t')!.logs[0]!, { start: 3 })),
+    true,
+  )
+})
+
+test('any trace of a record in the tail, and a source that reads nothing, are no evidence', async () => {
+  const oneBatch = (cluster: ModelCluster) => Object.assign(cluster, { responseBytes: 1 })
+  for (const [timestamps, silent] of [
+    ['111--1', '34'],
+    ['---1--', '012345'],
+    ['1234--', '345'],
+    ['123--4', '345'],
+    ['123---', '012345'],
+  ] as const) {
+    assert.equal(await examine(timestamps, silent, oneBatch), false, `${timestamps} ${silent}`)
+  }
+  assert.equal(await examine('1111--', '345'), false)
+})
+
+test('Kafka 4 keeps the last batch, so its tail is empty only if that is expected', async () => {
+  const upgrade = (cluster: ModelCluster) => Object.assign(cluster, { isKafka4: true })
+  assert.deepEqual([await examine('123---', '', upgrade), await examine('123---', '', upgrade, true)], [false, true])
+})
