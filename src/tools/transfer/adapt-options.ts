@@ -18,7 +18,7 @@ const TIERED = 'remote.storage.enable'
 const TIERED_REMEDY = 'restore with the options remote.log.storage.system.enable=true and remote.log.storage.url=URL'
 const ONLY_FOR_TIERED = /^(local\.retention|remote\.copy\.lag)\./
 /** Inherited options that always keep their old value, because they decide which records a topic keeps. */
-const ALWAYS_KEPT = [
+export const ALWAYS_KEPT = [
   'cleanup.policy',
   'retention.ms',
   'retention.bytes',

@@ -2,13 +2,13 @@
 
 import { Failure } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
+import { now } from '../../../runtime/node/real-time.js'
 import { compareBackup } from '../../../tools/backup/compare/compare.js'
 import type { BackupManifest } from '../../../tools/backup/format/manifest.js'
+import { DIFFERENT_STATUS, describeComparison, showProgress } from '../comparison.js'
 import type { AdminSession } from '../session.js'
 import { counted, instantText } from '../table.js'
 
-const DIFFERENT_STATUS = 4
-const SHOWN_CHANGES_MAX = 20
 const SOURCE_REMEDY =
   'Make a new one with `ottla backup --full`. Keep the earlier ones: they may have records that the cluster has lost'
 const OTHER_REMEDY = 'This cluster is not its source. Check the address, or name the restored backup with --backup'
@@ -25,26 +25,23 @@ interface Verified {
 export async function verifyAgainst(
   session: AdminSession,
   { store, manifest, data, lines }: Verified,
-  isStrict: boolean,
+  { strict: isStrict = false, allowGaps = [] }: { readonly strict?: boolean; readonly allowGaps?: readonly string[] },
   signal: AbortSignal,
 ): Promise<void> {
   const { client, terminal } = session
   // Closing the client ends the requests in progress.
   signal.addEventListener('abort', () => client.close())
-  const onProgress = (records: number) => terminal.progress(`Compared ${counted(records, 'record')}`)
-  const comparison = await compareBackup(client, store, manifest, { signal, onProgress }).catch(error => {
+  const onProgress = showProgress(terminal, now)
+  const comparison = await compareBackup(client, store, manifest, { signal, onProgress, allowGaps }).catch(error => {
     throw signal.aborted ? signal.reason : error
   })
-  const { wrong, changed, unchecked, isComplete, records, clusterId } = comparison
+  const { wrong, changed, isComplete, records, clusterId } = comparison
   const isSource = clusterId === manifest.clusterId
   const cluster = `${isSource ? 'its source' : `another cluster, ${clusterId},`} at ${client.address}`
   await session.show({ ...data, comparison }, [
     ...lines,
     `Compared the backup of ${instantText(manifest.timeMs)} with ${cluster}: ${counted(records, 'equal record')}.`,
-    ...changed.slice(0, SHOWN_CHANGES_MAX).map(text => `Changed: ${text}`),
-    ...(changed.length > SHOWN_CHANGES_MAX ? ['To see more changes, add --json.'] : []),
-    ...unchecked.map(text => `Not checked: ${text}`),
-    ...wrong.map(text => `Wrong: ${text}`),
+    ...describeComparison(comparison, 'Changed'),
   ])
   if (wrong.length > 0) {
     throw new Failure(
@@ -52,7 +49,8 @@ export async function verifyAgainst(
       DIFFERENT_STATUS,
     )
   }
-  if (!isComplete) throw new Failure('the comparison is incomplete, because a part of the cluster cannot be read')
+  if (!isComplete)
+    throw new Failure('the comparison is incomplete, because a part of the cluster cannot be read or lacks records')
   if (isStrict && changed.length > 0)
     throw new Failure('the cluster differs from the backup (--strict)', DIFFERENT_STATUS)
 }

@@ -66,15 +66,17 @@ function addAgainst(verify: Command, run: RunTask, runAlone: RunTask): Command {
   verify
     .addOption(new Option('--against [host:port]', about).argParser(once(nonEmpty)).conflicts('all'))
     .option('--strict', 'with --against: fail also for what may have changed since the backup')
+    .option('--allow-gaps <topics>', 'with --against: accept that the logs of these topics lack records')
   // Repeat the connection flags here for the help. Commander stores their values on the parent command.
   const connection = backup.options.filter(({ long }) => CONNECTION_FLAGS.includes(long!))
   for (const { flags, description } of connection) verify.option(flags, description)
   const task = lazy(async () => (await import('./stored.js')).verify)
   return verify.action(() => {
-    const { against, strict, bootstrapServer } = verify.optsWithGlobals()
+    const { against, strict, allowGaps, bootstrapServer } = verify.optsWithGlobals()
     if (against === undefined) {
       const given = connection.find(option => backup.getOptionValueSource(option.attributeName()) === 'cli')
       if (given || strict) verify.error(`error: ${given?.long ?? '--strict'} needs --against`)
+      if (allowGaps) verify.error('error: --allow-gaps needs --against')
       return runAlone(task).call(verify)
     }
     if (against !== true) {

@@ -61,6 +61,7 @@ export function verify(
     readonly backup?: string
     readonly against?: string | true
     readonly strict?: boolean
+    readonly allowGaps?: readonly string[]
   },
   destination: string,
 ): Promise<void> {
@@ -82,7 +83,7 @@ export function verify(
     const lines = [`${subject} intact: ${counted(objects, 'data object')}, ${sizeText(bytes)}.`]
     if (options.against && faults.length === 0) {
       const verified = { store, manifest: await readManifest(store, names[0]!, signal), data, lines }
-      return (await import('./against.js')).verifyAgainst(session, verified, options.strict ?? false, signal)
+      return (await import('./against.js')).verifyAgainst(session, verified, options, signal)
     }
     await session.show(data, faults.length === 0 ? lines : faults.map(lineOf))
     if (faults.length === 0) return

@@ -7,19 +7,16 @@
 import type { Client } from '../../../kafka-client/client.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
+import { type Comparison, Findings } from '../../transfer/compare/findings.js'
+import { KEYS_MAX } from '../../transfer/compare/log-comparison.js'
 import type { BackupManifest } from '../format/manifest.js'
-import { type Comparison, type Context, Findings } from './findings.js'
+import type { Context } from './context.js'
 import { compareGroups } from './groups.js'
 import { compareRecords } from './records.js'
 import { compareSecurity } from './security.js'
 import { compareTopics } from './topics.js'
 
-const KEYS_MAX = 1_000_000
-
-export interface CompareOptions {
-  readonly signal?: AbortSignal
-  readonly wallTime?: () => number
-  readonly onProgress?: (equalRecords: number) => void
+export interface CompareOptions extends Partial<Pick<Context, 'signal' | 'wallTime' | 'onProgress' | 'allowGaps'>> {
   /** The most keys of compacted topics that are held in memory. */
   readonly keysMax?: number
 }
@@ -43,13 +40,13 @@ export async function compareBackup(
     isSource,
     isSuspect: isSource && manifest.selection === undefined,
     wallTime: options.wallTime ?? wallTime,
-    onProgress: () => options.onProgress?.(findings.records),
+    allowGaps: [options.allowGaps ?? [], manifest.allowGaps ?? []].flat(),
+    onProgress: options.onProgress ?? (() => {}),
   }
   for (const text of manifest.problems)
     findings.add(isSource ? 'wrong' : 'unchecked', `The backup has a problem: ${text}`)
   const without = manifest.selection?.without ?? []
   if (without.length > 0) findings.add('unchecked', `The backup was made --without ${without.join(',')}.`)
-  // Compare records last, so that their many findings do not push the others out of the limited lists.
   const pairs = await compareTopics(context, store)
   await compareSecurity(context, without)
   if (!without.includes('groups')) await compareGroups(context, pairs)

@@ -7,10 +7,11 @@ import type { Committed } from '../../../kafka-client/admin/group-offsets.js'
 import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import { checked, hasCode } from '../../../kafka-client/failure.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
+import { RESOURCES, readLiveConfigs } from '../../transfer/compare/configs.js'
+import { offsetsText, survey } from '../../transfer/compare/findings.js'
 import type { SavedPartition } from '../../transfer/saved.js'
-import { type Context, offsetsText, survey } from './findings.js'
-import { optionDifferences, RESOURCES, readLiveOptions } from './options.js'
-import type { TopicPair } from './topics.js'
+import type { Context } from './context.js'
+import { optionDifferences, type TopicPair } from './topics.js'
 
 const SHOWN_PARTITIONS_MAX = 3
 
@@ -31,7 +32,7 @@ export async function compareGroups(context: Context, pairs: readonly TopicPair[
   const all = unique([...saved.keys(), ...(live?.keys() ?? []), ...(await configuredGroups(context))])
   const ids = all.filter(id => !isToolGroup(id))
   const hasOptions = (id: string) => Object.keys(saved.get(id)?.options ?? {}).length > 0
-  const options = await readLiveOptions(context, 'group', ids, hasOptions)
+  const options = await readLiveConfigs(context, 'group', ids, hasOptions)
   for (const [id, now] of options) {
     for (const text of optionDifferences(saved.get(id)?.options ?? {}, now)) {
       findings.add(isSuspect && !hasOptions(id) ? 'wrong' : 'changed', `Group '${id}': ${text}.`)

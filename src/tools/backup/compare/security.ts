@@ -5,7 +5,7 @@ import { allQuotas, DEFAULT_NAME } from '../../../kafka-client/admin/quotas.js'
 import { credentials } from '../../../kafka-client/admin/users.js'
 import { hasCode } from '../../../kafka-client/failure.js'
 import type { BackupManifest, SavedAcl, SavedQuota } from '../format/manifest.js'
-import type { Context } from './findings.js'
+import type { Context } from './context.js'
 
 export async function compareSecurity({ client, manifest, findings }: Context, without: readonly string[]) {
   const compare = async <T>(

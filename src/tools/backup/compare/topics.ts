@@ -7,12 +7,12 @@ import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure, refusal } from '../../../kafka-client/failure.js'
 import { findTopics, type Topic } from '../../../kafka-client/partitions.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
+import { differingConfigs, type LiveConfigs, readLiveConfigs } from '../../transfer/compare/configs.js'
 import type { SavedTopic } from '../../transfer/saved.js'
 import { isSelected } from '../../transfer/source/selection.js'
 import { nullIfDamaged } from '../format/document.js'
 import { listBackups, readManifest } from '../format/manifest.js'
-import type { Context } from './findings.js'
-import { type LiveOptions, optionDifferences, readLiveOptions } from './options.js'
+import type { Context } from './context.js'
 
 const EARLIER_BACKUPS_MAX = 20
 
@@ -20,7 +20,7 @@ export interface TopicPair {
   readonly live: Topic
   /** The topic in the backup. Undefined if the backup lacks it. */
   readonly saved: SavedTopic | undefined
-  readonly options: LiveOptions | undefined
+  readonly options: LiveConfigs | undefined
   /** Whether the source has the topic under a new id. It may be restored or unrelated, so no difference is wrong. */
   readonly isRecreated: boolean
   readonly isMirrored: boolean
@@ -45,7 +45,7 @@ export async function compareTopics(context: Context, store: ObjectStore): Promi
     unpaired.delete(SCHEMAS_TOPIC)
     topics = topics.filter(({ name }) => name !== SCHEMAS_TOPIC)
   }
-  const options = await readLiveOptions(
+  const options = await readLiveConfigs(
     context,
     'topic',
     topics.map(({ name }) => name),
@@ -98,6 +98,12 @@ function compareSettings({ findings }: Context, saved: SavedTopic, { live, optio
   for (const text of options ? optionDifferences({ ...saved.inherited, ...saved.options }, options) : []) {
     findings.add('changed', `${subject}: ${text}.`)
   }
+}
+
+export function optionDifferences(saved: SavedTopic['options'], live: LiveConfigs): string[] {
+  return differingConfigs(saved, live).map(
+    name => `${name} is ${saved[name] ?? 'not set'} in the backup, and ${live.all[name] ?? 'not set'} in the cluster`,
+  )
 }
 
 /** Maps each topic id in the earlier backups to the id of a backup that has it. */

@@ -81,6 +81,7 @@ test('options of a group are missing from a backup of an earlier version', async
 test('flags that would have no effect are refused', async () => {
   await alone.fails(`backup verify ${path} --profile prod`, 2, /--profile needs --against/)
   await alone.fails(`backup verify ${path} --strict`, 2, /--strict needs --against/)
+  await alone.fails(`backup verify ${path} --allow-gaps t`, 2, /--allow-gaps needs --against/)
   await alone.fails(`backup verify ${path} --against --all`, 2, /cannot be used with/)
   await alone.fails(`backup verify ${path} --against a -b b`, 2, /both name a cluster/)
   await alone.fails(`backup verify ${path} --against --profile prod`, 2, /prod/)

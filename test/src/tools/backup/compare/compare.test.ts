@@ -82,6 +82,44 @@ test('the backup may lack a record only if that does not change the table', asyn
   }
 })
 
+test('the backup must have a tombstone that deletes one of its values', async () => {
+  const { log, write, drop, wrong, backUp } = setUp()
+  write('a=1 b=1 a= z=1')
+  const all = log.batches
+  drop(2)
+  const manifest = await backUp()
+  log.batches = all
+  assert.equal(await wrong(manifest), 't-0: the backup lacks 1 tombstone (offset 2).')
+})
+
+test('a gap without compaction, or a tail that never arrives, leaves the comparison incomplete', async () => {
+  const { write, drop, compare, backUp } = setUp('delete')
+  write('a b c d')
+  const whole = await backUp()
+  drop(1)
+  assert.match(String((await compare(whole)).wrong), /^t-0: the cluster lacks 1 record \(offset 1\), although/)
+  assert.deepEqual((await compare(whole, { allowGaps: ['t*'] })).wrong, [])
+
+  const gapped = setUp('delete')
+  gapped.write('a b c')
+  gapped.drop(1)
+  const manifest = { ...(await gapped.backUp()), problems: [] }
+  const { isComplete, unchecked } = await gapped.compare(manifest)
+  assert.deepEqual([isComplete, unchecked.length], [false, 1])
+  assert.match(unchecked[0]!, /^t-0: both sides lack 1 record \(offset 1\)/)
+  assert.ok((await gapped.compare(manifest, { allowGaps: ['t'] })).isComplete)
+
+  const slow = setUp()
+  slow.write('a=1 b=1')
+  const complete = await slow.backUp()
+  slow.drop(1)
+  const result = await slow.compare(complete)
+  assert.deepEqual(
+    [result.isComplete, result.unchecked],
+    [false, ['t-0 cannot be read: no records arrive from offset 1 on.']],
+  )
+})
+
 test('a tombstone may have expired only after delete.retention.ms, and keys are bounded', async () => {
   const { cluster, write, drop, wrong, compare, backUp } = setUp()
   write('a=1 b=1')
@@ -185,7 +223,10 @@ test('writes, compaction and retention during the comparison are never called wr
     cluster.before = api => {
       assert.match(api, /^(partition|Metadata|Fetch|OffsetFetch|List.*|Describe.*)$/)
       if (random.below(3) === 0) writeOne()
+      const last = log.batches.at(-1)!
       if (random.below(8) === 0) log.compact()
+      // Like Kafka's cleaner, keep the last batch. A log that ends in a gap cannot be compared.
+      if (log.batches.at(-1) !== last) log.batches.push(last)
       if (random.below(12) === 0) log.start = Math.min(log.end, log.start + random.below(15))
     }
     assert.equal(await wrong(manifest), '', `SEED=${random.seed}`)

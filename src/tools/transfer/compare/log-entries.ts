@@ -1,17 +1,21 @@
-import { loadCompression } from '#protocol/records/compression/compression.js'
+import * as batch from '#protocol/records/batch.js'
+import { compressionTypeOf, loadCompression } from '#protocol/records/compression/compression.js'
 import { readControlMarker } from '#protocol/records/control.js'
-import { foreignProducerIdAt, isForeignProducerId } from '#protocol/records/foreign-producers.js'
+import { foreignProducerIdAt, isFiller, isForeignProducerId } from '#protocol/records/foreign-producers.js'
+import { legacyCompressionType } from '#protocol/records/legacy.js'
 import { describeBatch, readRecords, type StoredRecord } from '#protocol/records/reader.js'
 
 /** Copying changes only the bits of a producer id from here on. */
 const KEPT_IDS = 2 ** 44
+/** The byte ranges of a v2 batch without its leader epoch, checksum and producer id, which copying changes. */
+const KEPT_BYTES = [[0, 12], [21, 43], [51]]
 
 /** A record or a transaction marker. Compaction may rewrite its batch, but changes none of these fields. */
 export interface LogEntry {
   readonly record: StoredRecord
   /** The producer of a transactional entry, or null outside of transactions. */
   readonly producerId: number | null
-  /** The type of a control record, such as COMMIT. Null for data. */
+  /** The type of a control record, such as COMMIT, or FILLER for the padding of a copy. Null for data. */
   readonly marker: string | null
   /** Whether a broker has set the timestamp. Timestamps of producers cannot be trusted. */
   readonly hasBrokerTime: boolean
@@ -20,21 +24,32 @@ export interface LogEntry {
 }
 
 /** Identifies the producer of a batch in a way that is the same in a topic and in its copies. */
-export function readProducer(batch: Uint8Array): number {
-  return foreignProducerIdAt(batch, 0) % KEPT_IDS
+export function readProducer(bytes: Uint8Array): number {
+  return foreignProducerIdAt(bytes, 0) % KEPT_IDS
 }
 
 /** Decodes a batch's entries with offsets from `start` (inclusive) to `end` (exclusive). */
-export async function readEntries(batch: Uint8Array, start: number, end: number): Promise<LogEntry[]> {
-  const header = describeBatch(batch, 0)
-  await loadCompression(header.compressionType)
-  const producerId = header.isTransactional ? readProducer(batch) : null
-  const marker = header.isControl ? (readControlMarker(batch, 0)?.type ?? 'UNKNOWN') : null
+export async function readEntries(bytes: Uint8Array, start: number, end: number): Promise<LogEntry[]> {
+  const isCurrent = batch.magic(bytes, 0) === batch.CURRENT_MAGIC
+  await loadCompression(
+    isCurrent ? compressionTypeOf(batch.compressionCode(bytes, 0)) : legacyCompressionType(bytes, 0),
+  )
+  const header = describeBatch(bytes, 0)
+  const producerId = header.isTransactional ? readProducer(bytes) : null
+  const type = header.isControl ? (readControlMarker(bytes, 0)?.type ?? 'UNKNOWN') : null
+  const marker = isFiller(bytes, 0) ? 'FILLER' : type
   const hasBrokerTime = header.isControl || header.timestampType === 'LogAppendTime'
   const isCopied = isForeignProducerId(header.producerId)
-  return [...readRecords(batch, 0)]
+  return [...readRecords(bytes, 0)]
     .filter(({ offset }) => offset >= start && offset < end)
     .map(record => ({ record, producerId, marker, hasBrokerTime, isCopied }))
+}
+
+/** Whether two batches have the current format, and the same entries in the same encoding. */
+export function isSameBatch(one: Uint8Array, other: Uint8Array): boolean {
+  if ([one, other].some(bytes => batch.magic(bytes, 0) !== batch.CURRENT_MAGIC)) return false
+  const isKept = ([from, to]: number[]) => isSameBytes(one.subarray(from, to), other.subarray(from, to))
+  return readProducer(one) === readProducer(other) && KEPT_BYTES.every(isKept)
 }
 
 export function isSameEntry(one: LogEntry, other: LogEntry): boolean {
@@ -50,6 +65,6 @@ export function isSameEntry(one: LogEntry, other: LogEntry): boolean {
   )
 }
 
-export function isSameBytes(one: Uint8Array | null, other: Uint8Array | null): boolean {
+function isSameBytes(one: Uint8Array | null, other: Uint8Array | null): boolean {
   return one === null || other === null ? one === other : Buffer.compare(one, other) === 0
 }

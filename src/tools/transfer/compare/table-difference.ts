@@ -1,9 +1,9 @@
 /**
- * Finds the keys whose latest value differs between two copies of a compacted log.
+ * Finds the keys whose latest value differs between a compacted log and its copy.
  *
- * Either copy may lack records: the cluster may have compacted the log since the backup, or its new leader may have
- * compacted less. A missing record is harmless if the key has a later record. So we start tracking a key at a record
- * that only one copy has, and stop at the key's next record that both have. Equal logs need no memory.
+ * Either log may lack records, because each is compacted on its own. A missing record is harmless if the key has a
+ * later record. So we start tracking a key at a record that only one log has, and stop at the key's next record that
+ * both have. Equal logs need no memory.
  *
  * Only committed records count. A record is queued until its transaction and all earlier ones have ended.
  */
@@ -12,8 +12,10 @@ import { entryOf } from '../../../base/lists.js'
 import { OffsetTally } from './findings.js'
 import type { LogEntry } from './log-entries.js'
 
-export type RecordSide = 'backup' | 'cluster' | 'both'
-/** How a transaction has ended. 'later' means uncommitted in the backup, but possibly committed since. */
+export type RecordSide = 'copy' | 'original' | 'both'
+/** Further passes read the copy again, or what one of the logs has after the compared range. */
+export type Pass = 'copy again' | 'later in copy' | 'later in original'
+/** How a transaction has ended. 'later' means open in the compared range, but possibly committed since. */
 export type CommitState = 'committed' | 'aborted' | 'later'
 
 /** The remaining memory budget shared by all partitions, counted in tracked keys and queued records. */
@@ -24,16 +26,16 @@ export interface KeyBudget {
 interface Write {
   readonly key: string
   readonly offset: number
-  readonly side: RecordSide
+  readonly side: RecordSide | Pass
   readonly isTombstone: boolean
   readonly transaction: { outcome: CommitState | null }
 }
 
 /**
- * How a key differs. 'extra': only the backup has its last value. 'lacking': only the cluster has it.
- * 'undeleted': the cluster has a tombstone after a value that only the backup has.
+ * How a key differs. 'extra': only the copy has its last value. 'lacking': only the original has it. 'deleted': only
+ * the original has its tombstone. The pass 'copy again' turns that into 'undeleted' if the copy still has a value.
  */
-type Kind = 'extra' | 'lacking' | 'undeleted'
+type Kind = 'extra' | 'lacking' | 'deleted' | 'undeleted'
 
 const NO_TRANSACTION = { outcome: 'committed' } as const
 const DIGEST_BYTES = 32
@@ -42,14 +44,16 @@ export class TableDifference {
   /** Whether the key budget has run out, which makes the comparison of this partition inconclusive. */
   hasOverflowed = false
   readonly #budget: KeyBudget
-  readonly #keys = new Map<string, { readonly kind: Kind; readonly offset: number; readonly isSaved: boolean }>()
+  readonly #isCopyCompacted: boolean
+  readonly #keys = new Map<string, { readonly kind: Kind; readonly offset: number }>()
   readonly #transactions = new Map<number, Write['transaction']>()
   #queue: Write[] = []
   /** The number of writes at the start of the queue that have been applied. */
   #applied = 0
   #charged = 0
 
-  constructor(budget: KeyBudget) {
+  constructor(budget: KeyBudget, isCopyCompacted: boolean) {
+    this.#isCopyCompacted = isCopyCompacted
     this.#budget = budget
   }
 
@@ -58,8 +62,9 @@ export class TableDifference {
     return this.#charged === 0
   }
 
-  /** Adds a record from before the backup's end offset. Call it in offset order. */
-  add({ record: { key, offset, value }, producerId }: LogEntry, side: RecordSide): void {
+  /** Adds a record or a marker. Call it in offset order. */
+  add({ record: { key, offset, value }, producerId, marker }: LogEntry, side: Write['side'], isLate = false): void {
+    if (marker !== null) return this.#end(producerId!, isLate ? 'later' : marker === 'COMMIT' ? 'committed' : 'aborted')
     if (key === null || this.hasOverflowed || (side === 'both' && this.isEmpty)) return
     const transaction =
       producerId === null ? NO_TRANSACTION : entryOf(this.#transactions, producerId, () => ({ outcome: null }))
@@ -70,22 +75,9 @@ export class TableDifference {
     this.clear()
   }
 
-  endTransaction(producerId: number, outcome: CommitState): void {
-    const transaction = this.#transactions.get(producerId)
-    if (transaction === undefined) return
-    transaction.outcome = outcome
-    this.#transactions.delete(producerId)
-    this.#drain()
-  }
-
-  endBackup(): void {
-    for (const producerId of this.#transactions.keys()) this.endTransaction(producerId, 'later')
-  }
-
-  /** Notes a record written after the backup. It explains why compaction removed the key's older value. */
-  addLater({ record: { key }, marker }: LogEntry): void {
-    if (key !== null && marker === null) this.#supersede(identify(key))
-    this.#charge()
+  /** Ends a pass, and the transactions that are still open in it. */
+  endPass(): void {
+    for (const producerId of this.#transactions.keys()) this.#end(producerId, 'later')
   }
 
   /** Counts the keys with this kind of difference whose last record is at or after `start`. */
@@ -103,6 +95,14 @@ export class TableDifference {
     this.#charge()
   }
 
+  #end(producerId: number, outcome: CommitState): void {
+    const transaction = this.#transactions.get(producerId)
+    if (transaction === undefined) return
+    transaction.outcome = outcome
+    this.#transactions.delete(producerId)
+    this.#drain()
+  }
+
   #drain(): void {
     while (this.#queue[this.#applied]?.transaction.outcome) this.#apply(this.#queue[this.#applied++]!)
     if (this.#applied * 2 > this.#queue.length) {
@@ -113,16 +113,18 @@ export class TableDifference {
   }
 
   #apply({ key, offset, side, isTombstone, transaction: { outcome } }: Write): void {
-    if (outcome === 'later') this.#supersede(key)
-    if (outcome !== 'committed') return
-    const isSaved = side === 'cluster' ? this.#keys.get(key)?.isSaved === true : !isTombstone
-    if (side === 'both' || (isTombstone && !isSaved)) this.#keys.delete(key)
-    else if (side === 'backup') this.#keys.set(key, { kind: 'extra', offset, isSaved })
-    else this.#keys.set(key, { kind: isTombstone ? 'undeleted' : 'lacking', offset, isSaved })
-  }
-
-  #supersede(key: string): void {
-    if (this.#keys.get(key)?.kind === 'extra') this.#keys.delete(key)
+    const known = this.#keys.get(key)
+    if (outcome === 'aborted') return
+    if (side === 'copy again') {
+      const isBeforeTombstone = known?.kind.endsWith('deleted') && offset < known.offset && outcome === 'committed'
+      if (isBeforeTombstone) this.#keys.set(key, { ...known!, kind: isTombstone ? 'deleted' : 'undeleted' })
+    } else if (outcome === 'later' || side.startsWith('later')) {
+      // A later record explains why compaction has removed the older value from the same log.
+      const isInCopy = !side.endsWith('original') && this.#isCopyCompacted
+      if (known?.kind === 'extra' ? side !== 'later in copy' : isInCopy) this.#keys.delete(key)
+    } else if (side === 'original') this.#keys.set(key, { kind: isTombstone ? 'deleted' : 'lacking', offset })
+    else if (side === 'both' || isTombstone) this.#keys.delete(key)
+    else this.#keys.set(key, { kind: 'extra', offset })
   }
 
   #charge(): void {

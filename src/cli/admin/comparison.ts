@@ -1,0 +1,34 @@
+/** What `backup verify --against` and `mirror verify` print. */
+import type { Comparison } from '../../tools/transfer/compare/findings.js'
+import { counted } from './table.js'
+import type { Terminal } from './terminal.js'
+
+export const DIFFERENT_STATUS = 4
+const SHOWN_CHANGES_MAX = 20
+const LOG_INTERVAL_MS = 60_000
+
+/** Returns a function that updates the progress line of a terminal. A log gets a line once a minute. */
+export function showProgress(terminal: Terminal, now: () => number): (records: number, share?: number) => void {
+  let loggedAt = now()
+  return (records, share) => {
+    const text = `Compared ${counted(records, 'record')}${share === undefined ? '' : `, ${Math.floor(100 * share)} %`}`
+    if (terminal.stdio.stderr.isTTY) terminal.progress(text)
+    else if (now() - loggedAt >= LOG_INTERVAL_MS) {
+      loggedAt = now()
+      terminal.note(text)
+    }
+  }
+}
+
+/** Lists the findings, with the most important ones last. `changeLabel` marks the differences that are allowed. */
+export function describeComparison({ changed, unchecked, wrong }: Comparison, changeLabel: string, shownMax = 100) {
+  const list = (label: string, texts: readonly string[], most: number) => [
+    ...texts.slice(0, most).map(text => `${label}: ${text}`),
+    ...(texts.length > most ? [`${label}: There are ${texts.length - most} more. To see them, add --json.`] : []),
+  ]
+  return [
+    ...list(changeLabel, changed, SHOWN_CHANGES_MAX),
+    ...list('Not checked', unchecked, shownMax),
+    ...list('Wrong', wrong, shownMax),
+  ]
+}

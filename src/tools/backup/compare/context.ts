@@ -1,0 +1,15 @@
+import type { Reading } from '../../transfer/compare/findings.js'
+import type { BackupManifest } from '../format/manifest.js'
+
+/** The state shared by all steps of one comparison. */
+export interface Context extends Reading {
+  readonly manifest: BackupManifest
+  /** Whether the backup was made from this cluster. Any other cluster is assumed to be restored from it. */
+  readonly isSource: boolean
+  /** Whether inconclusive differences count as errors, because the backup's version could silently omit data. */
+  readonly isSuspect: boolean
+  /** The topics that may have gaps without compaction, with `*` as a wildcard. */
+  readonly allowGaps: readonly string[]
+  wallTime(): number
+  onProgress(equalRecords: number): void
+}

@@ -1,0 +1,119 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { Survey } from '../../../kafka-client/admin/survey.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { Failure, Status } from '../../../kafka-client/failure.js'
+import { EARLIEST, LATEST, type LogRange } from '../../../kafka-client/offsets.js'
+import { findTopics, nameOf } from '../../../kafka-client/partitions.js'
+import { counted } from '../../../runtime/text.js'
+import type { ByteThrottle } from '../throttle.js'
+
+/** The result of comparing a copy with a cluster. */
+export interface Comparison {
+  /** Differences that normal cluster activity cannot explain. */
+  readonly wrong: readonly string[]
+  /** Differences that normal cluster activity may explain. */
+  readonly changed: readonly string[]
+  /** Messages about data that was not compared, or whose comparison is inconclusive. */
+  readonly unchecked: readonly string[]
+  /** False if a part of the cluster could not be read. `unchecked` names it. */
+  readonly isComplete: boolean
+  /** The number of records that are equal on both sides. */
+  readonly records: number
+}
+
+/** An 'incomplete' finding is listed as unchecked, and fails the comparison. */
+export type DifferenceKind = 'wrong' | 'changed' | 'unchecked' | 'incomplete'
+
+export class Findings {
+  records = 0
+  isComplete = true
+  readonly sentences = { wrong: new Set<string>(), changed: new Set<string>(), unchecked: new Set<string>() }
+
+  add(kind: DifferenceKind, sentence: string): void {
+    if (kind === 'incomplete') this.isComplete = false
+    this.sentences[kind === 'incomplete' ? 'unchecked' : kind].add(sentence)
+  }
+
+  /** Records that `subject` could not be read. Rethrows any error that is not a Failure. */
+  unreadable(subject: string, error: unknown, isNeeded = true): void {
+    if (!(error instanceof Failure)) throw error
+    this.add(isNeeded ? 'incomplete' : 'unchecked', `${subject} cannot be read: ${error.message.replace(/\.?$/, '.')}`)
+  }
+
+  get comparison(): Comparison {
+    const { sentences, isComplete, records } = this
+    return {
+      wrong: [...sentences.wrong],
+      changed: [...sentences.changed],
+      unchecked: [...sentences.unchecked],
+      isComplete,
+      records,
+    }
+  }
+}
+
+/** Tracks the count and the range of a set of offsets. */
+export class OffsetTally {
+  count = 0
+  start = Infinity
+  end = 0
+
+  add(start: number, end = start + 1): void {
+    this.count += end - start
+    this.start = Math.min(this.start, start)
+    this.end = Math.max(this.end, end)
+  }
+
+  /** Formats the count and range, such as "3 keys (offsets 5 to 9)". */
+  text(noun: string): string {
+    return `${counted(this.count, noun)} (${offsetsText(this.start, this.end)})`
+  }
+}
+
+export function offsetsText(start: number, end: number): string {
+  return end - start === 1 ? `offset ${start}` : `offsets ${start} to ${end - 1}`
+}
+
+/** What the steps of a comparison need to read one cluster. */
+export interface Reading {
+  /** What messages call the cluster, if a comparison reads two. */
+  readonly name?: string
+  readonly client: Client
+  readonly findings: Findings
+  readonly signal: AbortSignal
+  readonly throttle?: ByteThrottle
+}
+
+/** Retries `read` until all brokers answer. On timeout, records a finding and returns the partial result. */
+export async function survey<T>(reading: Reading, subject: string, read: (survey: Survey) => Promise<T>) {
+  const { client, findings, signal } = reading
+  let result: T | undefined
+  const attempt = async () => {
+    const one = new Survey(client, client.timeoutMs)
+    result = await read(one)
+    if (one.gaps.length > 0) throw new Failure(one.gaps.join(' '), Status.FAILED, ErrorCode.LEADER_NOT_AVAILABLE)
+  }
+  await client
+    .retry(signal)
+    .run(attempt)
+    .catch(error => findings.unreadable(subject, error))
+  return result
+}
+
+/** Reads the start and end offsets of the topics that exist. Each partition that does not tell them is a finding. */
+export async function surveyRanges(reading: Reading, names: ReadonlyMap<string, unknown>) {
+  const ranges = new Map<string, LogRange>()
+  await survey(reading, 'Some offsets', async brokers => {
+    const partitions = (await findTopics(reading.client, null)).flatMap(one =>
+      names.has(one.name) ? one.partitions : [],
+    )
+    const [starts, ends] = [await brokers.offsets(partitions, EARLIEST), await brokers.offsets(partitions, LATEST)]
+    for (const { topic, partition } of partitions) {
+      const name = nameOf({ topic, partition })
+      const [start, end] = [starts.get(name), ends.get(name)]
+      if (start === undefined || end === undefined) brokers.addGap(`No leader tells the offsets of ${name}.`)
+      else ranges.set(name, { topic, partition, start, end })
+    }
+  })
+  return ranges
+}

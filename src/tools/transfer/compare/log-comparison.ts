@@ -1,0 +1,262 @@
+import * as batch from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { lastOffsetAt } from '#storage/segment/any-batch.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import { type DifferenceKind, OffsetTally, offsetsText } from './findings.js'
+import { FETCH_BYTES_MAX, LiveLog } from './live-log.js'
+import { isSameBatch, isSameEntry, type LogEntry, readEntries, readProducer } from './log-entries.js'
+import { type KeyBudget, type RecordSide, TableDifference } from './table-difference.js'
+
+/** The tolerance when comparing timestamps, for clock skew and replication delay. */
+export const CLOCK_MARGIN_MS = 300_000
+export const KEYS_MAX = 1_000_000
+const SCANS_MAX = 10
+/** The longest gap that transactions can explain. Redpanda gives an offset to the start of each, but sends no batch. */
+const SHORT_GAP_MAX = 16
+
+export interface LogParts {
+  /** What messages call the two sides. */
+  readonly nouns: { readonly copy: string; readonly original: string }
+  readonly original: LiveLog
+  /** A live copy is compacted, and its start offset may rise during the comparison. */
+  readonly copy: LiveLog | { readonly start: number }
+  /** The end of the compared range. */
+  readonly end: number
+  /** Yields the batches of the copy before `end`, one or several at a time. */
+  readCopy(): AsyncIterable<Uint8Array>
+  readonly isCompacted: boolean
+  readonly allowsGaps: boolean
+  /** Whether a tombstone after `end` may have expired by now. */
+  mayLoseTombstones(): boolean
+  /** Whether the retention of the copy may have deleted a record with this timestamp. */
+  isExpired?(timestamp: number): boolean
+  /** Whether the copy rightly has an ABORT marker in place of this marker of the original. */
+  isLateCommit?(entry: LogEntry): boolean
+  readonly budget: KeyBudget
+  /** Counts the equal records. */
+  readonly findings: { records: number }
+}
+
+/** Walks through a partition and its copy side by side. */
+export class LogComparison {
+  readonly verdicts: [DifferenceKind, string][] = []
+  /** The records that only the copy has, from the start offset of the original on. */
+  readonly extra = new OffsetTally()
+  /** True after a failure, or at an offset with two different entries. The rest is not compared. */
+  isStopped = false
+  readonly parts: LogParts
+  readonly #table: TableDifference
+  /** The records that only the original has: from the start offset of the copy on, and before it. */
+  readonly #lacking = new OffsetTally()
+  readonly #deleted = new OffsetTally()
+  /** The offsets that neither side has. */
+  readonly #gaps = { short: new OffsetTally(), long: new OffsetTally() }
+  /** The producers that have an open transaction at the current position in the copy. */
+  readonly #openProducers = new Set<number>()
+  #markers = 0
+  /** The offset after the last entry of either side. */
+  #next = 0
+
+  constructor(parts: LogParts) {
+    this.parts = parts
+    this.#table = new TableDifference(parts.budget, parts.copy instanceof LiveLog)
+  }
+
+  /** Runs a step unless the comparison has stopped. A log that cannot be read stops it. */
+  async attempt(step: () => Promise<void>): Promise<void> {
+    if (this.isStopped) return
+    await step().catch(error => {
+      if (!(error instanceof Failure || error instanceof InvalidRecordError)) throw error
+      this.#stop()
+      const reason = error.message.replace(/\.?$/, '.')
+      this.verdicts.push(['incomplete', `${this.parts.original.name} cannot be read: ${reason}`])
+    })
+  }
+
+  /** Compares the next batches of the copy with the original. */
+  async compare(batches: Uint8Array): Promise<void> {
+    const { original, copy, end } = this.parts
+    for (const at of batch.batchPositions(batches)) {
+      const own = batches.subarray(at, at + batch.sizeInBytes(batches, at))
+      const limit = Math.min(lastOffsetAt(own, 0) + 1, end)
+      const other = await original.peek(limit)
+      if (other !== null && isSameBatch(own, other) && this.#isPlain(own, limit)) this.#skipEqual(own, limit)
+      else await this.#merge(await readEntries(own, copy.start, limit), limit)
+      if (this.isStopped) return
+    }
+  }
+
+  /** Finishes the comparison and fills in `verdicts`. Call it after the last batch of the copy. */
+  async finish(): Promise<void> {
+    const { original, end, nouns, isCompacted, allowsGaps } = this.parts
+    original.fetchBytes = FETCH_BYTES_MAX
+    await this.#merge([], end)
+    if (this.isStopped) return
+    if (original.end < end) {
+      const fact = `${nouns.copy} has ${offsetsText(original.end, end)}, but the log ends at ${original.end}`
+      return this.#stop(`${fact} in ${nouns.original}`)
+    }
+    this.#table.endPass()
+    if (this.#deleted.count > 0) await original.refreshRange()
+    if (this.#deleted.end > original.start) this.say('wrong', `${nouns.copy} lacks ${this.#deleted.text('record')}`)
+    this.#sayLacking()
+    if (isCompacted) await this.#judgeTable()
+    else if (!allowsGaps) this.#judgeGaps()
+  }
+
+  /** Frees the tracked keys and the fetched batches. */
+  release(): void {
+    this.#table.clear()
+    for (const log of [this.parts.original, this.parts.copy]) if (log instanceof LiveLog) log.keepAtMost(0)
+  }
+
+  say(kind: DifferenceKind, text: string): void {
+    this.verdicts.push([kind, `${this.parts.original.name}: ${text}.`])
+  }
+
+  /** The first offset that neither side has deleted. */
+  get #start(): number {
+    return Math.max(this.parts.copy.start, this.parts.original.start)
+  }
+
+  #sayLacking(): void {
+    if (this.#lacking.count > 0) this.say('wrong', `${this.parts.nouns.copy} lacks ${this.#lacking.text('record')}`)
+  }
+
+  #stop(difference?: string): void {
+    if (this.verdicts.length === 0) this.#sayLacking()
+    if (difference !== undefined) this.say('wrong', difference)
+    this.isStopped = true
+    this.release()
+  }
+
+  /** Whether a batch that both sides have needs no decoding. */
+  #isPlain(own: Uint8Array, limit: number): boolean {
+    const { copy, original, isCompacted } = this.parts
+    const first = batch.baseOffset(own, 0)
+    if (!this.#table.isEmpty || batch.isControl(own, 0) || first < Math.max(copy.start, original.offset)) return false
+    return batch.lastOffset(own, 0) < limit && (isCompacted || batch.recordsCount(own, 0) === limit - first)
+  }
+
+  #skipEqual(own: Uint8Array, limit: number): void {
+    const count = batch.recordsCount(own, 0)
+    if (count > 0 && batch.isTransactional(own, 0)) this.#openProducers.add(readProducer(own))
+    this.parts.findings.records += count
+    this.#advance(batch.baseOffset(own, 0), limit)
+    this.parts.original.offset = limit
+  }
+
+  /** Compares entries of the copy with the original, offset by offset, up to `limit`. */
+  async #merge(entries: readonly LogEntry[], limit: number): Promise<void> {
+    const { original, nouns, isLateCommit } = this.parts
+    const own = entries.filter(({ marker }) => marker !== 'FILLER')
+    let next = 0
+    const takeOwnBefore = (offset: number) => {
+      while ((own[next]?.record.offset ?? Infinity) < offset) this.#take(own[next++]!, 'copy')
+    }
+    for await (const others of original.read(limit)) {
+      for (const other of others) {
+        const { offset } = other.record
+        takeOwnBefore(offset)
+        const twin = own[next]?.record.offset === offset ? own[next++]! : null
+        const isLate = isLateCommit?.(other) ?? false
+        if (twin === null || isSameEntry(twin, isLate ? { ...other, marker: 'ABORT' } : other)) {
+          this.#take(other, twin === null ? 'original' : 'both', isLate)
+        } else {
+          const detail = twin.marker && other.marker ? ` (${twin.marker} instead of ${other.marker})` : ''
+          const sides = `${nouns.copy} and ${nouns.original}`
+          return this.#stop(`${sides} have different records from offset ${offset} on${detail}`)
+        }
+      }
+    }
+    takeOwnBefore(limit)
+  }
+
+  #take(entry: LogEntry, side: RecordSide, isLate = false): void {
+    const { original, copy, isCompacted, isExpired } = this.parts
+    const { marker, producerId } = entry
+    const { offset, timestamp } = entry.record
+    this.#advance(offset, offset + 1)
+    if (side === 'original' && offset < copy.start) {
+      if (marker === null && !isExpired?.(timestamp)) this.#deleted.add(offset)
+    } else if (marker !== null) {
+      this.#markers++
+      const wasOpen = this.#openProducers.delete(producerId!)
+      if (wasOpen && side === 'original' && (marker === 'COMMIT' || !isCompacted)) this.#lacking.add(offset)
+    } else if (side !== 'original') {
+      if (producerId !== null) this.#openProducers.add(producerId)
+      if (side === 'both') this.parts.findings.records++
+      else if (offset >= original.start) this.extra.add(offset)
+    } else if (!isCompacted) this.#lacking.add(offset)
+    if (isCompacted && (marker !== null || offset >= this.#start)) this.#table.add(entry, side, isLate)
+  }
+
+  /** Notes that one of the sides has the offsets from `start` to `end`. */
+  #advance(start: number, end: number): void {
+    const expected = Math.max(this.#next, this.parts.copy.start)
+    if (start > expected) this.#gaps[start - expected > SHORT_GAP_MAX ? 'long' : 'short'].add(expected, start)
+    this.#next = end
+  }
+
+  /** A log that is not compacted has no gaps, except for one offset per transaction on some brokers. */
+  #judgeGaps(): void {
+    const { nouns, end } = this.parts
+    this.#advance(end, end)
+    const transactions = this.#markers + this.#openProducers.size
+    const { short, long } = this.#gaps
+    const isExplained = transactions > 0 && short.count <= transactions + SHORT_GAP_MAX
+    const rest = 'although the topic is not compacted. To accept that, add --allow-gaps'
+    if (this.extra.count > 0) this.say('wrong', `${nouns.original} lacks ${this.extra.text('record')}, ${rest}`)
+    for (const gaps of isExplained ? [long] : [long, short]) {
+      if (gaps.count > 0) this.say('incomplete', `both sides lack ${gaps.text('record')}, ${rest}`)
+    }
+  }
+
+  async #judgeTable(): Promise<void> {
+    const { original, copy, nouns, end, readCopy } = this.parts
+    const table = this.#table
+    if (table.tally('deleted').count > 0) {
+      for await (const batches of readCopy()) {
+        for (const at of batch.batchPositions(batches)) {
+          for (const entry of await readEntries(batches.subarray(at), copy.start, end)) table.add(entry, 'copy again')
+        }
+      }
+      table.endPass()
+    }
+    await this.#judgeKeys('lacking', copy, `${nouns.copy} lacks the last value of`)
+    await this.#judgeKeys('extra', original, `${nouns.copy} has values for`, ` that ${nouns.original} lacks`)
+    const undeleted = table.tally('undeleted', this.#start)
+    if (undeleted.count > 0) this.say('wrong', `${nouns.copy} lacks ${undeleted.text('tombstone')}`)
+    if (table.hasOverflowed) this.say('unchecked', 'too many keys differ by compaction to compare the tables')
+  }
+
+  /** Judges the keys whose last value `log` lacks. Its records after the compared range may have replaced them. */
+  async #judgeKeys(kind: 'lacking' | 'extra', log: LogParts['copy'], prefix: string, suffix = '') {
+    const { end, mayLoseTombstones } = this.parts
+    const tally = () => this.#table.tally(kind, this.#start)
+    let [found, gaps, isSettled] = [0, 0, true]
+    if (log instanceof LiveLog && tally().count > 0) {
+      log.seek(end)
+      isSettled = false
+      // If a scan finds new gaps, the records that replaced the missing ones may lie beyond its end. So we scan again.
+      for (let scan = 0; scan < SCANS_MAX && !isSettled; scan++) {
+        await log.refreshRange()
+        for await (const entries of log.read(log.end)) {
+          found += entries.length
+          for (const entry of entries) this.#table.add(entry, kind === 'extra' ? 'later in original' : 'later in copy')
+          if (this.#table.isEmpty) return
+        }
+        isSettled = log.offset - end - found === gaps
+        gaps = log.offset - end - found
+      }
+      this.#table.endPass()
+    }
+    const keys = tally()
+    if (keys.count === 0) return
+    // Later tombstones may have deleted the keys, and then expired. That leaves at least one missing offset per key.
+    const fact = `${prefix} ${keys.text('key')}${suffix}`
+    if (isSettled && !(gaps >= keys.count && mayLoseTombstones()))
+      this.say('wrong', `${fact}, and no later record explains that`)
+    else this.say('unchecked', `${fact}. Compaction may have removed their later records`)
+  }
+}
