@@ -5,15 +5,17 @@ import { compileLoad, temporaryFolder } from '../table.js'
 import { measureCopies } from './copy.js'
 import { measureLag } from './lag.js'
 import { measureMove } from './move.js'
+import { measureVerify } from './verify.js'
 
 const ABOUT = `Measures 'ottla mirror' from one broker of Apache Kafka into Ottla. The parts:
 
   copy   bytes per CPU second and peak memory, beside MirrorMaker 2
   lag    the lag at 10 MiB/s, without and with transactions
   light  the same between two single nodes of Ottla
-  move   how long producers pause in a planned move`
+  move   how long producers pause in a planned move
+  verify the time and peak memory of 'ottla mirror verify' for 2 GiB`
 
-const PARTS = ['copy', 'lag', 'light', 'move'] as const
+const PARTS = ['copy', 'lag', 'light', 'move', 'verify'] as const
 
 const FLAGS = {
   only: choices(PARTS, 'only these parts'),
@@ -34,6 +36,7 @@ export async function mirrorBench(args: readonly string[]): Promise<void> {
     lag: () => measureLag(load, seconds, false),
     light: () => measureLag(load, seconds, true),
     move: () => measureMove(load, gib),
+    verify: () => measureVerify(load),
   }
   for (const name of only) await parts[name]()
 }

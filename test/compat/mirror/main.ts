@@ -1,3 +1,4 @@
+import { part } from '../../harness/checks.js'
 import { toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { planNodes } from '../backup/drill.js'
@@ -10,6 +11,7 @@ import { ClusterPair } from './cluster-pair.js'
 import { lostSource } from './lost-source.js'
 import { plannedMove } from './planned-move.js'
 import { refusals } from './refusals.js'
+import { releasedLosses } from './released-losses.js'
 
 const PARTS: Readonly<Record<string, { about: string; run: (pair: ClusterPair) => Promise<void> }>> = {
   'lost-source': {
@@ -32,7 +34,7 @@ const PARTS: Readonly<Record<string, { about: string; run: (pair: ClusterPair) =
 
 export const suite = defineSuite({
   about: 'Mirrors Apache Kafka into three nodes of Ottla.',
-  parts: PARTS,
+  parts: { ...PARTS, 'released-losses': '(long) verify finds what mirrors and backups of 0.10.0 have lost' },
   flags: {
     long: toggle('also the long parts; lost-source has three brokers of Kafka, and kills a leader on each side'),
     ...CLUSTER_FLAGS,
@@ -41,6 +43,10 @@ export const suite = defineSuite({
   async run(parent, { flags, parts, isNarrowed }) {
     const programs = await installPrograms()
     for (const name of flags.long || isNarrowed ? parts : ['lost-source']) {
+      if (name === 'released-losses') {
+        await part(parent, name, releasedLosses)
+        continue
+      }
       const brokers = flags.long && name === 'lost-source' ? 3 : 1
       const [source, target] = await Promise.all([
         MixedCluster.make(planNodes('kafka', brokers), programs, placeOf({ keep: flags.keep }, name)),

@@ -207,8 +207,8 @@ export function batchOfSize(bytes: number, spec: BatchSpec = {}): Buffer {
 }
 
 /** A message with magic 1. Read as a current batch, its bytes would look like a control batch of a producer. */
-export function legacyMessage(offset: number): Buffer {
-  const message = Buffer.alloc(100, 0x20)
+export function legacyMessage(offset: number, fill = 0x20): Buffer {
+  const message = Buffer.alloc(100, fill)
   message.writeBigInt64BE(BigInt(offset), 0)
   message.writeInt32BE(88, 8)
   message.set([1, 0], 16)

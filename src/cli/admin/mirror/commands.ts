@@ -46,6 +46,7 @@ export function addMirror(mirror: Command, run: RunTask): void {
     .option('--name <mirror>', 'only this mirror')
     .option('--verbose', 'a row for each partition, instead of each topic')
     .action(run(lazy(async () => (await import('./status.js')).status)))
+  addVerify(subcommand('verify', 'read both clusters, and name the first difference of each partition'), run)
   const promote = subcommand('promote', 'end a mirror, and make its topics writable for good')
     .option('--name <mirror>', 'needed if the cluster has several mirrors')
     .addOption(new Option('--wait <duration>', 'how long to wait for a lag of 0 (default: 1m)').argParser(parseWait))
@@ -61,6 +62,21 @@ export function addMirror(mirror: Command, run: RunTask): void {
     .option('--source <host:port>', 'brokers of the source (default: those that the mirror has used)', once(nonEmpty))
     .action(run(lazy(async () => (await import('./promote.js')).promote)))
   withConfirmationFlags(withSourceFlags(promote))
+}
+
+function addVerify(verify: Command, run: RunTask): void {
+  withSourceFlags(verify)
+    .argument('[source]', 'brokers of the source (default: those that the mirror has used)', nonEmpty)
+    .option('--name <mirror>', 'needed if the cluster has several mirrors')
+    .option('--topics <names>', "only these, separated by commas; * stands for any text (default: the mirror's)")
+    .option('--exclude <names>', 'not these')
+    .option('--without <parts>', `do not compare some of ${PARTS.join(', ')}`)
+    .option('--no-configs', 'do not compare the configs of topics and groups')
+    .option('--allow-gaps <topics>', 'accept that the source lacks or has deleted records of these')
+    .option('--throttle <rate>', 'the most bytes to fetch per second from each cluster (default: none)')
+    .option('--wait <duration>', 'how long the target may take to catch up (default: 1m)', duration)
+    .option('--max-keys <count>', 'of compacted topics to hold in memory (default: 1000000)', integer(1, 16_000_000))
+    .action(run(lazy(async () => (await import('./verify.js')).verify)))
 }
 
 function withSourceFlags(command: Command): Command {

@@ -67,7 +67,7 @@ export async function promote(session: AdminSession, options: Options): Promise<
   })
 }
 
-async function findOnlyMirror(session: AdminSession): Promise<string> {
+export async function findOnlyMirror(session: AdminSession): Promise<string> {
   const names = await listMirrors(session.client)
   if (names.length === 0) throw noMirror(session)
   if (names.length > 1) throw usage(`the cluster has several mirrors; choose one with --name: ${listSome(names)}`)

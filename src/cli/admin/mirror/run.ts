@@ -28,7 +28,9 @@ interface Options extends SourceFlags {
 
 export async function run(session: AdminSession, options: Options, addresses: string | undefined): Promise<void> {
   if (addresses !== undefined && /^[a-z]+$/.test(addresses)) {
-    throw usage(`'${addresses}' is neither host:port nor a command${suggestion(addresses, ['status', 'promote'])}`)
+    throw usage(
+      `'${addresses}' is neither host:port nor a command${suggestion(addresses, ['status', 'verify', 'promote'])}`,
+    )
   }
   const { name = 'default', throttle = 'none' } = options
   const choices = chooseSettings(options)

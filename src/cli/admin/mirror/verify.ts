@@ -1,0 +1,99 @@
+/** `ottla mirror verify`: compares the target of a mirror with its source. */
+import { Failure, usage } from '../../../kafka-client/failure.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
+import { now, REAL_TIME, wallTime } from '../../../runtime/node/real-time.js'
+import { describeStatus, getWriter } from '../../../tools/mirror/status.js'
+import { StateReader } from '../../../tools/mirror/target/state-log.js'
+import type { MirrorSettings } from '../../../tools/mirror/types.js'
+import { type VerifyJob, verifyMirror } from '../../../tools/mirror/verify.js'
+import { KEYS_MAX } from '../../../tools/transfer/compare/log-comparison.js'
+import { isSelected, matches } from '../../../tools/transfer/source/selection.js'
+import { DIFFERENT_STATUS, describeComparison, showProgress } from '../comparison.js'
+import type { AdminSession } from '../session.js'
+import { counted } from '../table.js'
+import { runJob } from './job.js'
+import { findOnlyMirror } from './promote.js'
+import { blameSource, resolveSource, type SourceFlags } from './source.js'
+
+const WAIT_MS = 60_000
+
+interface Options extends SourceFlags {
+  readonly name?: string
+  readonly topics?: readonly string[]
+  readonly exclude?: readonly string[]
+  readonly without?: readonly string[]
+  readonly allowGaps?: readonly string[]
+  readonly throttle?: number | 'none'
+  readonly configs: boolean
+  readonly wait?: number
+  readonly maxKeys?: number
+}
+
+export async function verify(session: AdminSession, options: Options, addresses: string | undefined): Promise<void> {
+  const { client, terminal } = session
+  const { throttle = 'none', wait = WAIT_MS, maxKeys: keysMax = KEYS_MAX } = options
+  const connector = await resolveSource(addresses, options, session.env)
+  const name = options.name ?? (await findOnlyMirror(session))
+  const writer = await getWriter(client, name)
+  const state = await new StateReader(client, name).catchUp()
+  const { origin, promotion } = state.values
+  if (origin === undefined) throw new Failure(`mirror '${name}' has not stored its settings yet`)
+  if (origin.readsRegistry && !options.sourceRegistry) {
+    terminal.note('Note: The mirror may read its schemas from a registry. To compare those, add --source-registry.')
+  }
+  const status = describeStatus(name, state, writer, wallTime())
+  const problems = promotion?.result.missing ?? status.problems
+  const scope = chooseScope(options, origin.settings)
+  // Neither cluster has the records that retention deleted before they were copied. Only the mirror knows of them.
+  const deleted = (promotion?.result.missingDetails ?? status.problemDetails).filter(
+    ({ kind, topic = '' }) =>
+      kind === 'records-deleted' && isSelected(scope.selection, topic) && !scope.allowsGaps(topic),
+  )
+  await runJob(session, connector, async ({ target, signal }) => {
+    const source = await connector.open(origin.settings.source)
+    // Closing the clients ends the requests in progress.
+    signal.addEventListener('abort', () => [source.client, target].map(one => one.close()))
+    const { clusterId } = await source.client.metadata([]).catch(blameSource)
+    if (clusterId === (await target.metadata([])).clusterId)
+      throw usage('the source and the target are the same cluster')
+    terminal.progress('Waiting until the target has what the source has now')
+    const comparison = await verifyMirror({
+      ...scope,
+      ...{ source, target, signal, keysMax, clock: REAL_TIME, onProgress: showProgress(terminal, now) },
+      mirroredTopics: [...state.topics.keys()],
+      promotedEnds: promotion ? new Map(promotion.result.ends.map(one => [nameOf(one), one.endOffset])) : null,
+      waitMs: promotion || status.state === 'not running' ? 0 : wait,
+      bytesPerSecond: throttle === 'none' ? Infinity : throttle,
+    })
+    const { wrong, records, partitions } = comparison
+    const unchecked = [...comparison.unchecked, ...deleted.map(({ text }) => text)]
+    const isComplete = unchecked.length === 0
+    const compared = `${counted(records, 'equal record')} in ${counted(partitions, 'partition')}`
+    await session.show({ name, state: status.state, ...comparison, unchecked, isComplete, problems }, [
+      `Compared mirror '${name}' (${status.state}) with its source at ${source.client.address}: ${compared}.`,
+      ...problems.map(text => `Reported by the mirror: ${text}`),
+      ...describeComparison({ ...comparison, unchecked }, 'Note', Infinity),
+    ])
+    if (wrong.length > 0) throw new Failure('the target differs from the source', DIFFERENT_STATUS)
+    if (!isComplete) throw new Failure('the comparison is incomplete')
+  })
+}
+
+/** Combines the flags with the stored settings of the mirror. */
+function chooseScope(
+  options: Options,
+  settings: MirrorSettings,
+): Pick<VerifyJob, 'selection' | 'without' | 'allowsGaps'> {
+  const { topics = settings.selection.topics, exclude = [], without = [], allowGaps = [] } = options
+  const leftOut = {
+    groups: !settings.copiesGroups,
+    schemas: !settings.copiesSchemas,
+    configs: !options.configs,
+    hidden: settings.acceptsHidden,
+  }
+  return {
+    selection: { topics, exclude: [...settings.selection.exclude, ...exclude] },
+    without: [...without, ...Object.entries(leftOut).flatMap(([part, isLeftOut]) => (isLeftOut ? part : []))],
+    allowsGaps: topic => [...allowGaps, ...(settings.allowGaps ?? [])].some(pattern => matches(pattern, topic)),
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * Compares the target of a mirror with its source, by reading both as a consumer would. It changes nothing, and shares
+ * none of the mirror's rules about gaps. docs/reference/mirror.md lists what it compares.
+ */
+import { allFinished } from '../../base/concurrency.js'
+import type { Client } from '../../kafka-client/client.js'
+import type { JobClock } from '../transfer/clock.js'
+import { offsetsText } from '../transfer/compare/findings.js'
+import { LiveLog } from '../transfer/compare/live-log.js'
+import { CLOCK_MARGIN_MS, LogComparison } from '../transfer/compare/log-comparison.js'
+import type { TopicSelection } from '../transfer/source/selection.js'
+import type { MirrorSource } from './types.js'
+import { type ClusterView, compareSettings, noteSource, readCluster } from './verify-settings.js'
+
+const PAUSE_MS = 500
+const PARTITIONS_AT_ONCE = 4
+
+export interface VerifyJob {
+  readonly source: MirrorSource
+  readonly target: Client
+  readonly selection: TopicSelection
+  /** The topics that the mirror has created in the target. */
+  readonly mirroredTopics: readonly string[]
+  /** The parts that are not compared: 'groups', 'configs', 'schemas' or 'hidden'. */
+  readonly without: readonly string[]
+  allowsGaps(topic: string): boolean
+  /** After a promotion: for each partition, the first offset that is not from the source. */
+  readonly promotedEnds: ReadonlyMap<string, number> | null
+  /** How long the target may take to reach what the source has at the start. */
+  readonly waitMs: number
+  /** The most bytes to fetch per second from each cluster, or Infinity. */
+  readonly bytesPerSecond: number
+  readonly keysMax: number
+  readonly clock: JobClock
+  readonly signal: AbortSignal
+  /** Gets the number of equal records, and the compared share of all offsets. */
+  onProgress(records: number, share: number): void
+}
+
+export async function verifyMirror(job: VerifyJob) {
+  const { findings, first, own, last } = await waitForTarget(job)
+  const budget = { left: job.keysMax }
+  const names = [...first.ranges.keys()].filter(name => own.ranges.has(name) && last.ranges.has(name))
+  const logs = names.map(name => new LogComparison({ ...openLogs(job, name, own, last), findings, budget }))
+  await compareLogs(job, logs, first)
+  job.signal.throwIfAborted()
+
+  for (const [kind, text] of logs.flatMap(log => log.verdicts)) findings.add(kind, text)
+  for (const { reading } of [first, last, own]) {
+    for (const text of reading.findings.sentences.unchecked) findings.add('incomplete', `In ${reading.name}: ${text}`)
+  }
+  if (names.length < first.ranges.size)
+    findings.add('incomplete', `Partitions left out: ${first.ranges.size - names.length}.`)
+  return { ...findings.comparison, partitions: names.length }
+}
+
+/** Notes what the source has. Then reads the target and the source in turn, until the target has it or time is up. */
+async function waitForTarget(job: VerifyJob) {
+  const { clock, signal } = job
+  const deadline = clock.now() + job.waitMs
+  const expected = [...job.mirroredTopics, ...job.selection.topics.filter(name => !name.includes('*'))]
+  const first = await readCluster(job, 'the source', expected)
+  const compareSchemas = await noteSource(job, first)
+  for (; ; await clock.pause(PAUSE_MS, signal)) {
+    const own = await readCluster(job, 'the target', [...first.topics.keys()])
+    const last = await readCluster(job, 'the source', expected)
+    const findings = compareSettings(job, [first, own, last])
+    await compareSchemas(findings).catch(error => own.reading.findings.unreadable('The schemas', error))
+    const isBehind = [...first.ranges].some(([name, { end }]) => (own.ranges.get(name)?.end ?? end) < end)
+    if (clock.now() >= deadline || (!isBehind && findings.sentences.wrong.size === 0))
+      return { findings, first, own, last }
+  }
+}
+
+function openLogs({ clock, promotedEnds, ...job }: VerifyJob, name: string, target: ClusterView, source: ClusterView) {
+  const { topic, end: targetEnd } = target.ranges.get(name)!
+  const allowsGaps = job.allowsGaps(topic)
+  const open = (view: ClusterView) =>
+    new LiveLog(view.reading, view.topics.get(topic)!, view.ranges.get(name)!, allowsGaps)
+  const [original, copy] = [open(source), open(target)]
+  const [theirs = {}, own = {}] = [source, target].map(({ configs }) => configs.Topic.get(topic)?.all)
+  const [retentionMs, retentionBytes] = [Number(own['retention.ms']), Number(own['retention.bytes'])]
+  const tombstoneMs = Math.min(...[theirs, own].map(configs => Number(configs['delete.retention.ms'] ?? 0)))
+  const startMs = promotedEnds === null ? clock.wallTime() : 0
+  const isOlder = (timeMs: number, ageMs: number) => ageMs >= 0 && clock.wallTime() - timeMs + CLOCK_MARGIN_MS >= ageMs
+  const end = promotedEnds === null ? targetEnd : (promotedEnds.get(name) ?? 0)
+  return {
+    ...{ nouns: { copy: 'the target', original: 'the source' }, original, copy, end, allowsGaps },
+    readCopy: () => copy.batches(0, end),
+    isCompacted: theirs['cleanup.policy']?.includes('compact') ?? true,
+    mayLoseTombstones: () => isOlder(startMs, tombstoneMs),
+    isExpired: (ms: number) => own['cleanup.policy'] !== 'compact' && (retentionBytes >= 0 || isOlder(ms, retentionMs)),
+  }
+}
+
+async function compareLogs(job: VerifyJob, logs: readonly LogComparison[], first: ClusterView): Promise<void> {
+  const total = logs.reduce((count, { parts }) => count + Math.max(0, parts.end - parts.original.start), 0)
+  let done = 0
+  const compare = async (log: LogComparison) => {
+    const { original, end, findings, readCopy } = log.parts
+    for await (const batch of readCopy()) {
+      const before = original.offset
+      await log.compare(batch)
+      if (log.isStopped) return
+      done += original.offset - before
+      job.onProgress(findings.records, Math.min(1, done / (total || 1)))
+    }
+    await log.finish()
+    const isPromoted = job.promotedEnds !== null
+    if (log.isStopped || (!isPromoted && end >= first.ranges.get(original.name)!.end)) return
+    // A promotion aborts the open transactions itself, so their ABORT markers in the source are no loss.
+    const next = await original.find(end, ({ marker }) => marker !== 'FILLER' && !(isPromoted && marker === 'ABORT'))
+    const cause = isPromoted ? 'The source has them beyond the end of the promotion' : 'The mirror has not copied them'
+    if (next !== null) log.say('wrong', `the target lacks ${offsetsText(next.record.offset, original.end)}. ${cause}`)
+  }
+  const waiting = logs.values()
+  const work = async () => {
+    for (const log of waiting) await log.attempt(() => compare(log)).finally(() => log.release())
+  }
+  await allFinished(Array.from({ length: PARTITIONS_AT_ONCE }, work))
+}

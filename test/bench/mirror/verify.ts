@@ -1,0 +1,40 @@
+/** Times `ottla mirror verify` for a copy without differences, whose mirror has stopped. */
+import assert from 'node:assert/strict'
+import { until } from '../../support/wait.js'
+import { OTTLA_MAIN, OTTLA_NODE } from '../brokers.js'
+import { describeRounds, formatCells, publish } from '../page.js'
+import { runLoad } from '../works.js'
+import { readOutput, readPeakMib, Setup } from './setup.js'
+
+const TOPIC = 'events'
+const MIB = 2048
+
+export async function measureVerify(load: string): Promise<void> {
+  await using setup = await Setup.start(load, 1, [TOPIC])
+  await runLoad(load, setup.source, TOPIC, ['produce', '--mib', `${MIB}`], 3600)
+  const records = await setup.countOffsets('source', TOPIC)
+  const mirror = setup.startMirror(TOPIC)
+  await setup.untilOffsets('target', TOPIC, records, mirror)
+  await mirror.stop()
+
+  const begun = performance.now()
+  const verify = setup.spawn(OTTLA_NODE, [OTTLA_MAIN, 'mirror', 'verify', '-b', setup.addresses.target])
+  let [cpuSeconds, peakMib] = [0, 0]
+  const sample = () => {
+    try {
+      ;[cpuSeconds, peakMib] = [verify.cpuSeconds(), readPeakMib(verify)]
+    } catch {
+      // The process has ended, so the previous sample is the last one.
+    }
+    return verify.process.exitCode
+  }
+  const status = await until(sample, code => code !== null, { what: 'its end', timeoutMs: 1_800_000, pause: 20 })
+  const seconds = (performance.now() - begun) / 1000
+  assert.equal(status, 0, readOutput(verify))
+  assert.match(readOutput(verify), new RegExp(` ${records} equal records`))
+
+  const header = ['Data', 'Time', 'MiB/s', 'CPU time', 'Peak memory']
+  const times = [`${seconds.toFixed(1)} s`, (MIB / seconds).toFixed(0), `${cpuSeconds.toFixed(1)} s`]
+  const cells = [`${MIB / 1024} GiB`, ...times, `${peakMib.toFixed(0)} MiB`]
+  publish('mirror-verify', formatCells(header, [cells]), describeRounds(1))
+}
