@@ -20,7 +20,7 @@ import { listAll } from './requests.js'
 const COMMITS_MAX = 100_000
 const LIMITS = { isCommitted: false, waitMs: 0, partitionBytes: 1024 * 1024 }
 
-/** Reads the offsets of groups for one checkpoint, in the way that backup/source/offset-commits.ts describes. */
+/** Reads the offsets of groups for one checkpoint, as transfer/source/offset-commits.ts describes. */
 export class GroupReading {
   /** The partitions of `__consumer_offsets`, which the checkpoint must sample. Empty if they cannot be read. */
   logs: readonly SavedLog[] = []

@@ -82,6 +82,7 @@ export const mirrorProcedures: readonly Procedure[] = [
     steps: {
       mirror: guide => guide.launch('copy-the-cluster'),
       wait: guide => guide.waitFor(/following/, 'copy-the-cluster', 1),
+      verify: guide => guide.read('copy-the-cluster', 2),
       'stop the clients': stopClients,
       promote: guide => guide.confirm('switch-the-clients'),
       'compare the ends': async guide => {
