@@ -10,8 +10,8 @@ import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { backOffMs, doubling } from '../base/back-off.js'
 import { DirectoryId } from '../metadata/directory-id.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
-import { alignCopy, alignLeftCopy, hasOtherRecords, missesRemotePart } from './copied-log.js'
-import { expectCompleteCopy, expectSpareLog } from './move-invariants.js'
+import { alignFutureLog, alignLeftFutureLog, hasOtherRecords, missesRemotePart } from './future-log.js'
+import { expectCompleteFutureLog, expectSpareLog } from './move-invariants.js'
 import type { Partition } from './partition/partition.js'
 import { ignoreLogError } from './replication-error.js'
 
@@ -101,7 +101,7 @@ export class FutureReplicas {
    * longer has, because of a crash or of a truncation while the target directory was offline. Throws LogError.
    */
   resume(partition: Partition, directory: LogDirectory, log: PartitionLog): void {
-    alignLeftCopy(log, partition.log, this.#leftCopyCause())
+    alignLeftFutureLog(log, partition.log, this.#leftCopyCause())
     writeGeneration(log, { number: readGeneration(partition.log).number + 1, isCopy: true })
     // The copy takes its own file along when it replaces the log, so that copies of earlier moves stay cancelled.
     writeMoveTarget(log, NOWHERE)
@@ -311,7 +311,7 @@ export class FutureReplicas {
       return false
     }
     log.writeGathered()
-    alignCopy(future.log, log)
+    alignFutureLog(future.log, log)
     if (missesRemotePart(future.log, log)) {
       this.#skipRemotePart(partition, future)
       return false
@@ -410,7 +410,7 @@ export class FutureReplicas {
   #promote(partition: Partition, future: Future): void {
     const { log: old, directory: from } = partition
     const nowMs = this.#options.clock.wallTime()
-    expectCompleteCopy(future.log, old)
+    expectCompleteFutureLog(future.log, old)
     if (future.log.logStartOffset < old.logStartOffset) future.log.advanceStart(old.logStartOffset)
     future.directory.promoteFuture(future.log, nowMs)
     partition.replaceLog(future.log, future.directory)

@@ -5,15 +5,15 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { PartitionImage } from '../metadata/image.js'
 
 /** Asserts that a directory move truncates only the future replica, never the current log. */
-export function expectCopy(copy: PartitionLog): void {
-  if (copy.state.hasPlainName) assert.fail(`moves complete: ${copy.directoryPath} is a replica, and not a copy`)
+export function expectFutureLog(future: PartitionLog): void {
+  if (future.state.hasPlainName) assert.fail(`moves complete: ${future.directoryPath} is a replica, and not a copy`)
 }
 
-/** Asserts that a copy belongs to the same partition as the log that it replaces, and ends at the same offset. */
-export function expectCompleteCopy(copy: PartitionLog, log: PartitionLog): void {
-  const isSame = copy.topicId === log.topicId && copy.partition === log.partition
-  if (isSame && copy.logEndOffset === log.logEndOffset && log.gatheredBytes === 0) return
-  const [from, to] = [log, copy].map(({ directoryPath, logEndOffset }) => `${directoryPath} (end ${logEndOffset})`)
+/** Asserts that a future replica has the partition and the end offset of the log that it replaces. */
+export function expectCompleteFutureLog(future: PartitionLog, log: PartitionLog): void {
+  const isSame = future.topicId === log.topicId && future.partition === log.partition
+  if (isSame && future.logEndOffset === log.logEndOffset && log.gatheredBytes === 0) return
+  const [from, to] = [log, future].map(({ directoryPath, logEndOffset }) => `${directoryPath} (end ${logEndOffset})`)
   assert.fail(`moves complete: ${to} cannot replace ${from}`)
 }
 

@@ -23,7 +23,7 @@ import { LogReader, outOfRange } from './reader.js'
 import { deleteOldSegments, moveStart } from './retention.js'
 import { closedSegments, copyOf, readLocalBeginning } from './segment-copy.js'
 import { Syncer } from './syncer.js'
-import type { ClosedSegment, LocalBeginning, SegmentCopy } from './tiering-types.js'
+import type { ClosedSegment, LocalBeginning, SegmentUpload } from './tiering-types.js'
 import { offsetForTime, offsetOfMaxTimestamp } from './time-lookup.js'
 import { truncateFullyAndStartAt, truncateTo } from './truncation.js'
 
@@ -348,7 +348,7 @@ export class PartitionLog {
   }
 
   /** Prepares an inactive segment for upload, and reads its indexes. Rejects with LogError if it does not exist. */
-  copyOf(baseOffset: number): Promise<SegmentCopy> {
+  copyOf(baseOffset: number): Promise<SegmentUpload> {
     return copyOf(this.state, baseOffset)
   }
 

@@ -6,7 +6,7 @@ import { snapshotAt } from '../producers/producer-loader.js'
 import type { Segment } from '../segment/segment.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
-import type { ClosedSegment, LocalBeginning, SegmentCopy, SegmentIndexes } from './tiering-types.js'
+import type { ClosedSegment, LocalBeginning, SegmentIndexes, SegmentUpload } from './tiering-types.js'
 
 /** The largest page (folio) in the page cache. A page is evicted only if the dropped range covers all of it. */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024
@@ -39,7 +39,7 @@ export async function repairSnapshots(state: LogState): Promise<void> {
 }
 
 /** Prepares a closed segment for its upload. Rejects with LogError if there is no such segment. */
-export async function copyOf(state: LogState, baseOffset: number): Promise<SegmentCopy> {
+export async function copyOf(state: LogState, baseOffset: number): Promise<SegmentUpload> {
   const index = state.segmentIndexOf(baseOffset)
   const [segment, next] = [state.segments[index], state.segments[index + 1]]
   if (segment?.baseOffset !== baseOffset || next === undefined) {

@@ -8,7 +8,7 @@ import { SHARE_TOPIC } from '../../controller/internal-topics.js'
 import type { PartitionImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { BrokerView } from '../broker-view.js'
-import { alignCopy } from '../copied-log.js'
+import { alignFutureLog } from '../future-log.js'
 import { expectFollower, expectOrderedOffsets, expectSuccession } from '../invariants.js'
 import type { FirstSequences } from '../produce/first-sequences.js'
 import { apiError, ignoreLogError } from '../replication-error.js'
@@ -350,7 +350,7 @@ export class Partition {
   truncateTo(offset: number, cause: SetAsideCause | null = null): void {
     expectFollower(this)
     this.log.truncateTo(offset, cause)
-    this.#alignCopy()
+    this.#alignFutureLog()
     this.#afterTruncation()
   }
 
@@ -362,14 +362,14 @@ export class Partition {
     expectFollower(this)
     if (typeof start === 'number') this.log.truncateFullyAndStartAt(start, start, cause)
     else this.log.restartAt(start, cause)
-    this.#alignCopy()
+    this.#alignFutureLog()
     this.#afterTruncation()
   }
 
   /** Removes records from the future replica that the log no longer has. A disk failure there only cancels the move. */
-  #alignCopy(): void {
+  #alignFutureLog(): void {
     const copy = this.future?.log
-    if (copy !== undefined) ignoreLogError(() => alignCopy(copy, this.log))
+    if (copy !== undefined) ignoreLogError(() => alignFutureLog(copy, this.log))
   }
 
   #afterTruncation(): void {
@@ -532,7 +532,7 @@ export class Partition {
   advanceStart(offset: number): void {
     this.log.advanceStart(offset)
     // Raise the future replica's start offset too. DeleteRecords waits for it, and the move may take hours.
-    this.#alignCopy()
+    this.#alignFutureLog()
     this.wakeLater()
   }
 

@@ -5,7 +5,7 @@
  *                                                             .indexes        its index files, concatenated
  *                                                             .rsm-manifest   their sizes; it is uploaded last
  */
-import type { SegmentCopy, SegmentIndexes } from '#storage/log/tiering-types.js'
+import type { SegmentIndexes, SegmentUpload } from '#storage/log/tiering-types.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import { decodeCustomPlace } from './objects/custom-metadata.js'
 import { damaged, objectName } from './objects/damage.js'
@@ -66,7 +66,7 @@ export function isManifest(key: string): boolean {
 export async function uploadSegment(
   store: ObjectStore,
   segment: RemoteSegment,
-  copy: SegmentCopy,
+  copy: SegmentUpload,
   signal?: AbortSignal,
 ): Promise<void> {
   if (copy.size !== segment.size) throw new Error(`a copy of ${copy.size} bytes for a segment of ${segment.size}`)

@@ -55,11 +55,11 @@ export function savedTopics(
         const text = `${name} cannot be read at ${skipped}, and lacks records there.`
         report.problem('records-unread', text, { ...subject, ...unread })
       }
-      if (holes.isInDoubt) {
+      if (holes.mayLackTombstones) {
         const text = `${name} may have deleted keys: its delete.retention.ms is too short for the time of a copy.`
         report.problem('unproven-tombstones', text, subject)
       }
-      const isRight = skipped === undefined && !holes.isInDoubt && !holes.areNew && !log.isOvertaken
+      const isRight = skipped === undefined && !holes.mayLackTombstones && !holes.areNew && !log.isOvertaken
       return isRight ? log.saved(cut.late, timeMs) : log.savedAsStale(cut.late)
     })
     return { ...topic, partitions }
@@ -92,9 +92,9 @@ function salvage(log: SavedLog, old: SavedPartition | undefined): { saved: Saved
   if (log.isFirstCopy && after !== null && after.endOffset > (old?.endOffset ?? 0)) {
     return { saved: after, extent: `saved only before offset ${after.endOffset}` }
   }
-  const copy = new SavedLog(log, old ?? null)
-  copy.holes.limitTombstones(log.holes.progress.tombstoneMs)
-  return { saved: copy.savedAsStale(new Set()), extent: old === undefined ? 'empty' : 'as in the previous backup' }
+  const kept = new SavedLog(log, old ?? null)
+  kept.holes.limitTombstones(log.holes.progress.tombstoneMs)
+  return { saved: kept.savedAsStale(new Set()), extent: old === undefined ? 'empty' : 'as in the previous backup' }
 }
 
 /** Drops uploaded chunks beyond the manifest's end offsets. These exist if a partition went offline mid-copy. */

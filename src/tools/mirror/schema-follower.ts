@@ -115,7 +115,7 @@ export class SchemaFollower {
 
   async #write(state: RegistryState): Promise<void> {
     this.#origin ??= (await this.#source.metadata([])).clusterId ?? 'unknown'
-    this.#writer ??= await openSchemasWriter(this.#target, this.#signal)
+    this.#writer ??= await openSchemasWriter(this.#target, this.#clock, this.#signal)
     const { reader } = this.#writer
     // The writer asks for a new plan after each batch, so the same note can come up several times.
     const notes = new Set<string>()

@@ -4,8 +4,11 @@
  * Compaction removes a value only for a later record of its key. So if the copy has a value that the source lacks, and
  * neither log has a later record of that key, that record was a tombstone which the source has removed too.
  */
+
 import { createHash } from 'node:crypto'
 import type { StoredRecord } from '#protocol/records/reader.js'
+import { BackOff } from '../../base/back-off.js'
+import { entryOf } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Consumer } from '../../kafka-client/consumer.js'
 import { EARLIEST, LATEST, listOffsets } from '../../kafka-client/offsets.js'
@@ -14,39 +17,44 @@ import type { SourceLog } from './source/source-log.js'
 
 /** The most keys without a later record to remember. With more, the check assumes the worst. */
 const KEYS_MAX = 500_000
-const FIRST_REPETITION_MS = 2000
+/** A check that has found deleted keys is repeated ever more rarely, because new records may repair them. */
+const REPETITIONS = { firstMs: 2000, factor: 8, maxMs: Infinity }
+
+interface Plan {
+  /** The number of suspect gaps that the check covers, and the end of the log after the last of them. */
+  suspectGaps: number
+  endOffset: number
+  dueAt: number
+  readonly backOff: BackOff
+}
 
 export class TombstoneChecks {
   readonly #session: MirrorSession
-  readonly #plans = new WeakMap<SourceLog, { suspectGaps: number; endOffset: number; dueAt: number; pauseMs: number }>()
+  readonly #plans = new Map<SourceLog, Plan>()
 
   constructor(session: MirrorSession) {
     this.#session = session
   }
 
-  /** Checks the suspect partitions. A failed check is repeated ever more rarely, as new records may repair keys. */
+  /** Checks the partitions that may lack tombstones. */
   async step(): Promise<void> {
     const session = this.#session
+    const { clock } = session.job
     for (const log of session.logs) {
       if (!log.history.mayLackTombstones || !log.hasCaughtUp || log.stopped !== null) continue
-      const { endOffset } = log
-      const suspectGaps = log.gapCounts.suspect
-      const known = this.#plans.get(log)
-      const plan =
-        known?.suspectGaps === suspectGaps
-          ? known
-          : { dueAt: 0, pauseMs: FIRST_REPETITION_MS, ...known, suspectGaps, endOffset }
-      this.#plans.set(log, plan)
-      if (session.job.clock.now() < plan.dueAt) continue
+      const gaps = { suspectGaps: log.gapCounts.suspect, endOffset: log.endOffset }
+      const plan = entryOf(this.#plans, log, () => ({ ...gaps, dueAt: 0, backOff: new BackOff(REPETITIONS) }))
+      if (plan.suspectGaps !== gaps.suspectGaps) Object.assign(plan, gaps)
+      if (clock.now() < plan.dueAt) continue
+
       const hasDeleted = await hasDeletedKeys(session, log, plan.endOffset)
       if (hasDeleted === null) continue
-      session.withDeletedKeys[hasDeleted ? 'add' : 'delete'](log)
-      plan.dueAt = session.job.clock.now() + plan.pauseMs
-      if (hasDeleted) plan.pauseMs *= 8
-      else if (log.gapCounts.suspect === suspectGaps) {
-        log.remember({ mayLackTombstones: false })
-        await session.storeHistories([log])
-      }
+      plan.dueAt = clock.now() + (hasDeleted ? plan.backOff.next() : REPETITIONS.firstMs)
+      if (hasDeleted) session.withDeletedKeys.add(log)
+      else session.withDeletedKeys.delete(log)
+      if (hasDeleted || log.gapCounts.suspect !== plan.suspectGaps) continue
+      log.remember({ mayLackTombstones: false })
+      await session.storeHistories([log])
     }
   }
 }

@@ -120,7 +120,7 @@ export async function noteSource(job: VerifyJob, { reading: { client, findings }
     for (const problem of hidden) findings.add('incomplete', textOf(problem))
   }
   const source = await readSchemas(job).catch(error => findings.unreadable('The schemas', error))
-  const reader = source && (await openSchemasWriter(job.target, job.signal)).reader
+  const reader = source && (await openSchemasWriter(job.target, job.clock, job.signal)).reader
   return async (differences: Findings) => {
     if (!source || !reader) return
     await reader.read()

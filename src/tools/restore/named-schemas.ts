@@ -34,7 +34,12 @@ export async function planNamedSchemas(
   })
   const plan = (wanted: readonly SchemaId[]) => {
     const ids = new Set(wanted.filter(id => typeof id === 'number'))
-    return planSchemas(job.client, saved, { ids, guids: new Set(wanted.filter(id => typeof id === 'string')), topics })
+    return planSchemas(
+      job.client,
+      saved,
+      { ids, guids: new Set(wanted.filter(id => typeof id === 'string')), topics },
+      job.clock,
+    )
   }
   const known = listVersionsIn(replayRecords(saved), null).flatMap(version => [
     version.id,

@@ -17,7 +17,7 @@ export interface SavedTopic {
 }
 
 export interface SavedPartition {
-  /** The id under which the index lists this partition's chunks. A fresh copy gets a new id. */
+  /** The id under which the index lists this partition's chunks. A fresh saved log gets a new id. */
   readonly log: string
   /** The log start offset. The first chunk may have batches before it. */
   readonly startOffset: number
@@ -35,7 +35,7 @@ export interface SavedPartition {
   readonly bytes: number
   /** The value of `bytes` after the first backup of this log. */
   readonly firstBytes: number
-  /** When this copy last caught up with the source partition, or else when copying began. In Unix ms. */
+  /** When this saved log last caught up with the source partition, or else when copying began. In Unix ms. */
   readonly timeMs: number
   /** Set if the partition could not be copied completely. Earlier backups may have records that this one lacks. */
   readonly isStale?: true
@@ -45,17 +45,17 @@ export interface SavedPartition {
   readonly missing?: OffsetRange
   /** If `isStale` is set: the offset range in which unreadable records were skipped. */
   readonly unread?: OffsetRange
-  /** If `isStale` is set: the state from which the next backup continues the copy. */
-  readonly progress?: UnfinishedCopy
+  /** If `isStale` is set: the state from which the next backup continues the saved log. */
+  readonly progress?: UnfinishedLog
 }
 
-/** The state that a later backup needs to continue an incomplete copy. `holes.ts` explains the terms. */
-export interface UnfinishedCopy {
+/** The state that a later backup needs to continue an incomplete saved log. `holes.ts` explains the terms. */
+export interface UnfinishedLog {
   /** The largest producer id copied since the partition was last backed up completely, or -1. */
   readonly producerIdMax: number
   /** The lowest `delete.retention.ms` seen since the partition was last backed up completely. */
   readonly tombstoneMs: number
-  /** When the copy last met offsets removed by compaction, in ms after `SavedPartition.timeMs`. -1 if never. */
+  /** When the saved log last met offsets removed by compaction, in ms after `SavedPartition.timeMs`. -1 if never. */
   readonly holeAgeMs: number
   /** Whether compaction may have removed records in favour of newer values that are not saved yet. */
   readonly needsLaterValues: boolean

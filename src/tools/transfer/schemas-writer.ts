@@ -12,9 +12,9 @@ import type { Client } from '../../kafka-client/client.js'
 import { checked, Failure, fallback, hasCode, Status } from '../../kafka-client/failure.js'
 import { produceToLeader } from '../../kafka-client/leader-requests.js'
 import { encodeCondition, WAITED_HEADER } from '../../replication/produce/conditional-append.js'
-import { now, wallTime } from '../../runtime/node/real-time.js'
 import { encodeKey, encodeRecord } from '../../serde/registry/stored/encode.js'
 import { type RegistryRecord, SCHEMAS_TOPIC_OPTIONS } from '../../serde/registry/stored/records.js'
+import type { JobClock } from './clock.js'
 import { ORIGIN_HEADER, SchemasReader } from './schemas-reader.js'
 
 /** The size of the keys and values of a batch, unless it has one record. It is well below max.message.bytes. */
@@ -26,9 +26,11 @@ export class SchemasWriter {
   readonly reader: SchemasReader
   readonly #client: Client
   readonly #replicationFactor: number
+  readonly #clock: JobClock
   readonly #signal: AbortSignal | undefined
 
-  constructor(client: Client, topic: string, replicationFactor: number, signal?: AbortSignal) {
+  constructor(client: Client, topic: string, replicationFactor: number, clock: JobClock, signal?: AbortSignal) {
+    this.#clock = clock
     this.reader = new SchemasReader(client, topic, signal)
     this.#client = client
     this.#replicationFactor = replicationFactor
@@ -42,7 +44,7 @@ export class SchemasWriter {
   async write(plan: () => readonly RegistryRecord[], origin: string | null): Promise<void> {
     let written: RegistryRecord | undefined
     for (let isDone = false; !isDone; ) {
-      const sinceMs = now()
+      const sinceMs = this.#clock.now()
       isDone = await this.#client.retry(this.#signal).run(async () => {
         await this.reader.read()
         const records = plan()
@@ -52,7 +54,7 @@ export class SchemasWriter {
           throw new Failure(`the record ${encodeKey(records[0]!)} has no effect in topic '${this.reader.topic}'.`)
         }
         await this.#prepareTopic()
-        await this.#append(takeBatch(records), origin, now() - sinceMs)
+        await this.#append(takeBatch(records), origin, this.#clock.now() - sinceMs)
         written = records[0]
         return false
       })
@@ -80,7 +82,7 @@ export class SchemasWriter {
     const { log, partition, topic } = this.reader
     // The inventory may add a USED_ID record with the same key, which must not have a lower id.
     for (const record of records) if (record.type === 'USED_ID') log.inventory.reserve(record)
-    const timestamp = wallTime()
+    const timestamp = this.#clock.wallTime()
     const headers = origin === null ? [] : [{ key: ORIGIN_HEADER, value: Buffer.from(origin) }]
     const firstHeaders = [...headers, { key: WAITED_HEADER, value: Buffer.from(waitedMs.toFixed(0)) }]
     const { encoded } = log.inventory.prepare(records)
@@ -102,7 +104,7 @@ export class SchemasWriter {
 }
 
 /** Creates a writer for the topic that the cluster's registry uses, or would use if it were started. */
-export async function openSchemasWriter(client: Client, signal?: AbortSignal): Promise<SchemasWriter> {
+export async function openSchemasWriter(client: Client, clock: JobClock, signal?: AbortSignal): Promise<SchemasWriter> {
   return client.retry(signal).run(async () => {
     const { brokers } = await client.metadata([])
     if (brokers.length === 0) throw temporary('the cluster has no live broker')
@@ -111,7 +113,7 @@ export async function openSchemasWriter(client: Client, signal?: AbortSignal): P
     const option = (wanted: string) => options.find(({ name }) => name === wanted)?.value
     const factor = option('registry.topic.replication.factor') ?? option('offsets.topic.replication.factor')
     const replicas = factor ? Number(factor) : Math.min(REPLICAS, brokers.length)
-    return new SchemasWriter(client, option('registry.topic') ?? SCHEMAS_TOPIC, replicas, signal)
+    return new SchemasWriter(client, option('registry.topic') ?? SCHEMAS_TOPIC, replicas, clock, signal)
   })
 }
 

@@ -1,4 +1,5 @@
 /** Restores the schemas of some topics into the registry of a running cluster. It only adds, and changes nothing. */
+
 import { groupBy } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
@@ -7,6 +8,7 @@ import type { RegistryState } from '../../serde/registry/state/registry-state.js
 import type { SchemaVersion } from '../../serde/registry/state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, qualify, splitSubject } from '../../serde/registry/state/subject-name.js'
 import type { RegistryRecord } from '../../serde/registry/stored/records.js'
+import type { JobClock } from './clock.js'
 import { withInherited } from './inherited-config.js'
 import { describeVersion, listVersionsIn, mergeSchemas, replayRecords, servesSchema } from './schema-merge.js'
 import { openSchemasWriter } from './schemas-writer.js'
@@ -37,6 +39,7 @@ export async function planSchemas(
   target: Client,
   saved: readonly RegistryRecord[],
   wanted: WantedSchemas,
+  clock: JobClock,
 ): Promise<SchemaPlan> {
   const source = replayRecords(saved)
   const subjects = findTopicSubjects(source, wanted)
@@ -45,7 +48,7 @@ export async function planSchemas(
   )
   const named = findNamedVersions(source, wanted, ofTopics)
   if (ofTopics.length + named.length === 0) return { additions: [], conflicts: [], notes: [], apply: async () => {} }
-  const writer = await openSchemasWriter(target)
+  const writer = await openSchemasWriter(target, clock)
   const plan = () => {
     const { state } = writer.reader.log
     const merge = mergeSchemas(source, [...ofTopics, ...named], state)

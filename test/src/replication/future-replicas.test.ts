@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Produce } from '#protocol/messages/produce.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
-import { alignCopy } from '#src/replication/copied-log.js'
-import { expectCompleteCopy, expectSpareLog } from '#src/replication/move-invariants.js'
+import { alignFutureLog } from '#src/replication/future-log.js'
+import { expectCompleteFutureLog, expectSpareLog } from '#src/replication/move-invariants.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { append as appendTo, put, batchOf as storedBatchOf, values } from '../../storage/support.js'
@@ -163,8 +163,9 @@ test('a move refuses to truncate or delete the replica, and to promote an incomp
   const { move, partition, other } = await queuedBroker(1)
   move(0, '/three')
   const copy = partition.future!.log
-  assert.throws(() => alignCopy(partition.log, copy), /moves complete: .* not a copy/)
-  for (const log of [copy, other.log]) assert.throws(() => expectCompleteCopy(log, partition.log), /moves complete/)
+  assert.throws(() => alignFutureLog(partition.log, copy), /moves complete: .* not a copy/)
+  for (const log of [copy, other.log])
+    assert.throws(() => expectCompleteFutureLog(log, partition.log), /moves complete/)
   assert.throws(() => expectSpareLog(partition, partition.log), /moves complete: .* last log/)
   partition.directory.markStray(partition.log, 0)
   assert.throws(() => move(0, '/two'), /moves complete: .* last log/)

@@ -6,7 +6,7 @@ import type { IoMode } from '#storage/directory-io.js'
 import { offsetName } from '#storage/file-names.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { repairSnapshots } from '#storage/log/segment-copy.js'
-import type { SegmentCopy } from '#storage/log/tiering-types.js'
+import type { SegmentUpload } from '#storage/log/tiering-types.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { SlowDisk, whyNoSlowDisk } from '../../support/slow/disk.js'
@@ -41,7 +41,7 @@ function expectedIndexes(disk: SimDisk) {
   }
 }
 
-async function bytesOf(copy: SegmentCopy): Promise<Buffer> {
+async function bytesOf(copy: SegmentUpload): Promise<Buffer> {
   const bytes = Buffer.alloc(copy.size)
   await copy.read(10, bytes.subarray(10))
   await copy.read(0, bytes.subarray(0, 10))

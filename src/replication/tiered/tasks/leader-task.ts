@@ -10,12 +10,12 @@ import { PartitionSegments } from '../metadata/partition-segments.js'
 import { type RemoteSegment, SegmentState, type TieredPartitionId } from '../remote-segment.js'
 import { folderOf, uploadSegment } from '../segment-objects.js'
 import type { TierStatus } from '../tier.js'
-import { CopyBacklog, dueSegments } from './copy-backlog.js'
 import { buildStateUpdate, DELETED_TOGETHER_MAX, deleteSegments } from './deletion.js'
 import { isOfOtherHistory, retainedStart, unusedSegments, uselessSegments } from './expiry-rules.js'
-import { findForgottenCopy } from './forgotten-copies.js'
+import { findForgottenUpload } from './forgotten-uploads.js'
 import { idOf, lineageOf, noteRemoteOffset, restoreLostEpochs } from './replica-view.js'
 import type { TieringContext } from './task-context.js'
+import { dueSegments, UploadBacklog } from './upload-backlog.js'
 
 /**
  * While both uploads and deletions fail, an upload is tried only once in this many runs. Each failed upload leaves an
@@ -36,7 +36,7 @@ export class LeaderTask {
   readonly #log: PartitionLog
   readonly #leaderEpoch: number
   readonly #stop = new AbortController()
-  readonly #backlog = new CopyBacklog()
+  readonly #backlog = new UploadBacklog()
   readonly #failedIds = new Set<string>()
   readonly #startedAt: Millis
   #unusedSoughtAt: Millis
@@ -317,7 +317,7 @@ export class LeaderTask {
     const to = await this.#withLog(() => this.#listedStart())
     const from = this.#log.logStartOffset
     const segments = this.#segments ?? new PartitionSegments(this.#of)
-    const key = to > from ? await findForgottenCopy(store, segments, { from, to }, this.#stop.signal) : null
+    const key = to > from ? await findForgottenUpload(store, segments, { from, to }, this.#stop.signal) : null
     if (key !== null) {
       this.#holdReason =
         `${name} cannot be read before offset ${to}: the store has segments that __remote_log_metadata has lost. ` +

@@ -6,7 +6,7 @@ import type { Partition } from '../../partition/partition.js'
 import type { ReplicaManager } from '../../replica-manager.js'
 import type { MetadataTopic } from '../metadata/metadata-topic.js'
 import type { Tier } from '../tier.js'
-import type { CopyQuota } from './copy-quota.js'
+import type { UploadQuota } from './upload-quota.js'
 
 /** The services and settings that all tiering tasks of a broker share. */
 export interface TieringContext {
@@ -17,7 +17,7 @@ export interface TieringContext {
   /** Schedules local retention for a partition. */
   readonly enforceRetention: (partition: Partition) => void
   readonly count: Tier['count']
-  readonly quota: CopyQuota
+  readonly quota: UploadQuota
   /** The limits on concurrent uploads and on concurrent deletions. */
   readonly copiers: Limiter
   readonly deleters: Limiter

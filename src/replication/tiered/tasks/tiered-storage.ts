@@ -17,11 +17,11 @@ import { MetadataTopic } from '../metadata/metadata-topic.js'
 import type { SegmentRecord } from '../metadata/records.js'
 import { SegmentState } from '../remote-segment.js'
 import type { TierCounts, TierStatus } from '../tier.js'
-import { CopyQuota } from './copy-quota.js'
 import { LeaderTask } from './leader-task.js'
 import { idOf, noteRemoteOffset } from './replica-view.js'
 import { Sweep } from './sweep.js'
 import type { TieringContext } from './task-context.js'
+import { UploadQuota } from './upload-quota.js'
 
 /** The maximum interval between polls of the metadata topic. Followers learn of uploaded segments by polling. */
 const POLL_MS_MAX: Millis = 5000
@@ -99,7 +99,7 @@ export class TieredStorage implements MetadataSubscriber {
       metadata: this.catalog,
       count: this.count,
       enforceRetention: partition => clock.soon(() => this.#enforceRetention(partition)),
-      quota: new CopyQuota(() => config().get('remote.log.manager.copy.max.bytes.per.second'), windowMs, clock),
+      quota: new UploadQuota(() => config().get('remote.log.manager.copy.max.bytes.per.second'), windowMs, clock),
       copiers: new Limiter(() => config().get('remote.log.manager.copier.thread.pool.size')),
       deleters: new Limiter(() => config().get('remote.log.manager.expiration.thread.pool.size')),
       intervalMs: config().get('remote.log.manager.task.interval.ms'),

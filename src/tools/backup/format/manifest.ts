@@ -12,7 +12,7 @@ import type {
   SavedOffset,
   SavedPartition,
   SavedTopic,
-  UnfinishedCopy,
+  UnfinishedLog,
 } from '../../transfer/saved.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument, encodeDocument } from './document.js'
 import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
@@ -104,7 +104,7 @@ export interface SavedQuota {
 /** Thrown for a backup that was written by a newer version of Ottla. */
 export class NewerFormatError extends Error {}
 
-const UNFINISHED_COPY = recordOf<UnfinishedCopy>({
+const UNFINISHED_LOG = recordOf<UnfinishedLog>({
   producerIdMax: number,
   tombstoneMs: number,
   holeAgeMs: number,
@@ -129,7 +129,7 @@ export const PARTITION = recordOf<SavedPartition>({
   isUnfinished: optional(value => value === true),
   missing: optional(RANGE),
   unread: optional(RANGE),
-  progress: optional(UNFINISHED_COPY),
+  progress: optional(UNFINISHED_LOG),
 })
 
 /** Accepts only legal topic names, because a restore uses the name in the path of a directory. */

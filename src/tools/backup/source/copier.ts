@@ -23,7 +23,7 @@ const WAIT_MS = 500
 /** After this many empty responses in a row, the copier looks for the reason. */
 const EMPTY_FETCHES_MAX = 3
 const CATCH_UPS_MAX = 4
-/** How many times a partition's copy may restart because rereading the source gave different batches. */
+/** How many times a partition's saved log may restart because rereading the source gave different batches. */
 const MISMATCHES_MAX = 3
 /** The most unreadable ranges to skip in a partition. Each one costs a timeout. */
 const SKIPS_MAX = 4
@@ -115,8 +115,8 @@ export class Copier {
     const { partitions } = this.#parts
     const hasArrived = (log: SavedLog) => partitions.isUsable(log) && log.sampleCount > 0 && log.isDone
     await this.#read(logs, store)
-    await this.#settleDoubts(logs.filter(log => log.holes.isInDoubt && hasArrived(log)))
-    for (const log of logs) if (!log.holes.isInDoubt && hasArrived(log)) log.complete()
+    await this.#recheckTombstones(logs.filter(log => log.holes.mayLackTombstones && hasArrived(log)))
+    for (const log of logs) if (!log.holes.mayLackTombstones && hasArrived(log)) log.complete()
   }
 
   async #read(logs: readonly SavedLog[], store: Store): Promise<void> {
@@ -126,39 +126,39 @@ export class Copier {
     await this.#parts.partitions.atLeaders(pending, (led, fail) => this.#drain(led, fail, store))
   }
 
-  /** Verifies copies that may have missed tombstones by reading them again, and restarts those that differ. */
-  async #settleDoubts(logs: readonly SavedLog[]): Promise<void> {
+  /** Verifies saved logs that may have missed tombstones by reading them again, and restarts those that differ. */
+  async #recheckTombstones(logs: readonly SavedLog[]): Promise<void> {
     const readings = new Map<SavedLog, SavedLog>()
     for (const log of logs) {
-      if (log.holes.digest === null) this.#restartInDoubt(log)
+      if (log.holes.digest === null) this.#restartForTombstones(log)
       else if ((this.#mismatches.get(log) ?? 0) <= MISMATCHES_MAX) readings.set(log, newReading(log))
     }
     await this.#read([...readings.values()], async () => {})
     for (const [log, reading] of readings) {
       this.#parts.partitions.unavailable.delete(reading)
       if (reading.offset === log.offset && reading.holes.digest === log.holes.digest) {
-        log.holes.dropDoubt()
+        log.holes.trustTombstones()
         continue
       }
       const count = (this.#mismatches.get(log) ?? 0) + 1
       this.#mismatches.set(log, count)
-      if (count <= MISMATCHES_MAX) this.#restartInDoubt(log)
+      if (count <= MISMATCHES_MAX) this.#restartForTombstones(log)
     }
   }
 
-  #restartInDoubt(log: SavedLog): void {
+  #restartForTombstones(log: SavedLog): void {
     if (log.isFirstCopy) this.markVolatile(log)
     log.restart()
   }
 
-  /** Moves a copy to the source's log start offset, and reports records that were deleted before they were saved. */
+  /** Follows the source's log start offset, and reports records that were deleted before they were saved. */
   #startAt(log: SavedLog, offset: number): void {
     if (offset > log.endOffset && log.endOffset > 0) this.markVolatile(log)
     if (!log.isFirstCopy) reportUnsaved(this.#parts.report, log, log.endOffset, offset)
     log.startAt(offset)
   }
 
-  /** Restarts a copy because the source's log may have diverged, as after an unclean election. */
+  /** Restarts a saved log because the source's log may have diverged, as after an unclean election. */
   #copyAnew(log: SavedLog, reason: OtherHistory): void {
     const saved = `the records before offset ${log.endOffset} that were saved`
     const notes = {
@@ -189,7 +189,7 @@ export class Copier {
         } catch (reason) {
           queue.delete(log)
           // Without leader epochs we cannot detect a leader change, which may have truncated the log. So after any
-          // error, check again that the log still matches our copy.
+          // error, check again that the log still matches our saved log.
           log.needsCheck ||= log.leaderEpoch < 0
           fail(log, reason instanceof InvalidRecordError ? new Failure(`${log.name}: ${reason.message}`) : reason)
         }
@@ -230,7 +230,7 @@ export class Copier {
     if (taken !== null || log.fetchOffset !== position.offset || log.isDone) this.#emptyFetches.delete(log)
     else if (isFirst && damage === null) taken = await this.#gotNothing(log, fetched)
     if (typeof taken === 'string') return this.#copyAnew(log, taken)
-    if (log.holes.isInDoubt && log.holes.digest === null) return this.#restartInDoubt(log)
+    if (log.holes.mayLackTombstones && log.holes.digest === null) return this.#restartForTombstones(log)
     if (taken !== null) all.push([log, taken])
     if (damage !== null && !log.isDone) throw damage
   }
@@ -278,7 +278,7 @@ export function reportUnsaved(report: Report, id: TopicPartition, savedEnd: numb
   report.problem('records-deleted', text, { ...partitionOf(id), startOffset: savedEnd, endOffset: startOffset })
 }
 
-/** Creates an empty copy with the same offset range as `log`, for reading that range a second time. */
+/** Creates an empty log with the same offset range as `log`, for reading that range a second time. */
 function newReading(log: SavedLog): SavedLog {
   const { leader, leaderEpoch, isCompacted } = log
   const reading = Object.assign(new SavedLog(log, null), { leader, leaderEpoch, isCompacted })

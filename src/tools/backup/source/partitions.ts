@@ -57,7 +57,7 @@ export class Partitions {
   readonly #mark: MarkState
   readonly #previous: ReadonlyMap<string, SavedTopic>
   /** Caches this run's `SavedLog` objects, so that progress survives if stale metadata omits a partition. */
-  readonly #copies = new Map<string, SavedLog>()
+  readonly #savedLogs = new Map<string, SavedLog>()
   /** The partitions that have timed out, with their last error codes. They are retried if their leader changes. */
   readonly #timedOut = new Map<SavedLog, number>()
   #topics = new Map<string, SourceTopic>()
@@ -137,7 +137,7 @@ export class Partitions {
     return logs
   }
 
-  /** Refreshes the topics, partitions and leaders. Known topics keep their copies and options. */
+  /** Refreshes the topics, partitions and leaders. Known topics keep their saved logs and options. */
   async discover(): Promise<void> {
     await this.#readTopics(name => !this.#exists(name))
     for (const log of this.#timedOut.keys()) {
@@ -271,21 +271,21 @@ export class Partitions {
     const { options, inherited } = current
     const isCompacted = mayBeCompacted(current)
     const logs = metadata.partitions.map((_, partition) => {
-      const log = entryOf(this.#copies, `${name} ${id} ${partition}`, () => {
+      const log = entryOf(this.#savedLogs, `${name} ${id} ${partition}`, () => {
         const saved = previous?.partitions[partition] ?? null
         const hasDoubled = saved !== null && !saved.isStale && saved.bytes > 2 * saved.firstBytes + GROWTH_BYTES_MIN
-        const copy = new SavedLog(
+        const created = new SavedLog(
           { topic: name, knownTopicId: id, partition },
           isCompacted && hasDoubled ? null : saved,
         )
-        copy.lifetime = lifetimeOf(current)
-        copy.wasCompacted = previous !== undefined && mayBeCompacted(previous)
-        copy.holes.limitTombstones(tombstoneMsOf(previous ?? current))
-        copy.needsCheck = this.#mark === 'missing'
+        created.lifetime = lifetimeOf(current)
+        created.wasCompacted = previous !== undefined && mayBeCompacted(previous)
+        created.holes.limitTombstones(tombstoneMsOf(previous ?? current))
+        created.needsCheck = this.#mark === 'missing'
         // Each completed backup commits group offsets (its "mark"). If they are gone, the cluster may have been rolled
         // back. If we cannot check, assume the same, except for a partition that no backup has copied completely yet.
-        copy.mayBeRolledBack = this.#mark === 'missing' || (this.#mark === 'unknown' && !copy.isFirstCopy)
-        return copy
+        created.mayBeRolledBack = this.#mark === 'missing' || (this.#mark === 'unknown' && !created.isFirstCopy)
+        return created
       })
       log.isCompacted = isCompacted
       log.topicOptions = { options, inherited }

@@ -82,17 +82,17 @@ export class SourceSnapshotter {
   async take(): Promise<SourceSnapshot> {
     const { partitions } = this.#parts
     let level = 0
-    let doubtful: readonly number[] = []
+    let unproven: readonly number[] = []
     for (let count = 1; ; count++) {
       const listed = await this.#witnesses.listTopics()
       await partitions.discover()
       const missing = partitions.findMissing(listed)
       if (count === 1) await restartRepaired(partitions)
-      const { snapshot, report, isValid, isOvertaken } = await this.#attempt(SERIES[level]!, doubtful, missing)
+      const { snapshot, report, isValid, isOvertaken } = await this.#attempt(SERIES[level]!, unproven, missing)
       const { guessed, assumed, isCausal } = snapshot.cut
       const isLast = count === ATTEMPTS_MAX
-      doubtful = [...guessed, ...assumed]
-      const wantsMore = (doubtful.length > 0 || !isCausal) && level < SERIES.length - 1
+      unproven = [...guessed, ...assumed]
+      const wantsMore = (unproven.length > 0 || !isCausal) && level < SERIES.length - 1
       if (isValid && (isLast || (!wantsMore && !isOvertaken && isCausal))) {
         this.#parts.report.add(report.details)
         for (const sentence of report.notes) this.#parts.report.note(sentence)
@@ -105,7 +105,7 @@ export class SourceSnapshotter {
     }
   }
 
-  async #attempt(series: Series, doubtful: readonly number[], missing: readonly string[]): Promise<Attempt> {
+  async #attempt(series: Series, unproven: readonly number[], missing: readonly string[]): Promise<Attempt> {
     const { partitions } = this.#parts
     const report = new Report()
     const known = partitions.logs
@@ -116,7 +116,7 @@ export class SourceSnapshotter {
     const found = this.#savesGroups ? await readGroups(partitions, report) : { groups: [], isComplete: true }
     const sampled = [...(offsetLogs ?? []), ...known]
     const open = known.flatMap(log => log.parts).flatMap(part => (part.marker === null ? part.producerId : []))
-    const coordinators = new Coordinators(partitions.client, [...doubtful, ...open])
+    const coordinators = new Coordinators(partitions.client, [...unproven, ...open])
     const lastSlot = await this.#sample(sampled, series, coordinators)
     await this.#copier.copyUrgently([...this.#copier.volatileLogs, ...(offsetLogs ?? [])])
     const added = await this.#sampleLatecomers(known, lastSlot)

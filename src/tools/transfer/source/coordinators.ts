@@ -11,14 +11,14 @@ export class Coordinators {
   readonly idleSamples: IdleCoordinatorSample[] = []
   readonly #client: Client
   /** The producers whose transactions may be split. If there are none, no request is sent. */
-  #doubtful: readonly number[]
+  #unproven: readonly number[]
   readonly #committing = new Set<number>()
   /** Whether a coordinator may be unavailable. True until one round of requests has reached them all. */
   #isSomeAway = true
 
-  constructor(client: Client, doubtful: readonly number[]) {
+  constructor(client: Client, unproven: readonly number[]) {
     this.#client = client
-    this.#doubtful = unique(doubtful)
+    this.#unproven = unique(unproven)
   }
 
   /** Whether the producer's open transaction may already have COMMIT markers in other partitions. */
@@ -27,12 +27,12 @@ export class Coordinators {
   }
 
   async askBefore(slot: number): Promise<void> {
-    if (this.#doubtful.length === 0) return
+    if (this.#unproven.length === 0) return
     const client = this.#client
     const { brokers } = await client.metadata([])
     // Ask for the state of each producer whose transaction the backup might split, and for all open transactions.
     const requests = [
-      { stateFilters: [], producerIdFilters: this.#doubtful },
+      { stateFilters: [], producerIdFilters: this.#unproven },
       { stateFilters: OPEN_STATES, producerIdFilters: [] },
     ]
     try {
@@ -50,7 +50,7 @@ export class Coordinators {
       if (!(error instanceof Failure)) throw error
       if (isTemporary(error)) return
       this.#isSomeAway = false
-      this.#doubtful = []
+      this.#unproven = []
     }
   }
 }

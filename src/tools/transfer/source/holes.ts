@@ -5,25 +5,25 @@
  * First, the removed record was a value, and its replacement lies after the backup's end. A later snapshot without new
  * holes repairs that, unless a new leader lacks the replacement.
  *
- * Second, the removed record was a tombstone, and our copy has an earlier value of its key. A tombstone outlives the
- * earlier values by `delete.retention.ms`. So our copy is safe for that long after it began, or after it was last
- * complete. We rely on only half of that time, because clocks differ. Each replica is compacted independently, so the
- * safe period after the copy began ends if the leader changes.
+ * Second, the removed record was a tombstone, and the saved log has an earlier value of its key. A tombstone outlives
+ * the earlier values by `delete.retention.ms`. So the saved log is safe for that long after it began, or after it was
+ * last complete. We rely on only half of that time, because clocks differ. Each replica is compacted independently, so
+ * the safe period after the beginning ends if the leader changes.
  *
- * If we cannot rule out both cases, the copy is "in doubt". A copy that has never been complete is then verified by
- * rereading the source, which must still have exactly the same batches. Any other copy is redone from scratch.
+ * If we cannot rule out both cases, the saved log may lack tombstones. If it has never been complete, we reread the
+ * source, which must still have exactly the same batches. Otherwise we copy the partition from scratch.
  */
-import type { LastBatch, SavedPartition, UnfinishedCopy } from '../saved.js'
+import type { LastBatch, SavedPartition, UnfinishedLog } from '../saved.js'
 
 const FOREVER_MS = Number.MAX_SAFE_INTEGER
 const NO_AGE = -1
 
 export class Holes {
-  /** Whether the copy has hit a compaction gap during the current snapshot attempt. */
+  /** Whether the saved log has hit a compaction gap during the current snapshot attempt. */
   areNew = false
-  /** When the copy last caught up with the source partition, or when copying began if it never has. */
+  /** When the saved log last caught up with the source partition, or when copying began if it never has. */
   sinceMs: number
-  /** A hash of the copied batches, to compare with a second read of the source. Null once the copy completes. */
+  /** A hash of the copied batches, to compare with a second read of the source. Null once the saved log completes. */
   digest: number | null
   #tombstoneMs: number
   #holeAgeMs: number
@@ -39,11 +39,11 @@ export class Holes {
     this.#needsLaterValues = progress?.needsLaterValues ?? false
   }
 
-  get isInDoubt(): boolean {
+  get mayLackTombstones(): boolean {
     return this.#holeAgeMs >= this.#tombstoneMs / 2
   }
 
-  get progress(): Omit<UnfinishedCopy, 'producerIdMax'> {
+  get progress(): Omit<UnfinishedLog, 'producerIdMax'> {
     const times = { tombstoneMs: this.#tombstoneMs, holeAgeMs: this.#holeAgeMs }
     return { ...times, digest: this.digest, needsLaterValues: this.#needsLaterValues }
   }
@@ -80,12 +80,12 @@ export class Holes {
     if (this.#needsLaterValues || (isCompacted && this.digest !== null)) this.#holeAgeMs = FOREVER_MS
   }
 
-  /** Marks the copy as trustworthy again, after it was verified or emptied. */
-  dropDoubt(): void {
+  /** Marks the saved log as trustworthy again, after it was verified or emptied. */
+  trustTombstones(): void {
     this.#holeAgeMs = NO_AGE
   }
 
-  /** Notes that the copy has all records that the source had at `timeMs`. */
+  /** Notes that the saved log has all records that the source had at `timeMs`. */
   complete(timeMs: number): void {
     this.sinceMs = timeMs
     this.digest = null

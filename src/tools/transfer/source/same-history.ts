@@ -1,5 +1,5 @@
 /*
- * Checks that a partition's log has not diverged from our saved copy.
+ * Checks that a partition's log has not diverged from our saved log.
  *
  * A partition loses its tail in an unclean election, or in a crash before a sync, and then gets other records at the
  * same offsets. Both raise its leader epoch. So two logs of one topic that have a batch of the same epoch at an offset

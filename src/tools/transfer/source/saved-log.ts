@@ -59,7 +59,7 @@ export class SavedLog implements TopicPartition {
    * or this partition's batches could be uploaded out of order.
    */
   lifetime = ''
-  /** Whether the next fetch must first verify that the source's log has not diverged from the copy. */
+  /** Whether the next fetch must first verify that the source's log has not diverged from the saved log. */
   needsCheck = false
   /** Whether the cluster may have been rolled back, e.g. to a disk snapshot, since the last divergence check. */
   mayBeRolledBack = false
@@ -69,7 +69,7 @@ export class SavedLog implements TopicPartition {
   hasCommits = false
   /** Whether the source has deleted records of the current snapshot before they were copied. */
   isOvertaken = false
-  /** The partition's state in the previous backup. Null if this copy has started from scratch. */
+  /** The partition's state in the previous backup. Null if this saved log has started from scratch. */
   #previous: SavedPartition | null
   /** The log's state after the most recently copied batches, or null if this run has copied none. */
   #after: SavedPartition | null = null
@@ -85,7 +85,7 @@ export class SavedLog implements TopicPartition {
   #lastBatch: LastBatch | null
   #bytes: number
   #unread: OffsetRange | null
-  /** The last leader epoch in which the source's log was verified to match the copy. */
+  /** The last leader epoch in which the source's log was verified to match the saved log. */
   #provenEpoch: number
   #cutMs = 0
   #samples: Sample[] = []
@@ -200,18 +200,18 @@ export class SavedLog implements TopicPartition {
     this.needsCheck ||= this.#previous !== null && this.#after === null && offset > this.#offset
   }
 
-  /** Marks the copy as complete. It must have reached its target, and `holes.isInDoubt` must be false. */
+  /** Marks the saved log as complete. It must have reached its target, and `holes.mayLackTombstones` must be false. */
   complete(): void {
     this.holes.complete(this.#cutMs)
   }
 
-  /** Discards the copy and its samples, so that the partition is copied from scratch. */
+  /** Discards the saved log and its samples, to copy the partition from scratch. */
   restart(): void {
     this.#forget(0)
     this.beginCut(this.#cutMs)
   }
 
-  /** Updates the copy's start offset to the source's log start offset. */
+  /** Updates the saved log's start offset to the source's log start offset. */
   startAt(offset: number): void {
     // Copy from scratch if the saved records no longer line up with the log. Either the log now starts after our last
     // record, or its start has moved back after a crash or an election.
@@ -306,7 +306,7 @@ export class SavedLog implements TopicPartition {
     }
   }
 
-  /** The manifest entry for a copy that is incomplete, or may have missed tombstones. */
+  /** The manifest entry for a saved log that is incomplete, or may have missed tombstones. */
   savedAsStale(late: ReadonlySet<TxnPart>): SavedPartition {
     return {
       ...this.saved(late, this.holes.sinceMs),
@@ -329,7 +329,7 @@ export class SavedLog implements TopicPartition {
     this.#bytes = 0
     this.#unread = null
     this.#open.clear()
-    this.holes.dropDoubt()
+    this.holes.trustTombstones()
   }
 
   /** Notes that the source has no batch between the last saved one and the target. */

@@ -45,7 +45,7 @@ test("a restore and a mirror keep the target's inherited settings, unless the so
     { type: 'CONFIG', subject: ':.__GLOBAL:', value: { normalize: true } },
   ]
   const topics = [{ name: 'orders', as: 'orders' }]
-  const plan = await planSchemas(target.client, backup, { ids: new Set(), guids: new Set(), topics })
+  const plan = await planSchemas(target.client, backup, { ids: new Set(), guids: new Set(), topics }, REAL_TIME)
   await plan.apply()
   assert.deepEqual(await target.call('GET', '/config/orders-value'), {
     overrideRuleSet: INHERITED.overrideRuleSet,

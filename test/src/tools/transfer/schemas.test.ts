@@ -32,17 +32,17 @@ test("a topic gets its subjects, and what its records and those schemas name, bu
     { type: 'CONFIG', subject: 'orders-value', value: { compatibilityLevel: 'FULL' } },
   ]
   const named = wanted('copy', [3, 4, 999], [guidOfDigest(hashContent(byGuid.value))])
-  const plan = await planSchemas(target.client, backup, named)
+  const plan = await planSchemas(target.client, backup, named, REAL_TIME)
   assert.deepEqual([plan.additions.length, plan.conflicts, await target.versions()], [4, [], []])
   await plan.apply()
   assert.deepEqual(await target.versions(), [':.eu:by.guid/1=1', 'common/1=2', 'copy-value/1=3', 'shop.Event/1=4'])
   assert.equal((await target.call('GET', '/config/copy-value')).compatibilityLevel, 'FULL')
-  assert.deepEqual((await planSchemas(target.client, backup, named)).additions, [])
+  assert.deepEqual((await planSchemas(target.client, backup, named, REAL_TIME)).additions, [])
 })
 
 test('an id that is taken after the plan fails it, and is a conflict in the next plan', async t => {
   const target = await startRegistry(t)
-  const plan = () => planSchemas(target.client, [saved('orders-value', 1, 1)], wanted('orders'))
+  const plan = () => planSchemas(target.client, [saved('orders-value', 1, 1)], wanted('orders'), REAL_TIME)
   const early = await plan()
   await target.register('own', 77)
   await assert.rejects(early.apply(), /changed meanwhile.*another schema with this id/)
@@ -54,13 +54,13 @@ test("megabytes of schemas reach a registry's own topic while it registers other
   const target = await startRegistry(t, { options: { 'registry.topic': 'contracts' } })
   const large = (id: number) => ({ schema: JSON.stringify({ type: 'string', doc: `${id}`.repeat(25_000) }) })
   const backup = Array.from({ length: 20 }, (_, at) => saved('orders-value', at + 1, 1000 * (at + 1), large(1000 + at)))
-  const plan = await planSchemas(target.client, backup, wanted('orders'))
+  const plan = await planSchemas(target.client, backup, wanted('orders'), REAL_TIME)
   await Promise.all([plan.apply(), ...[1, 2, 3, 4, 5].map(number => target.register(`own-${number}`, number))])
   assert.equal(new Set((await target.versions()).map(text => text.split('=')[1])).size, 25)
 })
 
 test('a plan that its own records do not satisfy is written once', async t => {
-  const writer = await openSchemasWriter((await startRegistry(t)).client)
+  const writer = await openSchemasWriter((await startRegistry(t)).client, REAL_TIME)
   await assert.rejects(
     writer.write(() => [saved('a', 1, 1)], null),
     /has no effect/,
@@ -74,11 +74,11 @@ test('encoding rules and records of unknown types pass through a restore and a m
   const association = (subject: string) =>
     decodeRecord(JSON.stringify({ keytype: 'ASSOC', subject }), '{"frozen":true}', 0) as RegistryRecord
   const backup = [saved('orders-value', 1, 1, { ruleSet }), association('orders-value'), association('other-value')]
-  await (await planSchemas(restored.client, backup, wanted('orders'))).apply()
+  await (await planSchemas(restored.client, backup, wanted('orders'), REAL_TIME)).apply()
   const follower = new SchemaFollower({ client: restored.client, registry: null }, mirrored.client, t.signal, REAL_TIME)
   assert.deepEqual(await follower.sync(), [])
   assert.deepEqual((await mirrored.call('GET', '/schemas/ids/1')).ruleSet, ruleSet)
-  const { reader } = await openSchemasWriter(mirrored.client)
+  const { reader } = await openSchemasWriter(mirrored.client, REAL_TIME)
   await reader.read()
   assert.deepEqual([...reader.log.state.unknownRecords.values()], [backup[1]])
 })

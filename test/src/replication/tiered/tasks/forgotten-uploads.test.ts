@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SegmentState } from '#src/replication/tiered/remote-segment.js'
 import { keysOf } from '#src/replication/tiered/segment-objects.js'
-import { findForgottenCopy } from '#src/replication/tiered/tasks/forgotten-copies.js'
+import { findForgottenUpload } from '#src/replication/tiered/tasks/forgotten-uploads.js'
 import { MemoryBucket, MemoryStore } from '../../../../support/stores/memory-store.js'
 import { finished, replay, segmentOf } from '../segments.js'
 
@@ -14,7 +14,7 @@ test('a complete copy is forgotten until the metadata says what has become of it
   const { log, manifest } = keysOf(segment)
   const [segments, expired] = [finished(), finished()]
   const find = (from: number, to: number, known = segments) =>
-    findForgottenCopy(store, known, { from, to }, new AbortController().signal)
+    findForgottenUpload(store, known, { from, to }, new AbortController().signal)
   await store.put(log, Buffer.alloc(1))
   assert.equal(await find(0, 20), null)
   await store.put(manifest, Buffer.alloc(1))

@@ -2,7 +2,7 @@ import type { ClosedSegment, LogTiering } from '#storage/log/tiering-types.js'
 import type { Millis } from '../../../runtime/ports.js'
 
 /** Tracks a partition's closed segments that are not uploaded yet, and how long they have been waiting. */
-export class CopyBacklog {
+export class UploadBacklog {
   segments = 0
   bytes = 0
   /** Each entry gives the time at which the segments before `nextOffset` became due for upload. Oldest first. */

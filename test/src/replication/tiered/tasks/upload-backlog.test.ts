@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { dueSegments } from '#src/replication/tiered/tasks/copy-backlog.js'
+import { dueSegments } from '#src/replication/tiered/tasks/upload-backlog.js'
 import type { LogTiering } from '#storage/log/tiering-types.js'
 
 /** How many of three segments of 100 bytes are due at time 1000. The active one has 50 bytes. */

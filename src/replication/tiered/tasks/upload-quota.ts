@@ -8,7 +8,7 @@ const CHECK_MS: Millis = 1000
  * Enforces `remote.log.manager.copy.max.bytes.per.second`. A segment is charged in full when its upload begins, and the
  * next upload waits until the rate allows those bytes. So the limit also holds for very large segments.
  */
-export class CopyQuota {
+export class UploadQuota {
   readonly #bytesPerSecond: () => number
   /** Unused quota accumulates for at most this long. */
   readonly #windowMs: Millis

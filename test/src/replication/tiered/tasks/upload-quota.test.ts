@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CopyQuota } from '#src/replication/tiered/tasks/copy-quota.js'
+import { UploadQuota } from '#src/replication/tiered/tasks/upload-quota.js'
 import { VirtualClock } from '../../../../support/virtual-clock.js'
 
 const { signal } = new AbortController()
 
 test('the rate holds for segments that are larger than the windows allow', async () => {
   const clock = new VirtualClock()
-  const quota = new CopyQuota(() => 1000, 10_000, clock)
+  const quota = new UploadQuota(() => 1000, 10_000, clock)
   const waits = Promise.all([1, 2, 3].map(() => quota.take(50_000, signal)))
   await clock.advance(100_000)
   assert.deepEqual(await waits, [0, 40_000, 90_000])
@@ -16,7 +16,7 @@ test('the rate holds for segments that are larger than the windows allow', async
 test('a wait ends when the limit is lifted', async () => {
   const clock = new VirtualClock()
   let rate = 1
-  const quota = new CopyQuota(() => rate, 10_000, clock)
+  const quota = new UploadQuota(() => rate, 10_000, clock)
   await quota.take(1e9, signal)
   const wait = quota.take(1e9, signal)
   await clock.advance(2500)

@@ -8,7 +8,7 @@ import { SegmentState } from '../remote-segment.js'
 import { folderOf, isManifest, parseKey } from '../segment-objects.js'
 
 /** Returns the key of a stored segment that the metadata has lost and that may hold live offsets in [from, to). */
-export async function findForgottenCopy(
+export async function findForgottenUpload(
   store: ObjectStore,
   segments: PartitionSegments,
   { from, to }: { readonly from: number; readonly to: number },
