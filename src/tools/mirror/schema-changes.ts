@@ -22,8 +22,7 @@ import {
 
 const ID_MAX = 2 ** 31 - 1
 /** The distance between the id ranges of two registries. It shrinks near ID_MAX, so that the ids do not run out. */
-const ID_STEP = 1_000_000
-const LAST_ID_STEP = 1000
+const [ID_STEP, LAST_ID_STEP] = [1_000_000, 1000]
 
 interface SchemaChanges {
   readonly records: RegistryRecord[]

@@ -48,10 +48,8 @@ async function fillAndRelease(job: TopicRestoreJob, plan: TopicRestorePlan, writ
   const ids = copies.map(({ id }) => id)
   const sealed = sealWriter(newCopyWriter('restore', plan.identity, writer), ids)
   for (const names of [[first!], others]) await claimCopies(client, names, sealed)
-  await release(
-    job,
-    copies.map(copy => ({ ...copy, writer: sealed })),
-  )
+  const sealedCopies = copies.map(copy => ({ ...copy, writer: sealed }))
+  await release(job, sealedCopies)
   return groups
 }
 

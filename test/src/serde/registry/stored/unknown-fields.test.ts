@@ -84,14 +84,17 @@ test('a copy through the REST API has aliases, and the configs of contexts whose
   assert.deepEqual([copy.subjectNames().length, copy.contexts()], [300, ['.', '.gone']])
 })
 
+/** Plans for a target that has its range of ids already. */
+const planChanges: typeof planSchemaChanges = (source, target, ...rest) => {
+  target.replay({ type: 'USED_ID', subject: ':.__GLOBAL:', id: 1_000_000 })
+  return planSchemaChanges(source, target, ...rest)
+}
+
 test('a mirror follows records of unknown types, and leaves those of the target alone', () => {
   const [first, second, tombstone] = [{ frozen: false }, { frozen: true }, null].map(one => decode(ASSOCIATION, one))
   const plan = (source: RegistryRecord, target: RegistryRecord, isMirrored: boolean) =>
-    planSchemaChanges(
-      replayRecords([schemaOf(KNOWN), source]),
-      replayRecords([schemaOf(KNOWN), target]),
-      () => isMirrored,
-    ).records
+    planChanges(replayRecords([schemaOf(KNOWN), source]), replayRecords([schemaOf(KNOWN), target]), () => isMirrored)
+      .records
   assert.deepEqual(plan(first!, tombstone!, false).map(encodeRecord), [
     { key: Buffer.from(JSON.stringify(ASSOCIATION)), value: Buffer.from('{"frozen":false}') },
   ])
@@ -99,13 +102,13 @@ test('a mirror follows records of unknown types, and leaves those of the target 
   assert.deepEqual(plan(tombstone!, first!, true).map(valueIn), [null])
   assert.deepEqual([plan(first!, first!, true), plan(second!, first!, false)], [[], []])
   const [fromApi, target] = [replayRecords([schemaOf(KNOWN)]), replayRecords([schemaOf(KNOWN), first!])]
-  assert.deepEqual(planSchemaChanges(fromApi, target, () => true, false).records, [])
+  assert.deepEqual(planChanges(fromApi, target, () => true, false).records, [])
 })
 
 test('a mirror completes the copies from which 0.10.0 has dropped fields', () => {
   const dropped = { ...KNOWN, references: [{ name: 'n', subject: 'b', version: 1 }], metadata: {}, ruleSet: {} }
   const plan = (source: object, target: object, isMirrored = true) =>
-    planSchemaChanges(replayRecords([schemaOf(source)]), replayRecords([schemaOf(target)]), () => isMirrored)
+    planChanges(replayRecords([schemaOf(source)]), replayRecords([schemaOf(target)]), () => isMirrored)
   const { records, problems } = plan(SCHEMA, dropped)
   assert.deepEqual([records.map(valueIn), problems], [[SCHEMA], []])
   assert.deepEqual(plan(SCHEMA, SCHEMA), { records: [], problems: [], notes: [] })
@@ -114,5 +117,5 @@ test('a mirror completes the copies from which 0.10.0 has dropped fields', () =>
 
 test("a mirror does not apply the global context's config to the target's own schemas", () => {
   const source = replayRecords([configOf({ compatibilityLevel: 'NONE' }, ':.__GLOBAL:')])
-  assert.deepEqual(planSchemaChanges(source, replayRecords([schemaOf(KNOWN)]), () => false).records, [])
+  assert.deepEqual(planChanges(source, replayRecords([schemaOf(KNOWN)]), () => false).records, [])
 })
