@@ -144,6 +144,9 @@ test('a probe without an answer, or a log that has changed, is no damage', async
     assert.equal(await leader.summarize(0), '0||1')
     assert.equal(await leader.summarize(5, 1), '||1')
   }
+  const restarted = leaderOf(0, 20)
+  restarted.onFetch = count => (count === 2 ? ErrorCode.OFFSET_OUT_OF_RANGE : undefined)
+  assert.equal(await restarted.summarize(0), '0||2')
   const changes: ((leader: Leader) => unknown)[] = [
     leader => leader.stored.splice(1, 1, data(20, [...'compaction'])),
     leader => Object.assign(leader, { startOffset: 30 }),

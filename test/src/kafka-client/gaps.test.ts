@@ -43,6 +43,7 @@ test('a thinned batch or a delete horizon shows compaction, also for later respo
   assert.equal(find(5, [data(9, ['a'])], finder), '5..9 compaction')
   assert.equal(find(4, [thinned(3)]), '4..5 compaction')
   assert.equal(find(5, [thinned(3)]), '')
+  assert.equal(find(4, [thinned(3), data(5, ['b'], { producer: [1, 0] })]), '4..5 compaction')
   const cleaned = data(3, ['a'])
   cleaned.writeInt16BE(DELETE_HORIZON, ATTRIBUTES_AT)
   assert.equal(find(0, [cleaned]), '0..3 compaction')
