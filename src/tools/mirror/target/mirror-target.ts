@@ -2,7 +2,7 @@ import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
 import { buildFiller } from '#protocol/records/foreign-producers.js'
 import { unique } from '../../../base/lists.js'
-import type { CopyWriter } from '../../../config/copy-writer.js'
+import { type CopyWriter, STAGING_PARTITION } from '../../../config/copy-writer.js'
 import { mirrorTopicOf } from '../../../kafka-client/admin/mirror-marks.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { CopyAppender, type CopyEnd } from '../../../kafka-client/copies/copy-appender.js'
@@ -13,7 +13,7 @@ import type { JobClock } from '../../transfer/clock.js'
 import { readOptions } from '../../transfer/source/options.js'
 import type { Chunk } from './staging.js'
 import type { MirrorState, StateChange } from './state.js'
-import { type CopyId, Journal, STAGING_PARTITION, STATE_PARTITION, StateReader, StateWriter } from './state-log.js'
+import { type CopyId, Journal, STATE_PARTITION, StateReader, StateWriter } from './state-log.js'
 
 /** A mirrored partition in the target. Its offsets are those that the leader has last confirmed. */
 export interface Copy extends CopyId {

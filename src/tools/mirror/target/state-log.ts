@@ -4,6 +4,7 @@ import { baseOffset, lastOffset } from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { sum } from '../../../base/lists.js'
+import { STAGING_PARTITION } from '../../../config/copy-writer.js'
 import { mirrorTopicOf } from '../../../kafka-client/admin/mirror-marks.js'
 import type { Client } from '../../../kafka-client/client.js'
 import type { CopyAppender, CopyEnd } from '../../../kafka-client/copies/copy-appender.js'
@@ -16,7 +17,6 @@ import { readLog } from './read-log.js'
 import { MirrorState, type StateChange } from './state.js'
 
 export const STATE_PARTITION = 0
-export const STAGING_PARTITION = 1
 /** A snapshot replaces the changes when they are twice as large as the last snapshot, plus this margin. */
 const CHANGES_BYTES_MIN = 256 * 1024
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { STAGING_PARTITION } from '#src/config/copy-writer.js'
 import { CopyAppender } from '#src/kafka-client/copies/copy-appender.js'
 import { createCopy, newCopyWriter } from '#src/kafka-client/copies/copy-topics.js'
 import { REAL_TIME } from '#src/runtime/node/real-time.js'
-import { Journal, STAGING_PARTITION } from '#src/tools/mirror/target/state-log.js'
+import { Journal } from '#src/tools/mirror/target/state-log.js'
 import { startPair } from './mirroring.js'
 
 test('a journal yields each needed record once, from memory or from the target, while it is written', async context => {
