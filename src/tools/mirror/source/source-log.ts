@@ -399,7 +399,7 @@ export class SourceLog implements TopicPartition {
   }
 
   #advance(records: Uint8Array, at: number): void {
-    assert(batch.baseOffset(records, at) >= this.#endOffset, 'a mirror takes nothing back')
+    assert(batch.baseOffset(records, at) >= this.#endOffset, 'the offsets of a log only rise')
     this.transactions.add(records, at)
     this.#endOffset = batch.lastOffset(records, at) + 1
     if (at + batch.sizeInBytes(records, at) === records.length) this.setLastBatch(records, at)
