@@ -2,9 +2,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
+import { buildBatch } from '#protocol/records/build.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { buildFiller, stampForeignProducer } from '#protocol/records/foreign-producers.js'
+import { upgradeLegacyBatches } from '#src/kafka-client/copies/legacy-batches.js'
 import { type VerifyJob, verifyMirror } from '#src/tools/mirror/verify.js'
+import { legacyMessage } from '../../../storage/log/support.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { HOUR_MS, ModelCluster, type ModelLog } from '../backup/model-cluster.js'
 
@@ -75,6 +78,31 @@ test('the first difference of a partition is named', async () => {
     assert.match(await setUp('delete', source, target).verify(), expected, `${source} | ${target}`)
   }
   assert.equal((await setUp('delete', 'a b,c +d COMMIT e', 'a b,c +d COMMIT e').compare()).records, 5)
+})
+
+test('every field of a record counts, but not its encoding or format', async () => {
+  const bytes = (text: string) => Buffer.from(text)
+  const header = { key: 'h', value: bytes('1') }
+  const record = { timestamp: 5, key: bytes('k'), value: bytes('v'), headers: [header] }
+  const headers = [[], [header, header], [{ ...header, key: 'i' }], [{ ...header, value: null }]]
+  for (const change of [
+    { timestamp: 6 },
+    { key: null },
+    { value: bytes('w') },
+    ...headers.map(headers => ({ headers })),
+  ]) {
+    const { original, copy, verify } = setUp('delete', '')
+    original.append(buildBatch({ records: [record], compression: 'gzip' }))
+    copy.append(buildBatch({ records: [record] }))
+    original.append(buildBatch({ records: [record] }))
+    copy.append(buildBatch({ records: [{ ...record, ...change }] }))
+    assert.match(await verify(), /from offset 1 on\.$/, JSON.stringify(change))
+  }
+  const { original, copy, compare } = setUp('delete', '_ _')
+  original.batches = [0, 1].map(offset => ({ bytes: legacyMessage(offset), end: offset + 1 }))
+  copy.batches = original.batches.map(one => ({ ...one, bytes: Buffer.from(upgradeLegacyBatches(one.bytes)) }))
+  const { wrong, unchecked, records } = await compare()
+  assert.deepEqual([wrong, unchecked, records], [[], [], 2])
 })
 
 test('a gap on both sides is a loss, unless compaction, transactions or the user explain it', async () => {

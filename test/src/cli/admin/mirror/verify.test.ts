@@ -102,6 +102,24 @@ test('an id that means another schema in the target is a difference', async cont
   assert.match(stdout, /^Wrong: The target has a different schema 1 \(version 1 of subject 'a-value'\)\.$/m)
 })
 
+test("schemas are read through the source's registry if it has no _schemas", async context => {
+  const hosted = {
+    options: { 'registry.topic': 'hosted' },
+    registry: true,
+    schemas: { 'a-value': { type: 'string' } },
+  } as const
+  const { source, target, start } = await startPair(context, hosted)
+  const { ok, fails } = commandsFor(target)
+  const mirror = await start()
+  await mirror.settled()
+  await mirror.stop()
+  await ok('mirror verify')
+  assert.match(
+    (await fails(`mirror verify --source-registry ${source.registryUrl}`, 4, /differs/)).stdout,
+    /lacks schema 1/,
+  )
+})
+
 test('records that the source has deleted before they were copied are not checked, unless that is accepted', async context => {
   const { source, target, start, promote } = await startPair(context, { topics: { a: {}, b: {} } })
   const { ok, fails } = commandsFor(target)
