@@ -4,7 +4,7 @@ import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../backup/partition-client.js'
 import { kcat, type MixedCluster } from '../mixed/mixed-cluster.js'
 import { continueOnTarget, type Progress, runOnSource, untilProgressArrives } from './applications.js'
-import { attempt, type ClusterPair } from './cluster-pair.js'
+import { attempt, type ClusterPair, ottla } from './cluster-pair.js'
 import { checkFiles } from './files.js'
 
 const COMPACTED = 'prices'
@@ -17,10 +17,11 @@ export async function plannedMove(pair: ClusterPair, mirror: 'running' | 'killed
   let promotion!: Promotion
   await pair.step('Kafka compacts a topic with transactions and all codecs', () => compactInSource(pair))
   await runOnSource(pair, ledger =>
-    pair.step('the mirror follows the applications until they stop', async () => {
+    pair.step('the mirror follows the applications until they stop, and verify finds no difference', async () => {
       pair.startMirror()
       const { counted } = await untilProgressArrives(pair, ledger)
       await pair.untilFollowing()
+      await ottla(target, 'mirror verify')
       if (mirror === 'killed') await pair.mirror.ended(0)
       await ledger.untilProgress()
       await ledger.stop()
@@ -32,6 +33,7 @@ export async function plannedMove(pair: ClusterPair, mirror: 'running' | 'killed
     const { isCaughtUp, hasExactOffsets, unprovenProducers } = promotion
     assert.deepEqual([isCaughtUp, hasExactOffsets, unprovenProducers], [true, true, []])
   })
+  await pair.check('verify finds no difference', async () => void (await ottla(target, 'mirror verify')))
   await pair.check('librdkafka reads the same compacted records on both sides', async () => {
     assert.deepEqual(await readCompacted(target), await readCompacted(source))
   })
@@ -39,6 +41,7 @@ export async function plannedMove(pair: ClusterPair, mirror: 'running' | 'killed
     const before = await readCompacted(target)
     await kcat(['-b', source.bootstrap, '-P', '-t', COMPACTED, '-K:'], 'too:late\n')
     if (mirror === 'running') assert.notEqual(await pair.mirror.ended(SETTLE_MS), -1, 'it had to be killed')
+    assert.match((await attempt(target, 'mirror verify')).stdout, /Wrong: prices-0: .* beyond the end of the promotion/)
     const again = await attempt(target, `mirror ${source.allAddresses}`)
     assert.equal(again.code, 1)
     assert.match(again.stderr, /promoted/)
