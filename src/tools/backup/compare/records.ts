@@ -95,7 +95,7 @@ async function finishLog(context: Context, log: LogComparison, saved: SavedParti
   if (log.isStopped) return
 
   // The backup must not end too early: the first unsaved record must be newer than the backup.
-  const first = context.isSource ? await original.find(end, () => true) : null
+  const first = context.isSource ? await original.find(end) : null
   if (first !== null) {
     const lack = `the backup lacks the records from offset ${first.record.offset} on`
     if (saved?.isStale) log.say('wrong', `${lack}, because it could not read them`)

@@ -70,7 +70,7 @@ export class LiveLog {
   }
 
   /** Returns the first wanted entry from `start` on, or null. */
-  async find(start: number, isWanted: (entry: LogEntry) => boolean): Promise<LogEntry | null> {
+  async find(start: number, isWanted = (_: LogEntry) => true): Promise<LogEntry | null> {
     this.seek(start)
     // A limit of one byte fetches exactly one batch.
     this.fetchBytes = 1
@@ -80,6 +80,7 @@ export class LiveLog {
 
   seek(offset: number): void {
     this.#fetched = new Uint8Array()
+    this.fetchBytes = FETCH_BYTES_MAX
     this.offset = Math.max(offset, this.start)
   }
 

@@ -232,7 +232,7 @@ export class LogComparison {
 
   /** Judges the keys whose last value `log` lacks. Its records after the compared range may have replaced them. */
   async #judgeKeys(kind: 'lacking' | 'extra', log: LogParts['copy'], prefix: string, suffix = '') {
-    const { end, mayLoseTombstones } = this.parts
+    const { original, copy, end, mayLoseTombstones } = this.parts
     const tally = () => this.#table.tally(kind, this.#start)
     let [found, gaps, isSettled] = [0, 0, true]
     if (log instanceof LiveLog && tally().count > 0) {
@@ -253,10 +253,14 @@ export class LogComparison {
     }
     const keys = tally()
     if (keys.count === 0) return
-    // Later tombstones may have deleted the keys, and then expired. That leaves at least one missing offset per key.
+    // Tombstones may have deleted the keys, and then expired. After the compared range, that leaves a missing offset per
+    // key. Within it, the other log has dropped the values since we read them.
+    const other = log === copy ? original : copy
+    const isDropped = async () =>
+      other instanceof LiveLog && (await other.find(keys.start))?.record.offset !== keys.start
+    const mayBeDeleted = !isSettled || (mayLoseTombstones() && (gaps >= keys.count || (await isDropped())))
     const fact = `${prefix} ${keys.text('key')}${suffix}`
-    if (isSettled && !(gaps >= keys.count && mayLoseTombstones()))
-      this.say('wrong', `${fact}, and no later record explains that`)
+    if (!mayBeDeleted) this.say('wrong', `${fact}, and no later record explains that`)
     else this.say('unchecked', `${fact}. Compaction may have removed their later records`)
   }
 }

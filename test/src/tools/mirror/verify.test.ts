@@ -164,8 +164,23 @@ test('only a committed later record of the same side explains a missing value', 
     ['_ b=1', /no later record explains/],
   ] as const) {
     const { target, original, verify } = setUp('compact', '_ z=1', 'a=1 z=1')
-    target.before = api => api === 'Fetch' && original.end === 2 && write(original, later)
+    target.before = api => api === 'checking Fetch' && original.end === 2 && write(original, later)
     assert.match(await verify(), expected, later)
+  }
+})
+
+test('a value whose tombstone expires during the comparison is not called wrong', async () => {
+  for (const side of ['source', 'target'] as const) {
+    const logs = ['a=1 b=1 a= z=1', '_ b=1 _ z=1'] as const
+    const pair = side === 'source' ? setUp('compact', logs[0], logs[1]) : setUp('compact', logs[1], logs[0])
+    const topic = pair[side].topics.get('t')!
+    topic.options['delete.retention.ms'] = '0'
+    pair[side].responseBytes = 1
+    pair[side].before = () => pair[side].fetchedBytes > 0 && topic.logs[0]!.compact()
+    assert.match(
+      await pair.verify({ without: ['schemas', 'hidden', 'configs'] }),
+      /^\? .* 1 key \(offset 0\).* Compaction may/,
+    )
   }
 })
 
@@ -173,7 +188,7 @@ test('a slow source is compared in full, and empty responses prove nothing', asy
   const { source, original, verify } = setUp('compact', 'a=1 b=1', '_ FILLER')
   const { batches } = original
   let emptyResponses = 10
-  source.before = api => api === 'Fetch' && (original.batches = emptyResponses-- > 0 ? [] : batches)
+  source.before = api => api === 'checking Fetch' && (original.batches = emptyResponses-- > 0 ? [] : batches)
   assert.match(await verify(), /^t-0: the target lacks the last value of 2 keys/)
   emptyResponses = Infinity
   const unread = '? t-0 cannot be read: in the source, no records arrive from offset 0 on.'
@@ -317,11 +332,11 @@ test('what cannot be read is named, and old brokers are not asked for group conf
     for (const { resourceType } of request.resources) types.add(resourceType)
     return DescribeConfigs!(request as never)
   }
-  for (const [isModern, expected] of [
+  for (const [isKafka4, expected] of [
     [false, [2]],
     [true, [2, 32]],
   ] as const) {
-    source.isModern = isModern
+    source.isKafka4 = isKafka4
     assert.deepEqual([await verify(), [...types]], ['', expected])
   }
   source.errorOf = api => (api === 'ListOffsets' ? ErrorCode.KAFKA_STORAGE_ERROR : 0)
@@ -354,7 +369,7 @@ test('a right copy has no difference while both sides get records, compact and d
     for (let count = 0; count < 30; count++) writeOne()
     source.responseBytes = target.responseBytes = 100 + random.below(500)
     source.before = target.before = api => {
-      assert.match(api, /^(partition|Metadata|Fetch|OffsetFetch|List.*|Describe.*)$/)
+      assert.match(api, /^(partition|Metadata|checking Fetch|OffsetFetch|List.*|Describe.*)$/)
       if (random.below(3) === 0) writeOne()
       if (random.below(20) === 0) original.start = Math.min(original.end, original.start + random.below(8))
       if (random.below(4) === 0) copy.start = original.start

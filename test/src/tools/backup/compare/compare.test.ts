@@ -207,7 +207,7 @@ test('an unreadable partition leaves the comparison incomplete, and a replaced t
   const { isComplete, unchecked } = await compare(manifest)
   assert.deepEqual([isComplete, unchecked], [false, ['t-0 cannot be read: offset 0: KAFKA_STORAGE_ERROR.']])
   cluster.errorOf = () => 0
-  cluster.before = api => api === 'Fetch' && cluster.create('t')[0]!.write(['other'])
+  cluster.before = api => api === 'checking Fetch' && cluster.create('t')[0]!.write(['other'])
   assert.equal(await wrong(manifest), '')
 })
 
@@ -221,7 +221,7 @@ test('writes, compaction and retention during the comparison are never called wr
     cluster.nowMs += 25 * HOUR_MS
     cluster.responseBytes = 100 + random.below(500)
     cluster.before = api => {
-      assert.match(api, /^(partition|Metadata|Fetch|OffsetFetch|List.*|Describe.*)$/)
+      assert.match(api, /^(partition|Metadata|checking Fetch|OffsetFetch|List.*|Describe.*)$/)
       if (random.below(3) === 0) writeOne()
       const last = log.batches.at(-1)!
       if (random.below(8) === 0) log.compact()
