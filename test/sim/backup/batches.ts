@@ -1,8 +1,13 @@
 /** Record batches as plain values, for the model of the source and for restored logs. */
+import { gzipSync } from 'node:zlib'
 import * as header from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
+import { crc32 } from '#protocol/records/checksum/crc32.js'
 import { buildEndTransactionMarker, readControlMarker } from '#protocol/records/control.js'
+import { legacyCompressionType, legacyHasValidCrc, readLegacyRecords } from '#protocol/records/legacy.js'
 import { readRecords } from '#protocol/records/reader.js'
+
+const GZIP = 1
 
 /** Each character of a key or value stands for one byte. */
 export interface Row {
@@ -21,6 +26,8 @@ export interface Batch {
   /** An emptied marker is one whose record compaction has removed. */
   readonly kind: 'plain' | 'transactional' | 'COMMIT' | 'ABORT' | 'emptied marker'
   readonly rows: readonly Row[]
+  /** A message of Kafka 0.10 has no producer and no leader epoch. Only a compressed one has several records. */
+  readonly format?: 'magic 1' | 'magic 1, compressed'
 }
 
 export function isMarker({ kind }: Batch): boolean {
@@ -63,6 +70,24 @@ export function rowsFrom(batches: readonly Batch[], startOffset: number): Row[] 
   return found
 }
 
+/** Finds the batch that has an offset. */
+export function findBatch<B extends Batch>(batches: readonly B[], offset: number): B | undefined {
+  let [low, high] = [0, batches.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (batches[middle]!.endOffset <= offset) low = middle + 1
+    else high = middle
+  }
+  return (batches[low]?.baseOffset ?? Infinity) <= offset ? batches[low] : undefined
+}
+
+/** Compaction keeps the offsets of a batch, but an old message has only those of its remaining records. */
+export function hasOffsetsOf(batch: Batch, original: Batch): boolean {
+  if (original.format !== undefined)
+    return batch.baseOffset >= original.baseOffset && batch.endOffset <= original.endOffset
+  return batch.baseOffset === original.baseOffset && batch.endOffset === original.endOffset
+}
+
 const encoded = new WeakMap<Batch, Buffer>()
 
 export function encodeBatch(batch: Batch): Buffer {
@@ -71,6 +96,7 @@ export function encodeBatch(batch: Batch): Buffer {
 }
 
 function build(batch: Batch): Buffer {
+  if (batch.format !== undefined) return buildOld(batch)
   const { baseOffset, leaderEpoch: partitionLeaderEpoch, timestamp, producerId, producerEpoch, kind } = batch
   const common = { baseOffset, partitionLeaderEpoch, producerId, producerEpoch }
   if (kind === 'COMMIT' || kind === 'ABORT') {
@@ -92,8 +118,50 @@ function build(batch: Batch): Buffer {
   })
 }
 
+/** A compressed message has the offset of its last record. The offsets of its records are relative. */
+function buildOld({ format, timestamp, rows }: Batch): Buffer {
+  const encodeFrom = (firstOffset: number) =>
+    Buffer.concat(
+      rows.map(row => buildMessage(row.offset - firstOffset, 0, timestamp, toBytes(row.key), toBytes(row.value))),
+    )
+  if (format === 'magic 1') return encodeFrom(0)
+  return buildMessage(rows.at(-1)!.offset, GZIP, timestamp, null, gzipSync(encodeFrom(rows[0]!.offset)))
+}
+
+function buildMessage(offset: number, attributes: number, timestamp: number, ...fields: (Buffer | null)[]): Buffer {
+  const sized = fields.flatMap(field => {
+    const length = Buffer.alloc(4)
+    length.writeInt32BE(field?.length ?? -1)
+    return field === null ? [length] : [length, field]
+  })
+  const message = Buffer.concat([Buffer.alloc(26), ...sized])
+  message.writeBigInt64BE(BigInt(offset), 0)
+  message.writeInt32BE(message.length - 12, 8)
+  message.set([1, attributes], 16)
+  message.writeBigInt64BE(BigInt(timestamp), 18)
+  message.writeUInt32BE(crc32(message, 16, message.length), 12)
+  return message
+}
+
+function decodeOld(bytes: Buffer, at: number): Batch {
+  if (!legacyHasValidCrc(bytes, at)) throw new Error(`the message at ${header.baseOffset(bytes, at)} is damaged`)
+  const records = [...readLegacyRecords(bytes, at, 1 << 20)]
+  return {
+    baseOffset: records[0]!.offset,
+    endOffset: records.at(-1)!.offset + 1,
+    leaderEpoch: -1,
+    timestamp: records[0]!.timestamp,
+    producerId: -1,
+    producerEpoch: -1,
+    kind: 'plain',
+    rows: records.map(({ offset, key, value }) => ({ offset, key: toText(key) ?? '', value: toText(value) })),
+    format: legacyCompressionType(bytes, at) === 'none' ? 'magic 1' : 'magic 1, compressed',
+  }
+}
+
 export function decodeBatches(bytes: Buffer): Batch[] {
   return [...header.batchPositions(bytes)].map(at => {
+    if (header.magic(bytes, at) < header.CURRENT_MAGIC) return decodeOld(bytes, at)
     if (!header.hasValidCrc(bytes, at)) throw new Error(`the batch at ${header.baseOffset(bytes, at)} is damaged`)
     const records = header.isControl(bytes, at) ? [] : [...readRecords(bytes, at)]
     return {

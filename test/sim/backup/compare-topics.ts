@@ -6,7 +6,7 @@
  * If a topic was made again or a log was truncated meanwhile, the restore may match either version.
  */
 import { isViolation } from '../checkers/history.js'
-import { type Batch, findMarkers, isEmpty, isMarker, type Row, rowsFrom } from './batches.js'
+import { type Batch, findBatch, findMarkers, hasOffsetsOf, isEmpty, isMarker, type Row, rowsFrom } from './batches.js'
 import { isExcused, isReportedUnread } from './excuses.js'
 import type { Restored, RestoredLog, RestoredTopic } from './restored.js'
 import { KAFKA_DEFAULTS, type SourceCluster, type SourceTopic } from './source/cluster.js'
@@ -168,11 +168,10 @@ export function passing<T, R>(candidates: readonly T[], check: (candidate: T) =>
 /** Each restored record and COMMIT marker is in the branch, and no record is committed that is not committed there. */
 function expectGenuine(match: Match): Match {
   const { log, branch, restored } = match
-  const byOffset = new Map(branch.map(batch => [batch.baseOffset, batch]))
   const markers = findMarkers(branch)
   for (const batch of restored.batches) {
     if (batch.kind === 'ABORT' || isEmpty(batch) || batch.endOffset <= restored.start) continue
-    const original = byOffset.get(batch.baseOffset)
+    const original = findBatch(branch, batch.baseOffset)
     if (original === undefined || !isPartOf(batch, original)) {
       throw new Violation('records', `${log.name} has a batch at offset ${batch.baseOffset} that the source has not`)
     }
@@ -185,8 +184,9 @@ function expectGenuine(match: Match): Match {
 }
 
 function isPartOf(batch: Batch, original: Batch): boolean {
-  const fields = ['endOffset', 'leaderEpoch', 'timestamp', 'producerId', 'producerEpoch', 'kind'] as const
+  const fields = ['leaderEpoch', 'timestamp', 'producerId', 'producerEpoch', 'kind'] as const
   return (
+    hasOffsetsOf(batch, original) &&
     fields.every(field => batch[field] === original[field]) &&
     batch.rows.every(row => isSameRow(row, original.rows[row.offset - original.baseOffset]))
   )

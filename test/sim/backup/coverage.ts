@@ -1,4 +1,17 @@
 import { CHANGE_NAMES } from './source/activity.js'
+import { FAULT_NAMES } from './source/faults.js'
+import { HABITS } from './source/habits.js'
+
+/** What the habits of the source do. The simulator of mirrors counts these too. */
+export const HABIT_OCCURRENCES = [
+  ...HABITS.map(name => `habit: ${name}` as const),
+  ...FAULT_NAMES.map(name => `source: ${name}` as const),
+  'source: records withheld',
+  'source: damaged batch served',
+  'source: offset taken by a transaction',
+  'source: message with magic 1',
+  'source: message with magic 1, compressed',
+] as const
 
 /** What the seeds count. A long search fails if one of these never occurs, because a check would then prove nothing. */
 export const OCCURRENCES = [
@@ -16,6 +29,7 @@ export const OCCURRENCES = [
   'source: tombstone or marker cleaned',
   ...CHANGE_NAMES.map(name => `source: ${name}` as const),
   ...CHANGE_NAMES.map(name => `during a backup: ${name}` as const),
+  ...HABIT_OCCURRENCES,
   'flag: isFull',
   'flag: topics',
   'flag: exclude',

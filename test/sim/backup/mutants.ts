@@ -1,7 +1,7 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
 import type { Edit } from '../mutants/mutable-build.js'
 import { type EpisodeMutant, episodeMutant, type SimMutant } from '../search.js'
-import type { Episode } from './operator.js'
+import type { RunEpisode } from './run.js'
 import type { Check } from './world.js'
 
 const RUNS = 150
@@ -14,7 +14,7 @@ interface TestedMutant {
   readonly edits: readonly Edit[]
 }
 
-export const MUTANTS: readonly (EpisodeMutant<Episode, Check> | TestedMutant)[] = [
+export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)[] = [
   {
     name: 'takes --keep 30 as milliseconds',
     breaks: 'kept backups stay',

@@ -4,6 +4,7 @@ import { Commands, type Conditions, type Flags, type Result } from './commands.j
 import { expectCut, expectNewTopicIds, expectSecondRound } from './other-restores.js'
 import { Activity } from './source/activity.js'
 import { SourceCluster } from './source/cluster.js'
+import type { Habit } from './source/habits.js'
 import { type BackupWorld, DAY_MS, HOUR_MS, MINUTE_MS, Violation } from './world.js'
 
 const USUAL = ['single', 'overlap', 'single', 'overlap', 'kills'] as const
@@ -54,10 +55,10 @@ export class Operator {
   readonly #source: Activity
   readonly #commands: Commands
 
-  constructor(world: BackupWorld) {
+  constructor(world: BackupWorld, habits: ReadonlySet<Habit>) {
     this.#world = world
     this.#random = world.randomOf('operator')
-    this.#cluster = new SourceCluster(world, 'source')
+    this.#cluster = new SourceCluster(world, 'source', habits)
     this.#source = new Activity(this.#cluster)
     this.#commands = new Commands(this.#cluster)
     this.#source.isBackupRunning = () => this.#commands.runningBackups > 0
@@ -269,7 +270,7 @@ export class Operator {
   /** The first backup after the faults may still report records that were deleted unsaved. The second has no excuse. */
   async #recover(): Promise<void> {
     const commands = this.#commands
-    this.#source.isDisturbed = false
+    this.#source.calmDown()
     await this.#source.settle()
 
     const first = await this.#backUp(commands.auditor.hasDamage ? { isFull: true } : {})
@@ -280,7 +281,7 @@ export class Operator {
 
   async #fillWithExpired(): Promise<void> {
     const commands = this.#commands
-    this.#source.isDisturbed = false
+    this.#source.calmDown()
     await this.#source.settle()
     // Two more copies make sure that the expired backups take more room than the next one needs.
     for (let count = 0; count < 2; count++)

@@ -1,9 +1,14 @@
 import { loadCompression } from '#protocol/records/compression/compression.js'
-import { type Episode, Operator } from './operator.js'
+import { EPISODES, Operator } from './operator.js'
+import { drawHabits, HABITS, isHabit } from './source/habits.js'
 import { BackupWorld } from './world.js'
 
+/** An episode of the operator has a short story. The others have the whole story, with one habit or none. */
+export const RUN_EPISODES = [...EPISODES, ...HABITS, 'no-habits'] as const
+export type RunEpisode = (typeof RUN_EPISODES)[number]
+
 interface RunOptions {
-  readonly episode?: Episode | undefined
+  readonly episode?: RunEpisode | undefined
   /** Gets the lines of the trace. */
   readonly echo?: ((line: string) => void) | null
 }
@@ -14,7 +19,8 @@ export async function runSeed(seed: number, { episode, echo = null }: RunOptions
   await loadCompression('zstd').catch(() => {})
   const world = new BackupWorld(seed)
   world.scheduler.echo = echo
-  const operator = new Operator(world)
-  await world.run(() => (episode === undefined ? operator.run() : operator.runOnly(episode)))
+  const operator = new Operator(world, drawHabits(seed, episode))
+  const isWhole = episode === undefined || episode === 'no-habits' || isHabit(episode)
+  await world.run(() => (isWhole ? operator.run() : operator.runOnly(episode)))
   return world
 }

@@ -28,6 +28,9 @@ export type Check =
   | 'last copy'
   | 'full heals'
   | 'continuation'
+  | 'reported'
+  | 'false alarms'
+  | 'old brokers'
   | 'liveness'
 
 export class Violation extends Error {

@@ -4,7 +4,7 @@
  * The target must have all that the source had at the promised time. It may have more, but only whole transactions. If
  * a topic was made again or a log was truncated after that time, the target may match either version.
  */
-import { type Batch, findMarkers, isEmpty, type Row, rowsFrom } from '../backup/batches.js'
+import { type Batch, findBatch, findMarkers, hasOffsetsOf, isEmpty, type Row, rowsFrom } from '../backup/batches.js'
 import { isSameRow, passing } from '../backup/compare-topics.js'
 import { KAFKA_DEFAULTS, type SourceTopic } from '../backup/source/cluster.js'
 import type { SourceBatch, SourceLog, Transaction } from '../backup/source/log.js'
@@ -232,10 +232,9 @@ function findCopiedEnd({ batches }: Reading): number {
 
 /** Each record and COMMIT marker is in the branch, and no record is committed that is not committed there. */
 function expectGenuine({ log, branch }: Match, { batches, rows }: Reading): void {
-  const byOffset = new Map(branch.map(batch => [batch.baseOffset, batch]))
   const markers = findMarkers(branch)
   for (const batch of batches.filter(isCopied)) {
-    const original = byOffset.get(batch.baseOffset)
+    const original = findBatch(branch, batch.baseOffset)
     // Nobody can notice that a log has diverged before its start offset.
     const isForgotten = batch.endOffset <= log.start.value && log.branch.since(0).length > 1
     if (isForgotten && log.branch.since(0).some(old => old.some(one => isPartOf(batch, one)))) continue
@@ -264,8 +263,9 @@ function findDecidingMarkers({ log, branch, copy }: Match): Map<SourceBatch, Sou
 }
 
 function isPartOf(batch: Batch, original: Batch): boolean {
-  const fields = ['baseOffset', 'endOffset', 'timestamp', 'producerEpoch', 'kind'] as const
+  const fields = ['timestamp', 'producerEpoch', 'kind'] as const
   return (
+    hasOffsetsOf(batch, original) &&
     fields.every(field => batch[field] === original[field]) &&
     batch.producerId % PRODUCER_IDS === original.producerId &&
     batch.rows.every(row => isSameRow(row, original.rows[row.offset - original.baseOffset]))

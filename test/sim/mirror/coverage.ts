@@ -1,3 +1,4 @@
+import { HABIT_OCCURRENCES } from '../backup/coverage.js'
 import { CHANGE_NAMES } from '../backup/source/activity.js'
 import { ENDINGS, MISHAPS } from './plan.js'
 
@@ -10,6 +11,7 @@ export const OCCURRENCES = [
   'source: tombstone or marker cleaned',
   // Few records grow old enough for retention within a run.
   ...CHANGE_NAMES.filter(name => name !== 'retention').map(name => `source: ${name}` as const),
+  ...HABIT_OCCURRENCES,
   'source: dead at a checkpoint',
   'fault: kill',
   'fault: power',

@@ -209,6 +209,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
   {
     name: 'the mirror distrusts a new leader after a first copy has caught up',
     breaks: 'only divergence stops a copy',
+    episode: 'no-habits',
     seed: 6610,
     edits: [
       {
@@ -221,6 +222,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
   {
     name: 'the mirror ignores how long the source keeps markers',
     breaks: 'only divergence stops a copy',
+    episode: 'no-habits',
     seed: 6470,
     edits: [{ file: 'src/tools/mirror/topic-follower.js', find: 'tombstoneMsOf(options)', put: '0' }],
   },

@@ -1,4 +1,5 @@
 import { SeededRandom } from '../../support/random.js'
+import { drawHabits, HABITS, type Habit } from '../backup/source/habits.js'
 import { drawIo } from '../io-plan.js'
 import { CLUSTER_FAULTS, type Plan, SINGLE_FAULTS } from '../plan.js'
 
@@ -30,8 +31,13 @@ interface Choices extends Partial<Pick<MirrorPlan, 'ending' | 'mishaps'>> {
 
 const CALM = { nodes: 1, faults: [] }
 
-/** An episode replaces some choices of the seed, so that a few seeds find a mutant. restore.ts has no mirror at all. */
+/**
+ * An episode replaces some choices of the seed, so that a few seeds find a mutant. restore.ts has no mirror at all.
+ * Each habit of the source has an episode with a calm target.
+ */
 export const EPISODES = {
+  ...(Object.fromEntries(HABITS.map(habit => [habit, CALM])) as Record<Habit, typeof CALM>),
+  'no-habits': {},
   restore: {},
   move: { ...CALM, ending: 'planned', mishaps: ['source forgets'] },
   failover: { ...CALM, ending: 'source goes on', mishaps: ['source in a rush'] },
@@ -44,6 +50,7 @@ export type Episode = keyof typeof EPISODES
 
 export interface MirrorPlan {
   readonly mishaps: readonly (typeof MISHAPS)[number][]
+  readonly habits: ReadonlySet<Habit>
   readonly target: Plan
   readonly ending: (typeof ENDINGS)[number]
   /** Whether the target compacts within seconds. */
@@ -61,6 +68,7 @@ export function drawMirrorPlan(seed: number, episode?: Episode): MirrorPlan {
   const compacts = random.below(3) === 0
   return {
     compacts,
+    habits: drawHabits(seed, episode),
     mishaps: choices.mishaps ?? MISHAPS,
     ending: choices.ending ?? random.pick(ENDINGS),
     copiesAnew: random.below(3) === 0,

@@ -4,13 +4,13 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeProducers } from '#protocol/messages/describe-producers.js'
 import { Fetch, type FetchRequest, type FetchResponse } from '#protocol/messages/fetch.js'
 import type { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch.js'
-import { batchPositions, lastOffset } from '#protocol/records/batch.js'
+import { batchPositions } from '#protocol/records/batch.js'
 import type { Api, RequestOf } from '#protocol/schema.js'
 import type { Client } from '#src/kafka-client/client.js'
-import { Failure, Status } from '#src/kafka-client/failure.js'
+import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import { findMarkers, isMarker } from '../backup/batches.js'
 import { SourceBroker } from '../backup/source/broker.js'
-import { chooseVersion, createClient, type Link, transmit } from '../backup/source/client.js'
+import { chooseVersion, createClient, type Link, lostConnection, transmit } from '../backup/source/client.js'
 import { BROKERS } from '../backup/source/cluster.js'
 import type { SourceLog } from '../backup/source/log.js'
 import { READ_COMMITTED } from '../client/reader.js'
@@ -25,13 +25,12 @@ export function connectSource(world: MirrorWorld, source: Source, process: SimPr
   // A few messages are slow, so that the source changes between the answers of two brokers.
   const delayMs = () => random.next() * link.latencyMs * (random.below(20) === 0 ? 10 : 1)
   const client = createClient(source.cluster, (id, api, sent) => {
-    const version = api.name === 'MirrorFetch' ? 13 : chooseVersion(api)
+    const version = chooseVersion(source.cluster, api)
     const request = transmit(requestCodec(api, version), sent)
     const waitsUntil = scheduler.now + (api.key === Fetch.key ? (request as FetchRequest).maxWaitMs : 0)
     const isLost = source.activity.isDisturbed && random.next() * link.failOneIn < 1
     return new Promise((resolve, reject) => {
-      const fail = () =>
-        reject(new Failure('the connection was closed', Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION))
+      const fail = () => reject(lostConnection())
       const serve = (): void => {
         source.waiting.delete(serve)
         scheduler.cancel(next)
@@ -51,7 +50,9 @@ export function connectSource(world: MirrorWorld, source: Source, process: SimPr
         }
         world.target.debug(process.name, `${api.name} at source ${id}`, [sent, response])
         const received = transmit(responseCodec(api, version), response)
-        scheduler.after(delayMs(), process, 'network', () => resolve(received))
+        const lateMs = brokers.get(id)!.takeDelayMs()
+        if (lateMs < client.timeoutMs) scheduler.after(delayMs() + lateMs, process, 'network', () => resolve(received))
+        else scheduler.after(client.timeoutMs, process, 'network', fail)
       }
       let next = scheduler.after(delayMs(), null, 'network', serve)
     })
@@ -85,12 +86,12 @@ function fetch(source: Source, broker: SourceBroker, request: FetchRequest): obj
   for (const [at, { topic, partitions }] of responses.entries()) {
     for (const [index, one] of partitions.entries()) {
       const records = one.records as Buffer
-      const last = [...batchPositions(records)].at(-1)
-      if (last === undefined) continue
+      const count = [...batchPositions(records)].length
+      if (count === 0) continue
       const log = cluster.topic(topic!)!.logs[one.partitionIndex]!
-      source.served(log, lastOffset(records, last) + 1)
-      if (request.isolationLevel === READ_COMMITTED)
-        Object.assign(one, isolate(log, topics[at]!.partitions[index]!.fetchOffset, records))
+      const { fetchOffset } = topics[at]!.partitions[index]!
+      source.served(log, log.batches.filter(({ endOffset }) => endOffset > fetchOffset).slice(0, count))
+      if (request.isolationLevel === READ_COMMITTED) Object.assign(one, isolate(log, fetchOffset, records))
     }
   }
   return {
@@ -104,7 +105,7 @@ function fetch(source: Source, broker: SourceBroker, request: FetchRequest): obj
 
 /** Cuts the records at the last stable offset, and lists the aborted transactions. */
 function isolate({ stableOffset, batches }: SourceLog, fetchOffset: number, records: Buffer): object {
-  const end = [...batchPositions(records)].find(at => lastOffset(records, at) >= stableOffset)
+  const end = [...batchPositions(records)].find(at => lastOffsetAt(records, at) >= stableOffset)
   // The batches come in descending order, so each marker keeps the first one of its transaction.
   const firstBatches = new Map([...findMarkers(batches)].map(([batch, marker]) => [marker, batch]))
   const abortedTransactions = [...firstBatches]

@@ -33,7 +33,8 @@ export class Source {
     const random = world.target.randomOf('source')
     this.#world = world
     this.#random = random
-    this.cluster = new SourceCluster(new BackupWorld(world.target.seed, world.target.scheduler), 'source')
+    const { seed, scheduler } = world.target
+    this.cluster = new SourceCluster(new BackupWorld(seed, scheduler), 'source', world.mirrorPlan.habits)
     this.activity = new Activity(this.cluster)
     this.activity.isDisturbed = random.below(4) > 0
     if (random.below(3) === 0) this.setOption('table', 'delete.retention.ms', SHORT_TOMBSTONE_MS)
@@ -92,7 +93,8 @@ export class Source {
   /** Ends all faults. */
   heal(): void {
     this.state = 'up'
-    this.activity.isDisturbed = false
+    this.activity.calmDown()
+    this.cluster.faults.heal()
     for (const log of [...this.cluster.logs, ...this.cluster.offsetsTopic.logs]) {
       log.unreadable = null
       if (!log.isOnline) log.elect(1)
@@ -103,6 +105,7 @@ export class Source {
   stopClients(): void {
     while ([...this.cluster.transactionStates.values()].some(state => state.startsWith('Prepare'))) this.step()
     this.isBusy = false
+    this.cluster.faults.cleanLastBatch()
     this.#world.target.note('source', 'the clients have stopped')
   }
 
@@ -143,8 +146,9 @@ export class Source {
     return topic.options.since(0).flatMap(options => options[name] ?? inherited)
   }
 
-  served({ branch }: SourceLog, end: number): void {
+  served({ branch }: SourceLog, batches: readonly SourceBatch[]): void {
     this.servedBatches++
+    const end = batches.at(-1)!.endOffset
     this.#servedEnds.set(branch.value, Math.max(end, this.#servedEnds.get(branch.value) ?? 0))
   }
 
@@ -152,7 +156,9 @@ export class Source {
   mayStop({ topic, partition }: TopicPartition): boolean {
     const log = this.cluster.topic(topic)?.logs[partition]
     const wasReplaced = this.cluster.names.get(topic)!.since(this.#startedMs).length > 1
-    return wasReplaced || (log !== undefined && (this.#hasDiverged(log) || this.#mayHaveLostMarker(log)))
+    return (
+      wasReplaced || (log !== undefined && (log.wasDamaged || this.#hasDiverged(log) || this.#mayHaveLostMarker(log)))
+    )
   }
 
   /** Whether compaction removes tombstones and markers within the time of a run. */

@@ -2,6 +2,7 @@
 import type { SeededRandom } from '../../../support/random.js'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../world.js'
 import { BROKERS, type SourceCluster, type SourceTopic } from './cluster.js'
+import { NEVER_COMPACTED } from './faults.js'
 import type { SourceLog } from './log.js'
 import { TOPICS, Workload } from './workload.js'
 
@@ -108,8 +109,15 @@ export class Activity {
     await world.sleep(1)
   }
 
+  /** No new disturbance or fault begins. */
+  calmDown(): void {
+    this.isDisturbed = false
+    this.#cluster.faults.isOn = false
+  }
+
   step(): void {
     const random = this.#random
+    this.#cluster.faults.step()
     const disturbs = this.isDisturbed && this.#disturbances.length > 0 && random.below(this.#stepsPerDisturbance) === 0
     if (disturbs) this.#change(random.pick(this.#disturbances))
     else if (random.below(14) === 0) this.#change(random.pick(['compaction', 'compaction', 'compaction', 'tiering']))
@@ -148,6 +156,7 @@ export class Activity {
     this.tier(log)
     const first = this.#random.pick(log.batches.filter(({ endOffset }) => endOffset <= log.localStart))
     if (first === undefined) return null
+    log.noteTrouble(forMs)
     log.unreadable = { from: first.baseOffset, until: first.endOffset }
     this.#cluster.world.scheduler.after(forMs, null, 'source', () => (log.unreadable = null))
     return `${log.name} at ${first.baseOffset}`
@@ -169,7 +178,7 @@ export class Activity {
     return `${log.name} before ${log.start.value}`
   }
 
-  changeOption(): string {
+  changeOption(): string | null {
     const { topics, userGroups, defaults } = this.#cluster
     const random = this.#random
     const [topic, group] = [random.pick(topics), random.pick(userGroups)]
@@ -178,6 +187,7 @@ export class Activity {
       ['the brokers', defaults, random.pick(OPTION_VALUES)],
       [group.id, group.options, ['share.isolation.level', 'read_committed']],
     ] as const)
+    if (options === group.options && this.#cluster.isOld) return null
     const { [name]: before, ...others } = options.value
     options.set(before === value ? others : { ...others, [name]: value })
     return `${name}=${options.value[name]} for ${owner}`
@@ -221,6 +231,7 @@ export class Activity {
     if (log === undefined) return null
     const forMs = this.#random.pick([30, 200, 4000])
     log.elect(-1)
+    log.noteTrouble(forMs)
     this.#cluster.world.scheduler.after(forMs, null, 'source', () => log.elect(this.#random.pick(BROKERS)))
     return `${log.name} for ${forMs} ms`
   }
@@ -228,10 +239,13 @@ export class Activity {
   /** A leader that loses power keeps what compaction has synced. Another replica may lack that too. */
   truncate(isElection: boolean, log = this.#pickLog(this.#random.pick(['', 'compact']))): string | null {
     const cluster = this.#cluster
-    if (log === undefined) return null
+    // Without leader epochs, nobody can notice a lost tail that compaction hides.
+    if (log === undefined || (log.isOld && !NEVER_COMPACTED.includes(log.topic))) return null
     const shared = [...cluster.groups.values()].map(({ shares }) => shares.get(log)?.value)
     const acknowledged = shared.map(state => (state ? state.storedStart + state.completeCount + 1 : 0))
-    const least = Math.max(log.start.value, log.localStart, isElection ? 0 : log.settledUntil, ...acknowledged)
+    const gapEnds = log.missing.map(({ endOffset }) => endOffset + 1)
+    const settled = isElection ? 0 : log.settledUntil
+    const least = Math.max(log.start.value, log.localStart, settled, ...acknowledged, ...gapEnds)
     const first = this.#random.pick(log.branch.value.slice(-10).filter(({ baseOffset }) => baseOffset >= least))
     if (first === undefined) return null
     const detail = `${log.name} from ${log.end} to ${first.baseOffset}`

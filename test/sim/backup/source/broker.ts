@@ -1,4 +1,4 @@
-/** What a broker of the source answers. The rules are those of Apache Kafka 4. */
+/** What a broker of the source answers. The rules are those of Apache Kafka 4, changed by the habits. */
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import type { DescribeGroups } from '#protocol/messages/describe-groups.js'
@@ -12,7 +12,8 @@ import type { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import type { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { type RequestOf, ZERO_UUID } from '#protocol/schema.js'
 import { groupBy } from '#src/base/lists.js'
-import { encodeBatch } from '../batches.js'
+import { type Batch, encodeBatch } from '../batches.js'
+import { Violation } from '../world.js'
 import { BROKERS, KAFKA_DEFAULTS, type Options, type SourceCluster } from './cluster.js'
 import type { SourceLog } from './log.js'
 
@@ -31,7 +32,12 @@ const NO_BYTES: Buffer = Buffer.alloc(0)
 
 type FetchedPartition = RequestOf<typeof Fetch>['topics'][number]['partitions'][number]
 
+/** A broker, as one client sees it. */
 export class SourceBroker {
+  /** For how long the last request has waited for a hanging disk. */
+  #lookupMs = 0
+  /** By partition: the history from which this client has last fetched. */
+  readonly #fetched = new Map<string, readonly Batch[]>()
   readonly #cluster: SourceCluster
   readonly #id: number
   readonly #fetchBytesMax: number
@@ -40,6 +46,13 @@ export class SourceBroker {
     this.#cluster = cluster
     this.#id = id
     this.#fetchBytesMax = fetchBytesMax
+  }
+
+  /** How much later than usual the answer to the last request arrives. */
+  takeDelayMs(): number {
+    const delayMs = this.#lookupMs + this.#cluster.faults.drawDelayMs(this.#id)
+    this.#lookupMs = 0
+    return delayMs
   }
 
   readonly handlers: Readonly<Record<string, (request: never) => object>> = {
@@ -55,15 +68,16 @@ export class SourceBroker {
     DescribeShareGroupOffsets: request => this.#shareOffsets(request),
     ListTransactions: request => this.#listTransactions(request),
     DescribeLogDirs: () => ({ errorCode: 0, results: [] }),
-    DescribeAcls: () => ({ errorCode: ErrorCode.SECURITY_DISABLED, errorMessage: null, resources: [] }),
+    DescribeAcls: () => this.#describeAcls(),
     DescribeClientQuotas: () => ({ errorCode: 0, errorMessage: null, entries: [] }),
     DescribeUserScramCredentials: () => ({ errorCode: 0, errorMessage: null, results: [] }),
   }
 
   #metadata(request: RequestOf<typeof Metadata>) {
     const cluster = this.#cluster
-    const topics = (request.topics ?? [...cluster.topics, cluster.offsetsTopic, cluster.shareTopic]).map(({ name }) => {
-      const topic = cluster.topic(name!)
+    const all = [...cluster.topics, cluster.offsetsTopic, ...(cluster.isOld ? [] : [cluster.shareTopic])]
+    const topics = (request.topics ?? all.filter(({ name }) => cluster.showsTopic(name))).map(({ name }) => {
+      const topic = cluster.showsTopic(name!) ? cluster.topic(name!) : null
       const partitions = (topic?.logs ?? []).map(({ leader, leaderEpoch, partition }) => ({
         errorCode: leader < 0 ? ErrorCode.LEADER_NOT_AVAILABLE : 0,
         partitionIndex: partition,
@@ -73,7 +87,8 @@ export class SourceBroker {
         isrNodes: BROKERS,
         offlineReplicas: [],
       }))
-      const errorCode = topic ? 0 : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+      const absence = cluster.showsTopic(name!) ? 'UNKNOWN_TOPIC_OR_PARTITION' : 'TOPIC_AUTHORIZATION_FAILED'
+      const errorCode = topic ? 0 : ErrorCode[absence]
       return { errorCode, name, topicId: topic?.id ?? ZERO_UUID, isInternal: name!.startsWith('__'), partitions }
     })
     return { brokers: BROKERS.map(nodeId => ({ nodeId, host: 'model', port: nodeId })), clusterId: cluster.id, topics }
@@ -81,6 +96,7 @@ export class SourceBroker {
 
   /** Returns the log, or an error code. */
   lead(topic: string, partition: number, epoch: number): SourceLog | number {
+    if (!this.#cluster.showsTopic(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
     const log = this.#cluster.topic(topic)?.logs[partition]
     if (log === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     if (epoch > log.leaderEpoch) return ErrorCode.UNKNOWN_LEADER_EPOCH
@@ -100,6 +116,10 @@ export class SourceBroker {
           const end = isolationLevel === 1 ? log.stableOffset : log.end
           if (timestamp === -1) return { partitionIndex, errorCode: 0, offset: end, leaderEpoch: log.leaderEpoch }
           const found = log.findByTimestamp(timestamp)
+          const { faults } = this.#cluster
+          const readOffset = found?.offset ?? log.end
+          if (faults.failsLookup(log, readOffset)) return { partitionIndex, errorCode: ErrorCode.REQUEST_TIMED_OUT }
+          this.#lookupMs = Math.max(this.#lookupMs, faults.findLookupMs(log, readOffset))
           const none = { offset: -1, timestamp: -1, leaderEpoch: -1 }
           return { partitionIndex, errorCode: 0, ...(found !== null && found.offset < end ? found : none) }
         }),
@@ -118,6 +138,7 @@ export class SourceBroker {
         return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }
       const log = this.lead(topic, partition, currentLeaderEpoch)
       if (typeof log === 'number') return { errorCode: log }
+      if (this.#hasLostConnection(log)) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
       if (fetchOffset < log.start.value) return { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
       const offsets = { highWatermark: log.end, lastStableOffset: log.stableOffset, logStartOffset: log.start.value }
       if (lastFetchedEpoch >= 0) {
@@ -144,24 +165,34 @@ export class SourceBroker {
     return { responses }
   }
 
+  /** The model replaces a log in an instant. Without leader epochs, only an error tells a running client about that. */
+  #hasLostConnection({ name, branch }: SourceLog): boolean {
+    if (!this.#cluster.isOld) return false
+    const before = this.#fetched.get(name) ?? branch.value
+    this.#fetched.set(name, branch.value)
+    return before !== branch.value
+  }
+
   /**
    * Only the first batch of a response may exceed the limit, and the last one is cut off. Only one partition is read from
    * tiered storage. Returns null if its segment cannot be read.
    */
   #read(log: SourceLog, offset: number, budget: { bytes: number; isFirst: boolean; hasReadRemote: boolean }) {
+    const first = log.batches.find(({ endOffset }) => endOffset > offset)
+    if (first !== undefined && this.#cluster.faults.withholds(log, offset)) return NO_BYTES
     let segmentEnd = log.end
-    if (offset < log.localStart) {
+    if (offset < log.localStart && (first?.baseOffset ?? Infinity) < log.localStart) {
       if (budget.hasReadRemote) return NO_BYTES
       budget.hasReadRemote = true
       this.#cluster.world.count('backup: read from tiered storage')
       segmentEnd = log.unreadable !== null && offset < log.unreadable.until ? log.unreadable.from : log.localStart
-      if (offset >= segmentEnd) return null
+      if (Math.max(offset, first!.baseOffset) >= segmentEnd) return null
     }
     const found: Buffer[] = []
     for (const batch of log.batches) {
       if (budget.bytes <= 0 || batch.baseOffset >= segmentEnd) break
       if (batch.endOffset <= offset) continue
-      const bytes = encodeBatch(batch)
+      const bytes = this.#encode(log, batch)
       found.push(budget.isFirst || bytes.length <= budget.bytes ? bytes : bytes.subarray(0, budget.bytes))
       budget.bytes -= bytes.length
       budget.isFirst = false
@@ -169,7 +200,25 @@ export class SourceBroker {
     return Buffer.concat(found)
   }
 
+  /** The index has an entry for each batch, so a damaged batch is still found at its true offsets. */
+  #encode({ damage }: SourceLog, batch: Batch): Buffer {
+    if (damage?.baseOffset !== batch.baseOffset) return encodeBatch(batch)
+    this.#cluster.world.count('source: damaged batch served')
+    const bytes = Buffer.from(encodeBatch(batch))
+    if (damage.offsetBit === null) bytes[bytes.length - 2]! ^= 1
+    else bytes.writeBigInt64BE(bytes.readBigInt64BE(0) ^ (1n << BigInt(damage.offsetBit)))
+    return bytes
+  }
+
+  #describeAcls() {
+    const { describesCluster } = this.#cluster.access.value
+    const refusal = describesCluster === null ? ErrorCode.SECURITY_DISABLED : ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    return { errorCode: describesCluster ? 0 : refusal, errorMessage: null, resources: [] }
+  }
+
   #describeConfigs({ resources }: RequestOf<typeof DescribeConfigs>) {
+    if (this.#cluster.isOld && resources.some(({ resourceType }) => resourceType === RESOURCE.group))
+      throw new Violation('old brokers', 'a request for the configs of a group makes them log an error')
     const results = resources.map(({ resourceType, resourceName, configurationKeys }) => {
       const layers = this.#configLayers(resourceType, resourceName)
       const configs = new Map<string, object>()
@@ -227,19 +276,27 @@ export class SourceBroker {
   }
 
   #listGroups() {
-    const own = [...this.#cluster.groups.values()].filter(({ type, home }) => type !== null && home.leader === this.#id)
+    const cluster = this.#cluster
+    const own = [...cluster.groups.values()]
+      .filter(({ type, home }) => type !== null && home.leader === this.#id)
+      .filter(({ id }) => cluster.access.value.describesCluster || cluster.showsGroup(id))
     const groups = own.map(({ id, type }) => ({ groupId: id, protocolType: '', groupState: 'Stable', groupType: type }))
     return { errorCode: 0, groups }
   }
 
-  /** Only classic groups are described. As in version 6, all other names are not found. */
+  /** A broker checks the ACLs before it looks for the group. */
+  #findGroupError(groupId: string): number {
+    if (!this.#cluster.showsGroup(groupId)) return ErrorCode.GROUP_AUTHORIZATION_FAILED
+    return this.#cluster.homeOf(groupId).leader === this.#id ? 0 : ErrorCode.NOT_COORDINATOR
+  }
+
+  /** Only classic groups are described. All other names are dead. */
   #describeGroups({ groups }: RequestOf<typeof DescribeGroups>) {
-    const describe = (groupId: string) => {
-      if (this.#cluster.homeOf(groupId).leader !== this.#id) return { errorCode: ErrorCode.NOT_COORDINATOR }
-      if (this.#cluster.groups.get(groupId)?.type === 'classic') return { groupState: 'Stable' }
-      return { errorCode: ErrorCode.GROUP_ID_NOT_FOUND, groupState: 'Dead' }
-    }
-    const empty = { errorCode: 0, errorMessage: null, groupState: '', protocolType: '', protocolData: '', members: [] }
+    const describe = (groupId: string) => ({
+      errorCode: this.#findGroupError(groupId),
+      groupState: this.#cluster.groups.get(groupId)?.type === 'classic' ? 'Stable' : 'Dead',
+    })
+    const empty = { errorMessage: null, protocolType: '', protocolData: '', members: [] }
     return { groups: groups.map(groupId => ({ ...empty, groupId, ...describe(groupId) })) }
   }
 
@@ -250,7 +307,8 @@ export class SourceBroker {
       partitions: partitions.map(({ partitionIndex, committedOffset: offset, committedMetadata }) => {
         const log = this.#cluster.topic(name)?.logs[partitionIndex]
         if (log === undefined) return { partitionIndex, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }
-        if (group.home.leader !== this.#id) return { partitionIndex, errorCode: ErrorCode.NOT_COORDINATOR }
+        const errorCode = this.#findGroupError(group.id)
+        if (errorCode !== 0) return { partitionIndex, errorCode }
         this.#cluster.commit(group, log, {
           offset,
           metadata: committedMetadata ?? '',
@@ -266,28 +324,33 @@ export class SourceBroker {
 
   #offsetFetch(request: RequestOf<typeof OffsetFetch>) {
     if (request.requireStable) throw new Error('the model does not wait for stable offsets')
-    const groups = request.groups.map(({ groupId }) => {
-      const { home, commits } = this.#cluster.groups.get(groupId)!
-      if (home.leader !== this.#id) return { groupId, errorCode: ErrorCode.NOT_COORDINATOR, topics: [] }
-      const topics = byTopic(commits, ({ partition }, { offset, metadata }) => {
+    const groups = (this.#cluster.isOld ? [request] : request.groups).map(({ groupId }) => {
+      const errorCode = this.#findGroupError(groupId)
+      const commits = this.#cluster.groups.get(groupId)?.commits
+      if (errorCode !== 0 || commits === undefined) return { groupId, errorCode, topics: [] }
+      const topics = byTopic(this.#cluster, commits, ({ partition }, { offset, metadata }) => {
         return { partitionIndex: partition, committedOffset: offset, metadata, errorCode: 0 }
       })
       return { groupId, errorCode: 0, topics }
     })
-    return { groups }
+    return this.#cluster.isOld ? groups[0]! : { groups }
   }
 
   #shareOffsets(request: RequestOf<typeof DescribeShareGroupOffsets>) {
     const groups = request.groups.map(({ groupId }) => {
-      const { home, shares } = this.#cluster.groups.get(groupId)!
-      if (home.leader !== this.#id) return { groupId, errorCode: ErrorCode.NOT_COORDINATOR, topics: [] }
-      const topics = byTopic(shares, (log, { storedStart, completeCount }) => ({
-        partitionIndex: log.partition,
-        startOffset: storedStart,
-        leaderEpoch: log.leaderEpoch,
-        lag: log.end - storedStart - completeCount,
-        errorCode: log.isOnline ? 0 : ErrorCode.LEADER_NOT_AVAILABLE,
-      })).map(({ name, partitions }) => ({ topicName: name, topicId: this.#cluster.topic(name)!.id, partitions }))
+      const errorCode = this.#findGroupError(groupId)
+      if (errorCode !== 0) return { groupId, errorCode, topics: [] }
+      const topics = byTopic(
+        this.#cluster,
+        this.#cluster.groups.get(groupId)!.shares,
+        (log, { storedStart, completeCount }) => ({
+          partitionIndex: log.partition,
+          startOffset: storedStart,
+          leaderEpoch: log.leaderEpoch,
+          lag: log.end - storedStart - completeCount,
+          errorCode: log.isOnline ? 0 : ErrorCode.LEADER_NOT_AVAILABLE,
+        }),
+      ).map(({ name, partitions }) => ({ topicName: name, topicId: this.#cluster.topic(name)!.id, partitions }))
       return { groupId, errorCode: 0, topics }
     })
     return { groups }
@@ -304,10 +367,11 @@ export class SourceBroker {
 }
 
 function byTopic<T>(
+  cluster: SourceCluster,
   positions: ReadonlyMap<SourceLog, { readonly value: T | null }>,
   describe: (log: SourceLog, value: T) => object,
 ) {
-  const present = [...positions].filter(([, { value }]) => value !== null)
+  const present = [...positions].filter(([log, { value }]) => value !== null && cluster.showsTopic(log.topic))
   return [...groupBy(present, ([log]) => log.topic)].map(([name, own]) => ({
     name,
     partitions: own.map(([log, { value }]) => describe(log, value!)),

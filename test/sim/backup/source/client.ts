@@ -12,7 +12,30 @@ import { BROKERS, type SourceCluster } from './cluster.js'
 
 const TIMEOUT_MS = 1500
 /** The highest versions that the real connections use. */
-const VERSIONS: Readonly<Record<string, number>> = { Fetch: 12, Metadata: 12, OffsetCommit: 8, OffsetFetch: 9 }
+const VERSIONS: Readonly<Record<string, number>> = {
+  Fetch: 12,
+  MirrorFetch: 13,
+  MirrorFetchByName: 12,
+  Metadata: 12,
+  OffsetCommit: 8,
+  OffsetFetch: 9,
+  DescribeGroups: 5,
+}
+/** All that the old brokers support. */
+const OLD_VERSIONS: Readonly<Record<string, number>> = {
+  Fetch: 8,
+  MirrorFetch: 8,
+  MirrorFetchByName: 8,
+  ListOffsets: 3,
+  Metadata: 6,
+  OffsetCommit: 4,
+  OffsetFetch: 4,
+  DescribeGroups: 2,
+  ListGroups: 2,
+  DescribeAcls: 1,
+  DescribeConfigs: 2,
+  DescribeLogDirs: 1,
+}
 
 export interface Link {
   /** The longest time for each way of a request. */
@@ -32,7 +55,7 @@ export function connect(cluster: SourceCluster, process: SimProcess, link: Link)
   const respond = (id: number, api: Api, request: unknown) => {
     const handle = brokers.get(id)!.handlers[api.name]
     if (handle === undefined) throw new Error(`the model does not answer ${api.name} requests`)
-    const version = chooseVersion(api)
+    const version = chooseVersion(cluster, api)
     scheduler.note(process.name, `${api.name} at broker ${id}`)
     return transmit(responseCodec(api, version), handle(transmit(requestCodec(api, version), request)))
   }
@@ -41,29 +64,41 @@ export function connect(cluster: SourceCluster, process: SimProcess, link: Link)
       travel(() => {
         if (random.next() * link.failOneIn < 1) {
           world.count('backup: connection lost', process.name)
-          return reject(new Failure('the connection was closed', Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION))
+          return reject(lostConnection())
         }
         const response = respond(id, api, request)
-        travel(() => resolve(response))
+        const lateMs = brokers.get(id)!.takeDelayMs()
+        if (lateMs === 0) travel(() => resolve(response))
+        else if (lateMs < TIMEOUT_MS) scheduler.after(lateMs, process, 'network', () => resolve(response))
+        else scheduler.after(TIMEOUT_MS, process, 'network', () => reject(lostConnection()))
       })
     })
   return createClient(cluster, toBroker)
 }
 
-export function chooseVersion(api: Api): number {
-  return VERSIONS[api.name] ?? api.versions.to
+export function lostConnection(): Failure {
+  return new Failure('the connection was closed', Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION)
 }
 
-/** A real client that sends all its requests through `toBroker`. */
+/** Returns -1 if the brokers lack the API. */
+export function chooseVersion({ isOld }: SourceCluster, api: Api): number {
+  return isOld ? (OLD_VERSIONS[api.name] ?? -1) : (VERSIONS[api.name] ?? api.versions.to)
+}
+
+/** A real client that sends all its requests through `send`. */
 export function createClient(
   cluster: SourceCluster,
-  toBroker: (id: number, api: Api, request: unknown) => Promise<unknown>,
+  send: (id: number, api: Api, request: unknown) => Promise<unknown>,
 ): Client {
+  const toBroker = (id: number, api: Api, request: unknown) =>
+    chooseVersion(cluster, api) >= 0
+      ? send(id, api, request)
+      : Promise.reject(new Failure(`model:${id} lacks ${api.name}`, Status.FAILED, ErrorCode.UNSUPPORTED_VERSION))
   const settings = { timeoutMs: TIMEOUT_MS, bootstrap: [{ host: 'model', port: 1 }], network: {} }
   const client = new Client(settings as unknown as ClientSettings, () => {})
   return Object.assign(client, {
     toBroker,
-    supports: (_api: Api, _version: number) => Promise.resolve(!cluster.isOld),
+    supports: (api: Api, version: number) => Promise.resolve(!cluster.isOld || chooseVersion(cluster, api) >= version),
     toAny: (api: Api, request: unknown) => client.retrying(() => toBroker(BROKERS[0]!, api, request)),
     toCoordinator: (group: string, api: Api, request: unknown, outcomesOf: (response: unknown) => ApiOutcome[]) =>
       client.retrying(async () => {

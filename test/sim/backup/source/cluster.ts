@@ -5,6 +5,9 @@ import { snapshotRecord, updateRecord } from '#src/coordinator/share/records.js'
 import type { SeededRandom } from '../../../support/random.js'
 import { encodeBatch, toText } from '../batches.js'
 import { type BackupWorld, DAY_MS } from '../world.js'
+import { type Access, drawAccess } from './access.js'
+import { SourceFaults } from './faults.js'
+import type { Habit } from './habits.js'
 import { type SourceBatch, SourceLog, type Transaction } from './log.js'
 import { Timeline } from './timeline.js'
 
@@ -86,13 +89,21 @@ export class SourceCluster {
   showsInternalTopics = true
   /** Whether `defaults` are in the files of the brokers, or are dynamic options of the cluster. */
   hasStaticDefaults = false
-  /** Whether the brokers are as old as Kafka 2.1. */
-  isOld = false
+  readonly habits: ReadonlySet<Habit>
+  /** Whether the brokers are those of Kafka 2.0, without topic ids, leader epochs or group configs. */
+  readonly isOld: boolean
+  readonly access: Timeline<Access>
+  readonly faults: SourceFaults
   readonly #random: SeededRandom
 
-  constructor(world: BackupWorld, id: string) {
+  constructor(world: BackupWorld, id: string, habits: ReadonlySet<Habit> = new Set()) {
     this.world = world
     this.id = id
+    this.habits = habits
+    this.isOld = habits.has('old-brokers')
+    this.access = new Timeline(world, drawAccess(habits, world.randomOf('access')))
+    this.faults = new SourceFaults(this)
+    for (const habit of habits) world.count(`habit: ${habit}`, '')
     this.#random = world.randomOf(id)
     this.defaults = new Timeline(world, {})
     this.shareTopic = this.#newTopic(SHARE_TOPIC, 1, {})
@@ -127,6 +138,14 @@ export class SourceCluster {
     return this.groups.get(group)?.home ?? this.offsetsTopic.logs[0]!
   }
 
+  showsTopic(name: string, { topics } = this.access.value): boolean {
+    return topics?.includes(name) ?? true
+  }
+
+  showsGroup(id: string, { groups } = this.access.value): boolean {
+    return groups?.includes(id) ?? true
+  }
+
   has(log: SourceLog): boolean {
     return this.topic(log.topic)?.logs[log.partition] === log
   }
@@ -142,7 +161,7 @@ export class SourceCluster {
   }
 
   addPartition({ name, logs }: SourceTopic): void {
-    logs.push(new SourceLog(this.world, name, logs.length, this.#random.pick(BROKERS)))
+    logs.push(new SourceLog(this.world, this.habits, name, logs.length, this.#random.pick(BROKERS)))
   }
 
   deleteTopic({ name, logs }: SourceTopic): void {
@@ -156,6 +175,7 @@ export class SourceCluster {
   }
 
   createGroup(id: string, type: SourceGroup['type'], options: Options = {}): SourceGroup {
+    if (this.isOld && type !== 'classic') return this.createGroup(id, 'classic')
     const home = this.#random.pick(this.offsetsTopic.logs)
     const group = { id, type, home, options: new Timeline(this.world, options), commits: new Map(), shares: new Map() }
     this.groups.set(id, group)

@@ -1,5 +1,6 @@
 import { type Batch, committed, findMarkers, isEmpty, isMarker, type Row, rowsFrom } from '../batches.js'
 import { type BackupWorld, DAY_MS } from '../world.js'
+import type { Habit } from './habits.js'
 import { Timeline } from './timeline.js'
 
 const PRODUCER_EXPIRY_MS = DAY_MS
@@ -13,6 +14,11 @@ export interface Transaction {
 
 export interface SourceBatch extends Batch {
   readonly transaction: Transaction | null
+}
+
+export interface OffsetRange {
+  readonly startOffset: number
+  readonly endOffset: number
 }
 
 /** One partition of the source: what its leader has now, and all that it ever had. */
@@ -36,6 +42,17 @@ export class SourceLog {
   localStart = 0
   /** The offsets of a tiered segment that cannot be read. */
   unreadable: { readonly from: number; readonly until: number } | null = null
+  /** The segments that are gone from the middle of the log. */
+  readonly missing: OffsetRange[] = []
+  /** A batch with a flipped bit: in its base offset, or else in the part that its checksum covers. */
+  damage: { readonly baseOffset: number; readonly offsetBit: number | null } | null = null
+  wasDamaged = false
+  /** Until this time, a fault may have kept readers from the partition. */
+  troubledUntilMs = -Infinity
+  /** Whether it stores messages with magic 1. */
+  readonly isOld: boolean
+  /** Before Kafka 2.1, the cleaner does not keep the last batch of a log. */
+  readonly hasOldCleaner: boolean
   /** Compaction has seen the offsets before this one. */
   cleanedUntil = 0
   /** Compaction has relied on the offsets before this one, which include the markers of the batches that it has seen. */
@@ -43,9 +60,14 @@ export class SourceLog {
   #epochs = [{ epoch: 0, startOffset: 0 }]
   /** By base offset: from when on compaction may remove the tombstones or the marker of a batch. */
   readonly #deleteHorizons = new Map<number, number>()
+  /** As on Redpanda, the start of a transaction takes one offset. This has the transactions that have got theirs. */
+  readonly #begun: Set<Transaction> | null
   readonly #world: BackupWorld
 
-  constructor(world: BackupWorld, topic: string, partition: number, leader: number) {
+  constructor(world: BackupWorld, habits: ReadonlySet<Habit>, topic: string, partition: number, leader: number) {
+    this.isOld = habits.has('old-brokers') || (habits.has('old-topic') && topic === 'table')
+    this.hasOldCleaner = this.isOld || habits.has('old-cleaner')
+    this.#begun = habits.has('transaction-gaps') && !topic.startsWith('__') ? new Set() : null
     this.#world = world
     this.topic = topic
     this.partition = partition
@@ -70,7 +92,25 @@ export class SourceLog {
     return Math.max(this.start.value, Math.min(this.end, ...open.values()))
   }
 
+  noteTrouble(forMs: number): void {
+    this.troubledUntilMs = Math.max(this.troubledUntilMs, this.#world.nowMs + forMs)
+  }
+
+  isMissing(offset: number): boolean {
+    return this.missing.some(({ startOffset, endOffset }) => offset >= startOffset && offset < endOffset)
+  }
+
+  removeSegment(startOffset: number, endOffset: number): void {
+    this.batches = this.batches.filter(({ baseOffset }) => baseOffset < startOffset || baseOffset >= endOffset)
+    this.missing.push({ startOffset, endOffset })
+  }
+
   write(records: readonly Omit<Row, 'offset'>[], transaction: Transaction | null = null): SourceBatch {
+    if (transaction !== null && this.#begun?.has(transaction) === false) {
+      this.#begun.add(transaction)
+      this.end++
+      this.#world.count('source: offset taken by a transaction')
+    }
     const rows = records.map(({ key, value }, at) => ({ offset: this.end + at, key, value }))
     return this.#append(transaction ? 'transactional' : 'plain', rows, transaction, transaction?.producerEpoch ?? -1)
   }
@@ -109,6 +149,7 @@ export class SourceLog {
 
   /** What OffsetForLeaderEpoch answers. */
   endOfEpoch(wanted: number): { epoch: number; endOffset: number } {
+    if (this.isOld) return { epoch: -1, endOffset: -1 }
     if (wanted === this.leaderEpoch) return { epoch: wanted, endOffset: this.end }
     const next = this.#epochs.findIndex(({ epoch }) => epoch > wanted)
     if (wanted < 0 || next < 0) return { epoch: -1, endOffset: -1 }
@@ -142,7 +183,7 @@ export class SourceLog {
    * One pass of Kafka's cleaner over the batches before `until`, which is at most the last stable offset. Aborted and
    * replaced records go at once. A tombstone, or a marker whose transaction has no batch left, gets a delete horizon in
    * one pass, and goes in a pass after that time. The last batch of the log and of each active producer stays, even
-   * without records.
+   * without records. An old cleaner does not keep the last batch of the log.
    */
   compact(until: number, deleteRetentionMs: number): void {
     const { nowMs } = this.#world
@@ -163,10 +204,12 @@ export class SourceLog {
       if (isMarker(batch)) return isExpired(batch) ? { ...batch, kind: 'emptied marker' } : batch
       const rows = batch.rows.filter(row => latest.get(row.key) === row && (row.value !== null || !isExpired(batch)))
       for (const row of batch.rows) if (!rows.includes(row)) this.cleaned.add(row)
-      return rows.length === batch.rows.length ? batch : { ...batch, rows }
+      if (rows.length === batch.rows.length) return batch
+      if (batch.format === undefined || rows.length === 0) return { ...batch, rows }
+      return { ...batch, rows, baseOffset: rows[0]!.offset, endOffset: rows.at(-1)!.offset + 1 }
     }
     const stays = (batch: Batch) =>
-      !isEmpty(batch) || batch.endOffset === this.end || lastOfProducers.has(batch.baseOffset)
+      !isEmpty(batch) || (batch.endOffset === this.end && !this.hasOldCleaner) || lastOfProducers.has(batch.baseOffset)
     this.batches = [...range.map(clean).filter(stays), ...this.batches.slice(range.length)]
     this.cleanedUntil = until
     this.settledUntil = Math.max(this.settledUntil, until, ...range.map(batch => markers.get(batch)?.endOffset ?? 0))
@@ -192,21 +235,23 @@ export class SourceLog {
   }
 
   #append(kind: Batch['kind'], rows: Row[], transaction: Transaction | null, producerEpoch: number): SourceBatch {
-    const { end: baseOffset, leaderEpoch } = this
+    const baseOffset = this.end
     const producerId = transaction?.producerId ?? -1
     const timestamp = Math.floor(this.#world.nowMs)
     this.end += Math.max(1, rows.length)
-    const batch = {
+    const batch: SourceBatch = {
       baseOffset,
       endOffset: this.end,
-      leaderEpoch,
+      leaderEpoch: this.isOld ? -1 : this.leaderEpoch,
       timestamp,
       producerId,
       producerEpoch,
       kind,
       rows,
       transaction,
+      ...(this.isOld && { format: rows.length > 1 ? 'magic 1, compressed' : 'magic 1' }),
     }
+    if (batch.format !== undefined) this.#world.count(`source: message with ${batch.format}`)
     this.batches.push(batch)
     this.branch.value.push(batch)
     const { scheduler } = this.#world

@@ -43,7 +43,7 @@ export class Workload {
     this.#random = random
     this.#transactionVersion = random.pick([1, 2])
     for (const [name, options] of Object.entries(TOPICS)) cluster.createTopic(name, random.pick([1, 1, 2]), options)
-    const hasTransactions = random.below(3) > 0
+    const hasTransactions = (random.below(3) > 0 || cluster.habits.has('transaction-gaps')) && !cluster.isOld
     const isExactlyOnce = hasTransactions && random.below(4) > 0
     const app = cluster.createGroup('app', 'streams', { 'streams.num.standby.replicas': '1' })
     const readers = [
@@ -89,8 +89,9 @@ export class Workload {
       const logs = new Set<SourceLog>()
       for (let left = 1 + this.#random.below(3); left > 0; left--, yield) {
         const log = this.#pickLog(PRODUCED)
+        if (log === undefined || log.isOld) continue
         this.produce(log, transaction)
-        if (log !== undefined) logs.add(log)
+        logs.add(log)
       }
       for (let silence = this.#random.pick([0, 0, 0, 0, 20]); silence > 0; silence--) yield
       yield* this.#end(producer, transaction, [...logs], () => {})
@@ -176,7 +177,7 @@ export class Workload {
    */
   #work(group: SourceGroup): void {
     const log = this.#pickLog(['jobs'])
-    if (log === undefined || this.#random.below(3) === 0) return this.produce(log)
+    if (log === undefined || this.#random.below(3) === 0 || group.type !== 'share') return this.produce(log)
     const before = group.shares.get(log)?.value
     const storedStart = Math.max(log.start.value, before?.firstUnacknowledged ?? 0)
     if (storedStart >= log.end) return

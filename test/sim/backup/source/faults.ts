@@ -1,0 +1,240 @@
+/** The faults that come with the habits of a source. They have their own random numbers. */
+import type { SeededRandom } from '../../../support/random.js'
+import { isMarker, rowsFrom } from '../batches.js'
+import { BROKERS, type SourceCluster } from './cluster.js'
+import type { Habit } from './habits.js'
+import type { SourceBatch, SourceLog } from './log.js'
+
+/** A shorter gap could also be the start of a transaction on Redpanda. */
+const SEGMENT_OFFSETS_MIN = 5
+export const NEVER_COMPACTED = ['archive', 'events', 'jobs']
+
+export const FAULT_NAMES = [
+  'a few empty answers',
+  'empty answers of a partition',
+  'hanging disk',
+  'slow tiered storage',
+  'slow tiered storage of a table',
+  'late answers',
+  'long outage of a partition',
+  'segment missing',
+  'last batch cleaned',
+  'base offset raised',
+  'base offset lowered',
+  'checksum wrong',
+] as const
+
+type Fault = (typeof FAULT_NAMES)[number]
+
+const FAULTS_OF: Partial<Record<Habit, readonly Fault[]>> = {
+  'empty-answers': FAULT_NAMES.slice(0, 5),
+  'late-answers': ['late answers'],
+  'offline-partitions': ['long outage of a partition'],
+  'missing-segments': ['segment missing'],
+  'old-cleaner': ['last batch cleaned'],
+  'old-brokers': ['last batch cleaned'],
+  'damaged-batches': ['base offset raised', 'base offset lowered', 'checksum wrong'],
+}
+
+/** While it lasts, fetches get no records and no error. */
+interface Stall {
+  readonly untilMs: number
+  answersLeft: number
+  /** What happens to lookups by timestamp. Only a relay leaves them alone. */
+  readonly lookups: 'answered' | 'late' | 'failing'
+  hits(log: SourceLog, offset: number): boolean
+}
+
+export class SourceFaults {
+  /** Whether new faults begin. */
+  isOn = true
+  readonly #cluster: SourceCluster
+  readonly #random: SeededRandom
+  readonly #faults: readonly Fault[]
+  readonly #stepsPerFault: number
+  #stalls: Stall[] = []
+  /** By broker: until when its answers are late. */
+  readonly #lateUntilMs = new Map<number, number>()
+  #serial = 0
+
+  constructor(cluster: SourceCluster) {
+    this.#cluster = cluster
+    this.#random = cluster.world.randomOf('faults of the source')
+    this.#faults = [...cluster.habits].flatMap(habit => FAULTS_OF[habit] ?? [])
+    this.#stepsPerFault = this.#random.pick([25, 60, 150])
+  }
+
+  /** Each returns a text for the trace, or null if it is not possible now. */
+  readonly #causes: Readonly<Record<Fault, (log: SourceLog) => string | null>> = {
+    'a few empty answers': log => this.#stall([log], 5000, 3 + this.#random.below(6), 'answered'),
+    'empty answers of a partition': log => this.#stall([log], this.#drawMs(), Infinity, 'answered'),
+    'hanging disk': ({ leader }) => this.#stall(this.#listLed(leader), this.#drawMs(), Infinity, this.#drawLookups()),
+    'slow tiered storage': () => this.#slowDownTier('archive'),
+    'slow tiered storage of a table': () => this.#slowDownTier('table'),
+    'late answers': ({ leader }) => this.#delay(leader, this.#drawMs()),
+    'long outage of a partition': log => this.takeOffline(log, this.#random.pick([2000, 6000, 12_000])),
+    'segment missing': () => this.#removeSegment(),
+    'last batch cleaned': () => this.cleanLastBatch(),
+    'base offset raised': log => this.#damage(log, 'raised'),
+    'base offset lowered': log => this.#damage(log, 'lowered'),
+    'checksum wrong': log => this.#damage(log, 'checksum'),
+  }
+
+  step(): void {
+    const random = this.#random
+    if (!this.isOn || this.#faults.length === 0 || random.below(this.#stepsPerFault) > 0) return
+    const fault = random.pick(this.#faults)
+    const log = this.#pickLog(() => true)
+    const detail = log && this.#causes[fault](log)
+    if (detail) this.#cluster.world.count(`source: ${fault}`, detail)
+  }
+
+  /** Ends all faults but the missing segments, which never return. */
+  heal(): void {
+    this.isOn = false
+    this.#stalls = []
+    this.#lateUntilMs.clear()
+    for (const log of this.#cluster.logs) log.damage = null
+  }
+
+  /** Whether the answer to a fetch lacks the records that the log has at this offset. */
+  withholds(log: SourceLog, offset: number): boolean {
+    const stall = this.#findStall(log, offset)
+    if (stall === undefined) return false
+    stall.answersLeft--
+    this.#cluster.world.count('source: records withheld')
+    return true
+  }
+
+  /** Whether a lookup by timestamp that must read this offset fails. */
+  failsLookup(log: SourceLog, offset: number): boolean {
+    return this.#findStall(log, offset)?.lookups === 'failing'
+  }
+
+  /** For how long a lookup by timestamp that must read this offset hangs. */
+  findLookupMs(log: SourceLog, offset: number): number {
+    const stall = this.#findStall(log, offset)
+    return stall?.lookups === 'late' ? stall.untilMs - this.#cluster.world.nowMs : 0
+  }
+
+  /** How much later than usual the next answer of a broker arrives. Some arrive after the client's timeout. */
+  drawDelayMs(broker: number): number {
+    if (this.#cluster.world.nowMs >= (this.#lateUntilMs.get(broker) ?? 0)) return 0
+    return this.#random.next() * this.#random.pick([0, 100, 800, 2000])
+  }
+
+  /** The partition gets only empty answers, until the faults are healed or the time has passed. */
+  withhold(log: SourceLog, forMs: number): string {
+    return this.#stall([log], forMs, Infinity, this.#random.pick(['answered', 'late', 'failing']))
+  }
+
+  takeOffline(log: SourceLog, forMs: number): string {
+    log.elect(-1)
+    log.noteTrouble(forMs)
+    this.#cluster.world.scheduler.after(forMs, null, 'source', () => {
+      if (!log.isOnline) log.elect(this.#random.pick(BROKERS))
+    })
+    return `${log.name} for ${forMs} ms`
+  }
+
+  /** A table ends with offsets that no batch has. The removed tombstones have new keys, so no value depends on them. */
+  cleanLastBatch(): string | null {
+    const log = this.#pickLog(one => one.topic === 'table' && one.stableOffset === one.end)
+    if (log === undefined || !log.hasOldCleaner) return null
+    if (!this.#cluster.option(log.topic, 'cleanup.policy').includes('compact')) return null
+    const batch = log.write([0, 1].map(() => ({ key: `gone${this.#serial++}`, value: null })))
+    log.batches.pop()
+    for (const row of batch.rows) log.cleaned.add(row)
+    log.settledUntil = log.end
+    return `${log.name} from ${batch.baseOffset} to ${log.end}`
+  }
+
+  #findStall(log: SourceLog, offset: number): Stall | undefined {
+    if (this.#stalls.length === 0) return undefined
+    const { nowMs } = this.#cluster.world
+    this.#stalls = this.#stalls.filter(({ untilMs, answersLeft }) => untilMs > nowMs && answersLeft > 0)
+    return this.#stalls.find(stall => stall.hits(log, offset))
+  }
+
+  #drawMs(): number {
+    return this.#random.pick([300, 800, 2500, 7000])
+  }
+
+  #drawLookups(): Stall['lookups'] {
+    return this.#random.pick(['late', 'failing'])
+  }
+
+  #pickLog(isFit: (log: SourceLog) => boolean): SourceLog | undefined {
+    return this.#random.pick(this.#cluster.logs.filter(log => log.isOnline && isFit(log)))
+  }
+
+  #listLed(broker: number): SourceLog[] {
+    const { logs, offsetsTopic, shareTopic } = this.#cluster
+    return [...logs, ...offsetsTopic.logs, ...shareTopic.logs].filter(({ leader }) => leader === broker)
+  }
+
+  #stall(logs: readonly SourceLog[], forMs: number, answers: number, lookups: Stall['lookups'], isTiered = false) {
+    const hits = (log: SourceLog, offset: number) => logs.includes(log) && (!isTiered || offset < log.localStart)
+    this.#stalls.push({ untilMs: this.#cluster.world.nowMs + forMs, answersLeft: answers, lookups, hits })
+    for (const log of logs) log.noteTrouble(forMs)
+    return `${logs.map(({ name }) => name).join(' ')} for ${forMs} ms or ${answers} answers; lookups are ${lookups}`
+  }
+
+  /** Confluent and Redpanda keep compacted topics in object storage too. An idle log may have no local batch at all. */
+  #slowDownTier(topic: string): string | null {
+    const log = this.#pickLog(one => one.topic === topic)
+    if (log === undefined) return null
+    const firstLocal = log.batches[log.batches.length - this.#random.below(3)]?.baseOffset ?? log.end
+    log.localStart = Math.max(log.localStart, Math.min(log.stableOffset, firstLocal))
+    return this.#stall([log], this.#drawMs(), Infinity, this.#drawLookups(), true)
+  }
+
+  #delay(broker: number, forMs: number): string {
+    this.#lateUntilMs.set(broker, this.#cluster.world.nowMs + forMs)
+    for (const log of this.#listLed(broker)) log.noteTrouble(forMs + 2000)
+    return `broker ${broker} for ${forMs} ms`
+  }
+
+  /** The segment has only whole transactions, so that the rest of the log keeps its meaning. */
+  #removeSegment(): string | null {
+    const log = this.#pickLog(one => NEVER_COMPACTED.includes(one.topic) && !one.wasDamaged && one.missing.length < 2)
+    if (log === undefined) return null
+    const open = new Set<number>()
+    const bounds = log.batches.filter(batch => {
+      const isBound = open.size === 0 && batch.baseOffset > log.start.value
+      if (batch.kind === 'transactional') open.add(batch.producerId)
+      else if (isMarker(batch)) open.delete(batch.producerId)
+      return isBound
+    })
+    const last = this.#random.pick(bounds.slice(-3))
+    const first = last && bounds.findLast(({ baseOffset }) => baseOffset <= last.baseOffset - SEGMENT_OFFSETS_MIN)
+    if (last === undefined || first === undefined) return null
+    log.removeSegment(first.baseOffset, last.baseOffset)
+    return `${log.name} from ${first.baseOffset} to ${last.baseOffset}`
+  }
+
+  /**
+   * Flips a bit in one of the last batches, until the operator repairs the replica. A batch that claims offsets within
+   * a gap of compaction looks intact to any reader. So in a log that may have gaps, the offset is raised far.
+   */
+  #damage(log: SourceLog, kind: 'raised' | 'lowered' | 'checksum'): string | null {
+    const random = this.#random
+    const batch: SourceBatch | undefined = random.pick(log.batches.slice(-random.pick([1, 4, 30])))
+    if (batch === undefined || log.damage !== null || log.missing.length > 0) return null
+    const mayHaveGaps = !NEVER_COMPACTED.includes(log.topic) || this.#cluster.habits.has('transaction-gaps')
+    const stored = batch.format === undefined ? batch.baseOffset : rowsFrom([batch], 0).at(-1)!.offset
+    const bits = (mayHaveGaps ? [14, 20, 40, 60] : [0, 1, 2, 3, 4, 5, 6, 10, 20, 40, 60]).filter(
+      bit => (Math.floor(stored / 2 ** bit) % 2 === 1) === (kind === 'lowered'),
+    )
+    if (bits.length === 0) return null
+    const forMs = random.pick([3000, 12_000])
+    const damage = { baseOffset: batch.baseOffset, offsetBit: kind === 'checksum' ? null : random.pick(bits) }
+    log.damage = damage
+    log.wasDamaged = true
+    log.noteTrouble(forMs)
+    this.#cluster.world.scheduler.after(forMs, null, 'source', () => {
+      if (log.damage === damage) log.damage = null
+    })
+    return `${log.name} at ${batch.baseOffset}, bit ${damage.offsetBit}, for ${forMs} ms`
+  }
+}
