@@ -32,6 +32,9 @@ import type { Promotion, PromotionJob, PromotionPlan } from './types.js'
 const ANSWER_MS_MAX = 1000
 export const INCOMPLETE_STATUS = 4
 
+/** The refusal that --accept-unfinished overrides. */
+export class UnfinishedCopy extends Failure {}
+
 export async function promoteMirror(job: PromotionJob): Promise<Promotion> {
   const { name, target, waitMs, clock } = job
   const writer = await getWriter(target, name)
@@ -83,7 +86,7 @@ function expectFinished(state: MirrorState): void {
   if (names.length === 0 && state.values.checkpoint !== undefined) return
   const listed =
     names.length === 0 ? '' : ` of ${names.slice(0, 10).join(', ')}${names.length > 10 ? ' and others' : ''}`
-  throw new Failure(
+  throw new UnfinishedCopy(
     `nothing was promoted, because the first copy${listed} is unfinished. Records and the offsets of groups are ` +
       'missing, and transactions may be there in part. To promote it anyway, add --accept-unfinished',
   )

@@ -10,14 +10,17 @@ import { readSource } from '#src/tools/backup/restore/source.js'
 import { MemoryStore } from '../../support/stores/memory-store.js'
 import type { BucketObject, SimBucket } from '../bucket.js'
 import { committed, findMarkers, rowsFrom } from './batches.js'
+import { expectCauses, type Run } from './causes.js'
 import { GroupComparison } from './compare-groups.js'
 import { expectReadableEnds, isSameRow, type Request, TopicComparison } from './compare-topics.js'
+import type { Occurrence } from './coverage.js'
+import { findSilentlyHidden, isReported } from './problems.js'
 import { type Restored, restore } from './restored.js'
 import type { SourceCluster } from './source/cluster.js'
 import { type BackupWorld, DAY_MS, Violation } from './world.js'
 
 /** A command of the operator. */
-export interface Command extends Request {
+export interface Command extends Request, Run {
   /** Whether it saves all topics and groups. */
   readonly isWhole: boolean
   readonly namesTopics: boolean
@@ -44,6 +47,8 @@ export class Auditor {
   readonly listed = new Map<string, Audited>()
   /** The command that has last written or deleted each key. */
   readonly #commands = new Map<string, Command>()
+  /** When each command has last done that. */
+  readonly #changedAtMs = new Map<Command, number>()
   readonly #damage = new Map<string, Damage>()
   /** Damage from before this time was followed by a full backup. */
   #healedMs = 0
@@ -74,6 +79,7 @@ export class Auditor {
   /** A command is about to write or delete an object. */
   changing(key: string, command: Command): void {
     this.#commands.set(key, command)
+    this.#changedAtMs.set(command, this.#world.nowMs)
     const matters = key.startsWith('manifests/') || [...this.listed.values()].some(({ needs }) => needs.has(key))
     if (matters) this.#auditSoon()
   }
@@ -85,7 +91,7 @@ export class Auditor {
     this.#auditSoon()
     if (!command.isWhole) return
     this.#announcedMs = Math.max(this.#announcedMs, timeMs)
-    if (!command.isFull || restored.told.problems.length > 0) return
+    if (!command.isFull || restored.told.problemDetails.length > 0) return
     if (this.hasDamage) this.#world.count('check: full backup after damage')
     this.#healedMs = Math.max(this.#healedMs, command.startedMs)
   }
@@ -151,17 +157,21 @@ export class Auditor {
   }
 
   #compare({ id }: BackupName, restored: Restored, command: Command): void {
-    const { timeMs, problems, notes, hasExactOffsets } = restored.told
+    const { timeMs, problemDetails, notes, hasExactOffsets } = restored.told
     const { nowMs, scheduler } = this.#world
     this.#world.count(
       'check: backup compared',
-      `${id} as of ${Math.round(scheduler.now + timeMs - nowMs)} ${problems.join(' ')}`,
+      `${id} as of ${Math.round(scheduler.now + timeMs - nowMs)} ${problemDetails.map(({ text }) => text).join(' ')}`,
     )
     if (notes.some(note => note.includes('continues an unfinished')))
       this.#world.count('backup: continues an unfinished one')
     if (hasExactOffsets) this.#world.count('check: exact offsets')
     if (timeMs < Math.floor(command.startedMs) || timeMs > nowMs)
       throw new Violation('records', 'its time is not within its run')
+    expectCauses(this.#cluster, command, restored.told)
+    for (const { kind } of problemDetails) this.#world.count(`problem: ${kind}` as Occurrence)
+    this.#expectHiddenReported(restored, command)
+    this.#expectDeletionsReported(restored, command)
     const topics = new TopicComparison(this.#cluster, restored, command)
     const groups = new GroupComparison(this.#cluster, restored, topics)
     topics.expectNothingWrong()
@@ -170,6 +180,33 @@ export class Auditor {
     if (command.hasGroups) groups.expectSame()
     topics.expectStartOffsets()
     expectReadableEnds(restored)
+  }
+
+  #expectHiddenReported({ told }: Restored, { hasTopic, hasGroups }: Command): void {
+    const existing = [...this.#cluster.names].filter(([, timeline]) => !timeline.since(told.timeMs).includes(null))
+    const topics = existing.map(([name]) => name).filter(hasTopic)
+    const wrong = findSilentlyHidden(this.#cluster, told.problemDetails, { topics, hasGroups })
+    if (wrong !== undefined) throw new Violation('reported', wrong)
+  }
+
+  /** A backup that continues another one tells which records the source has deleted in between. */
+  #expectDeletionsReported({ told }: Restored, command: Command): void {
+    const base = [...this.#everListed.values()].at(-1)
+    if (base === undefined || !base.command.isWhole || !command.isWhole || command.isFull || command.allowsGaps) return
+    // Another command may have saved those records, or made this one start from nothing.
+    const isAlone = ([other, atMs]: [Command, number]) =>
+      other === command || other === base.command || atMs < base.command.startedMs
+    if (![...this.#changedAtMs].every(isAlone) || this.#damage.size > 0 || base.restored.told.problemDetails.length > 0)
+      return
+    for (const log of this.#cluster.logs) {
+      const saved = base.restored.topics.get(log.topic)?.logs[log.partition]
+      const isSame = log.createdMs < base.command.startedMs && log.branch.since(base.command.startedMs).length === 1
+      if (saved === undefined || !isSame || log.topic.endsWith('-repartition')) continue
+      if (log.start.at(command.startedMs) <= saved.end) continue
+      this.#world.count('check: deleted record reported')
+      if (!isReported(told.problemDetails, 'records-deleted', log, saved.end))
+        throw new Violation('reported', `nothing tells that offset ${saved.end} of ${log.name} was deleted unsaved`)
+    }
   }
 
   /** A backup may go if it has expired, and if others have all of it that the source still has. */

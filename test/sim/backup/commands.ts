@@ -11,6 +11,7 @@ import { BackupJob, PruneError } from '#src/tools/backup/job.js'
 import { expectMeant } from '#src/tools/backup/keep.js'
 import { commitMark } from '#src/tools/backup/mark.js'
 import { planPrune, prune } from '#src/tools/backup/prune.js'
+import type { Problem, ProblemKind } from '#src/tools/transfer/report.js'
 import type { SeededRandom } from '../../support/random.js'
 import { CALM_STORE, SimBucket, type StoreMood } from '../bucket.js'
 import { SimStore } from '../object-store.js'
@@ -24,6 +25,7 @@ import { type BackupWorld, HOUR_MS, Violation } from './world.js'
 export interface Flags {
   readonly isFull?: boolean
   readonly noGroup?: boolean
+  readonly allowGaps?: readonly string[]
   readonly topics?: readonly string[]
   readonly exclude?: readonly string[]
   readonly without?: readonly string[]
@@ -46,6 +48,7 @@ export interface Conditions {
 export interface Result {
   readonly status: 'status 0' | 'status 4' | 'failed' | 'killed'
   readonly text: string
+  readonly kinds?: readonly ProblemKind[]
 }
 
 interface Running {
@@ -92,7 +95,7 @@ export class Commands {
 
   async backUp(flags: Flags = {}, conditions: Conditions = {}): Promise<Result> {
     const random = this.#random
-    const { isFull = false, topics = [], exclude = [], without = [], keep } = flags
+    const { isFull = false, topics = [], exclude = [], without = [], keep, allowGaps } = flags
     const { objectBytes = random.pick([1500, 4000, 16_000]), losesConnections } = conditions
     const link = {
       latencyMs: random.pick([1, 2, 6]),
@@ -108,6 +111,7 @@ export class Commands {
         topics,
         exclude,
         without,
+        allowGaps,
         objectBytes,
         signal,
         keep: keep && parseKeep(keep.text),
@@ -125,7 +129,7 @@ export class Commands {
       }
       const job = new BackupJob(client, store, { ...options, markName }, { onBackup })
       if (flags.follow !== undefined) await job.next().then(() => pause(flags.follow!, signal))
-      return (await job.next()).problems
+      return (await job.next()).problemDetails!
     })
     this.runningBackups--
     return result
@@ -145,8 +149,8 @@ export class Commands {
   async #run(
     kind: 'backup' | 'prune',
     flags: Flags,
-    { store: mood, end, freezes }: Conditions,
-    work: (running: Running) => Promise<readonly string[]>,
+    { store: mood, end, freezes, losesConnections }: Conditions,
+    work: (running: Running) => Promise<readonly Problem[]>,
   ) {
     const world = this.#world
     const { scheduler } = world
@@ -163,10 +167,11 @@ export class Commands {
         if (++changes === end?.afterChanges) scheduler.after(this.#random.next() * 20, process, 'signal', signal)
       }
       this.#processes.set(process, { command: describe(flags, world.nowMs), onChange })
+      this.#processes.get(process)!.command.isImpaired = losesConnections === true
       scheduler.after(HOUR_MS, process, 'limit', () => world.fail(new Violation('liveness', `${process.name} hangs`)))
       scheduler.after(0, process, 'start', () => {
         work({ process, store: new SimStore(client, ''), signal: interrupt.signal }).then(
-          problems => resolve({ status: problems.length === 0 ? 'status 0' : 'status 4', text: problems.join(' ') }),
+          problems => resolve(resultOf(problems)),
           error =>
             [Failure, StoreFailure, PruneError].some(kind => error instanceof kind)
               ? resolve({ status: 'failed', text: error.message })
@@ -186,6 +191,7 @@ export class Commands {
 
   #freeze(process: SimProcess): void {
     process.busyUntil = this.#world.scheduler.now + 500 + this.#random.below(2000)
+    this.#processes.get(process)!.command.isImpaired = true
     this.#world.count('operator: process frozen', process.name)
   }
 
@@ -204,12 +210,19 @@ export class Commands {
   }
 }
 
-function describe({ isFull = false, topics, exclude, without, keep }: Flags, startedMs: number): Command {
+function resultOf(problems: readonly Problem[]): Result {
+  const text = problems.map(one => one.text).join(' ')
+  return { status: problems.length === 0 ? 'status 0' : 'status 4', text, kinds: problems.map(({ kind }) => kind) }
+}
+
+function describe({ isFull = false, topics, exclude, without, keep, allowGaps }: Flags, startedMs: number): Command {
   const names = (patterns: readonly string[], name: string) =>
     patterns.some(one => new RegExp(`^${one.replace('*', '.*')}$`).test(name))
   return {
     startedMs,
     isFull,
+    isImpaired: false,
+    allowsGaps: allowGaps !== undefined,
     namesTopics: topics !== undefined,
     isWhole: !topics && !exclude && !without,
     keepMs: keep?.meantMs ?? Infinity,

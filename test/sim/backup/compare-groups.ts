@@ -1,7 +1,7 @@
 /** Compares restored groups with the history of the source. compare-topics.ts says which moments count. */
 import { isDeepStrictEqual } from 'node:util'
 import { type Match, passing, type TopicComparison } from './compare-topics.js'
-import { isExcused } from './excuses.js'
+import { isReported } from './problems.js'
 import type { Restored } from './restored.js'
 import type { Commit, SourceCluster, SourceGroup } from './source/cluster.js'
 import type { SourceBatch } from './source/log.js'
@@ -32,17 +32,30 @@ export class GroupComparison {
   }
 
   expectSame(): void {
-    if (isExcused(this.#restored.told.problems, 'groups')) return
-    for (const group of this.#cluster.userGroups) {
+    const { problemDetails } = this.#restored.told
+    for (const group of this.#cluster.userGroups.filter(({ id }) => this.#cluster.showsGroup(id))) {
       const options = this.#restored.groups.get(group.id)?.options ?? {}
       if (!group.options.since(this.#timeMs).some(one => isDeepStrictEqual(one, options))) {
         throw new Violation('options', `group ${group.id} has ${JSON.stringify(options)}`)
+      }
+      if (isReported(problemDetails, 'groups-not-copied')) {
+        this.#expectEarlierCommits(group)
+        continue
       }
       for (const matches of this.#topics.matches.values()) {
         passing(matches, match =>
           group.type === 'share' ? this.#expectShare(group, match) : this.#expectCommit(group, match),
         )
       }
+    }
+  }
+
+  /** If the groups could not be read, their offsets may be old or absent. But they skip no record. */
+  #expectEarlierCommits({ id, commits }: SourceGroup): void {
+    for (const [name, found] of this.#restored.groups.get(id)?.commits ?? []) {
+      const history = [...commits].flatMap(([log, timeline]) => (log.name === name ? timeline.since(0) : []))
+      if (!history.some(commit => commit?.metadata === found.metadata && commit.offset >= found.offset))
+        throw new Violation('offsets', `${id} has ${name} at ${found.offset}, which it never had`)
     }
   }
 
@@ -95,7 +108,7 @@ export class GroupComparison {
     // What was deleted before the commit, the pipeline of the source could not have repeated either.
     const isPurged = ({ offset }: { offset: number }) => offset < restored.start && offset >= log.start.at(appliedMs)
     const lost = inputs.find(batch => this.#isInPast(batch) && batch.rows.some(isPurged))
-    if (lost === undefined || isExcused(this.#restored.told.problems, 'deleted', log.name)) return
+    if (lost === undefined || isReported(this.#restored.told.problemDetails, 'records-overtaken', log)) return
     throw new Violation(
       'pipelines',
       `${subject}, but its input at ${lost.baseOffset} is before the start, ${restored.start}`,
@@ -113,8 +126,8 @@ export class GroupComparison {
 
   /** Otherwise the user was told that a pipeline may process some records twice. */
   #isExact(producerId: number): boolean {
-    const { hasExactOffsets, problems } = this.#restored.told
-    return hasExactOffsets && !isExcused(problems, 'split', String(producerId))
+    const { hasExactOffsets, problemDetails } = this.#restored.told
+    return hasExactOffsets && !isReported(problemDetails, 'unproven-transaction', { producerId })
   }
 
   /** A share group skips no record. If its state is readable or its lag was 0, it starts after the finished ones. */

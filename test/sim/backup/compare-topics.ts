@@ -5,9 +5,10 @@
  * between that time and now, when its manifest has just appeared. Transactions and pipelines tie these moments together.
  * If a topic was made again or a log was truncated meanwhile, the restore may match either version.
  */
+import type { Problem } from '#src/tools/transfer/report.js'
 import { isViolation } from '../checkers/history.js'
 import { type Batch, findBatch, findMarkers, hasOffsetsOf, isEmpty, isMarker, type Row, rowsFrom } from './batches.js'
-import { isExcused, isReportedUnread } from './excuses.js'
+import { isReported, listRowsWithin } from './problems.js'
 import type { Restored, RestoredLog, RestoredTopic } from './restored.js'
 import { KAFKA_DEFAULTS, type SourceCluster, type SourceTopic } from './source/cluster.js'
 import type { SourceBatch, SourceLog, Transaction } from './source/log.js'
@@ -17,6 +18,7 @@ import { Violation } from './world.js'
 export interface Request {
   readonly startedMs: number
   readonly hasGroups: boolean
+  readonly allowsGaps: boolean
   hasTopic(name: string): boolean
 }
 
@@ -36,12 +38,15 @@ export class TopicComparison {
   readonly #restored: Restored
   readonly #request: Request
   readonly #timeMs: number
+  /** All have a cause in the model. */
+  readonly #problems: readonly Problem[]
 
   constructor(cluster: SourceCluster, restored: Restored, request: Request) {
     this.#cluster = cluster
     this.#restored = restored
     this.#request = request
     this.#timeMs = restored.told.timeMs
+    this.#problems = restored.told.problemDetails
   }
 
   /** Whether the restore must have all of a committed transaction. */
@@ -50,14 +55,16 @@ export class TopicComparison {
   }
 
   show(transaction: Transaction): void {
-    if (!isExcused(this.#restored.told.problems, 'split', String(transaction.producerId))) this.#shown.add(transaction)
+    const { producerId } = transaction
+    if (!isReported(this.#problems, 'unproven-transaction', { producerId })) this.#shown.add(transaction)
   }
 
   /** The restore has the right topics with their options, and nothing that the source did not have. */
   expectNothingWrong(): void {
     for (const [name, timeline] of this.#cluster.names) {
       const restored = this.#restored.topics.get(name)
-      const versions = this.#request.hasTopic(name) ? timeline.since(this.#timeMs) : [null]
+      const versions =
+        this.#request.hasTopic(name) && this.#cluster.showsTopic(name) ? timeline.since(this.#timeMs) : [null]
       if (restored === undefined && !versions.includes(null)) throw new Violation('topics', `${name} is missing`)
       if (restored === undefined) continue
       const existing = versions.filter(topic => topic !== null)
@@ -83,11 +90,11 @@ export class TopicComparison {
 
   /** Records that were deleted before the run stay deleted, and those that the source had at the named time are there. */
   expectStartOffsets(): void {
-    for (const [name, matches] of this.matches) {
-      const latestMs = isExcused(this.#restored.told.problems, 'deleted', name) ? Infinity : this.#timeMs + 1
+    for (const matches of this.matches.values()) {
+      const latestMs = isReported(this.#problems, 'records-overtaken', matches[0]!.log) ? Infinity : this.#timeMs + 1
       passing(matches, ({ log, restored: { start } }) => {
         if (start >= log.start.at(this.#request.startedMs) && start <= log.start.at(latestMs)) return
-        throw new Violation('records', `${name} starts at ${start} instead of ${log.start.at(this.#timeMs)}`)
+        throw new Violation('records', `${log.name} starts at ${start} instead of ${log.start.at(this.#timeMs)}`)
       })
     }
   }
@@ -99,9 +106,13 @@ export class TopicComparison {
     }
     const matches = restored.logs.flatMap((own, at) => {
       const log = topic.logs[at]!
-      const isStale = isExcused(this.#restored.told.problems, 'stale', log.name)
+      const isStale = isReported(this.#problems, 'partition-unreadable', log)
       const found = passing(log.branch.since(isStale ? 0 : this.#timeMs), branch =>
         expectGenuine({ log, branch, restored: own }),
+      )
+      if (isStale) passing(found, match => this.#expectCompleteToItsEnd(match))
+      this.#cluster.world.count(
+        isStale ? 'check: partition compared up to its end' : 'check: partition compared in full',
       )
       return isStale ? [] : found
     })
@@ -116,10 +127,26 @@ export class TopicComparison {
     return matches
   }
 
+  /** An earlier backup may have skipped an unreadable segment, which the problem of the whole partition now covers. */
+  #expectCompleteToItsEnd({ log, branch, restored: { batches, start, rows } }: Match): void {
+    const isDue = (row: Row) => !log.cleaned.has(row) && !log.isMissing(row.offset) && !log.wasUnreadable(row.offset)
+    const lost = listRowsWithin(branch, batches, start).find(row => !rows.has(row.offset) && isDue(row))
+    if (lost !== undefined) throw new Violation('records', `${log.name} lacks offset ${lost.offset} before its end`)
+  }
+
+  /** Whether the restore may lack this offset. */
+  #isExcused(log: SourceLog, offset: number): boolean {
+    if (isReported(this.#problems, 'records-unread', log, offset)) return true
+    if (!log.isMissing(offset)) return false
+    if (!this.#request.allowsGaps && !isReported(this.#problems, 'records-missing', log, offset))
+      throw new Violation('reported', `nothing tells that ${log.name} lacks the missing offset ${offset}`)
+    this.#cluster.world.count('check: missing record reported')
+    return true
+  }
+
   #expectComplete(match: Match): Match {
     const { log, branch, restored } = match
     const { start, rows } = restored
-    const { problems } = this.#restored.told
     const leastEnd = branch.findLast(({ timestamp }) => timestamp < this.#timeMs)?.endOffset ?? 0
     if (restored.end < leastEnd)
       throw new Violation('records', `${log.name} ends at ${restored.end} instead of ${leastEnd}`)
@@ -131,8 +158,7 @@ export class TopicComparison {
       if (marker?.kind !== 'COMMIT') return batch.kind === 'plain' && batch.endOffset <= end
       return this.isKept(marker.transaction!) || batch.rows.some(({ offset }) => rows.has(offset))
     })
-    const isDue = ({ offset }: Row) =>
-      offset >= start && (rows.has(offset) || !isReportedUnread(problems, log.name, offset))
+    const isDue = ({ offset }: Row) => offset >= start && (rows.has(offset) || !this.#isExcused(log, offset))
     for (const batch of expected) {
       const lost = batch.rows.find(row => !rows.has(row.offset) && !log.cleaned.has(row) && isDue(row))
       if (lost === undefined) continue
@@ -141,8 +167,8 @@ export class TopicComparison {
     const table = lastRows(rows.values())
     for (const { key, value, offset } of lastRows(rowsFrom(expected, start).filter(isDue)).values()) {
       const found = table.get(key)?.value ?? null
-      if (found === value || isExcused(problems, 'overtaken', log.name)) continue
-      if (value === null && isExcused(problems, 'undeleted', log.name)) continue
+      if (found === value || isReported(this.#problems, 'unproven-values', log)) continue
+      if (value === null && isReported(this.#problems, 'unproven-tombstones', log)) continue
       throw new Violation('tables', `${log.name} has ${key}=${found} instead of ${value} from offset ${offset}`)
     }
     return match

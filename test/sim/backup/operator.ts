@@ -1,7 +1,9 @@
 /** The story of one seed: some episodes with faults and mistakes, and then a calm time in which all must work. */
+import type { ProblemKind } from '#src/tools/transfer/report.js'
 import type { SeededRandom } from '../../support/random.js'
 import { Commands, type Conditions, type Flags, type Result } from './commands.js'
 import { expectCut, expectNewTopicIds, expectSecondRound } from './other-restores.js'
+import { FULL_ACCESS } from './source/access.js'
 import { Activity } from './source/activity.js'
 import { SourceCluster } from './source/cluster.js'
 import type { Habit } from './source/habits.js'
@@ -44,6 +46,15 @@ const SELECTIONS: readonly Flags[] = [
   { topics: ['events', 'app-*'] },
   { exclude: ['archive'] },
   { without: ['groups'] },
+]
+/** These problems stay while a source stands still. */
+const LASTING: readonly ProblemKind[] = [
+  'records-missing',
+  'source-hides-topics',
+  'source-hides-groups',
+  'topic-not-copied',
+  'group-not-copied',
+  'security-not-copied',
 ]
 const FREEZING: Conditions = { freezes: true }
 const SLOW: Conditions = { store: { latencyMs: 150 }, objectBytes: 1000 }
@@ -259,7 +270,8 @@ export class Operator {
     await commands.backUp({}, { objectBytes: 500, end })
     await this.#world.sleep(this.#random.pick([1000, HOUR_MS]))
     const firstBytes = commands.uploadedBytes
-    expectSuccess(await commands.backUp(), 'after an interruption')
+    const second = await commands.backUp()
+    if (!second.kinds?.every(kind => LASTING.includes(kind))) expectSuccess(second, 'after an interruption')
     const repeatedBytes = commands.uploadedBytes - this.#cluster.bytes
     this.#world.count('check: interrupted backup continued', `${repeatedBytes} of ${firstBytes} bytes again`)
     if (repeatedBytes > firstBytes / 2)
@@ -267,16 +279,25 @@ export class Operator {
     log!.deleteBefore(log!.end - 1)
   }
 
-  /** The first backup after the faults may still report records that were deleted unsaved. The second has no excuse. */
+  /**
+   * The user gets all permissions, and accepts the missing segments. The first backup after that may still report
+   * records that were deleted unsaved. The second has no excuse, so the chain must have repaired itself without --full.
+   */
   async #recover(): Promise<void> {
     const commands = this.#commands
     this.#source.calmDown()
     await this.#source.settle()
+    this.#cluster.access.set(FULL_ACCESS)
+    const hasGaps = this.#cluster.logs.some(log => log.missing.length > 0)
+    const flags = hasGaps ? { allowGaps: ['*'] } : {}
+    const lacked = commands.auditor.newestWhole?.restored.told.problemDetails ?? []
+    if (lacked.some(({ kind }) => kind === 'partition-unreadable' || kind === 'records-unread'))
+      this.#world.count('check: chain repaired')
 
-    const first = await this.#backUp(commands.auditor.hasDamage ? { isFull: true } : {})
+    const first = await this.#backUp(commands.auditor.hasDamage ? { ...flags, isFull: true } : flags)
     if (first.status !== 'status 4') expectSuccess(first, 'after the faults')
-    if (this.#random.below(6) === 0) await this.#fillWithExpired()
-    else expectSuccess(await this.#backUp({ keep: KEEP_DAY }), 'of a healthy cluster')
+    if (this.#random.below(6) === 0 && !hasGaps) await this.#fillWithExpired()
+    else expectSuccess(await this.#backUp({ ...flags, keep: KEEP_DAY }), 'of a healthy cluster')
   }
 
   async #fillWithExpired(): Promise<void> {

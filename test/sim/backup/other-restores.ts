@@ -57,13 +57,24 @@ export async function expectNewTopicIds(
 }
 
 /** The restored cluster takes over the destination before any client has come back, and is restored in turn. */
-export async function expectSecondRound(world: BackupWorld, store: MemoryStore, { restored }: Audited): Promise<void> {
+export async function expectSecondRound(
+  world: BackupWorld,
+  store: MemoryStore,
+  { restored, command }: Audited,
+): Promise<void> {
   await world.sleep(1000)
   world.count('check: second round', '')
   store.bucket.wallTime = wallTime
   const link = { latencyMs: 1, failOneIn: Infinity, fetchBytesMax: 50_000 }
   const client = connect(startCluster(world, restored), new SimProcess('again', () => {}), link)
-  const { problems } = await backUp(client, store, { ...DEFAULTS, takesOver: true, objectBytes: 50_000, wallTime })
+  const allowGaps = command.allowsGaps ? ['*'] : undefined
+  const { problems } = await backUp(client, store, {
+    ...DEFAULTS,
+    takesOver: true,
+    objectBytes: 50_000,
+    wallTime,
+    allowGaps,
+  })
   if (problems.length > 0) throw new Violation('second round', problems.join(' '))
   const [before, after] = [summarize(restored), summarize(await restore(store))]
   const changed = [...before.keys(), ...after.keys()].find(

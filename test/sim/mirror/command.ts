@@ -76,6 +76,7 @@ export class Command {
     const { now } = this.#world.target.scheduler
     this.#world.target.note(this.process.name, 'freezes')
     this.freezesAt = null
+    this.#world.hadFrozenCommand = true
     this.process.block(now, now + FOREVER_MS)
   }
 

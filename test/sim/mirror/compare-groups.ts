@@ -11,6 +11,7 @@ import { Command } from './command.js'
 import type { Match, TopicComparison } from './compare-topics.js'
 import type { Promises } from './promises.js'
 import type { Source } from './source.js'
+import { TRIAL_GROUP } from './trial.js'
 import type { MirrorWorld } from './world.js'
 
 export type TargetOffsets = ReadonlyMap<SourceGroup, readonly SavedOffset[]>
@@ -18,7 +19,7 @@ export type TargetOffsets = ReadonlyMap<SourceGroup, readonly SavedOffset[]>
 export async function readOffsets(world: MirrorWorld, { cluster }: Source): Promise<TargetOffsets> {
   const offsets = new Map<SourceGroup, SavedOffset[]>()
   const command = new Command(world, 'groups', async ({ target }) => {
-    for (const group of cluster.userGroups) {
+    for (const group of cluster.userGroups.filter(({ id }) => cluster.showsGroup(id))) {
       const { id, type } = group
       if (type !== null) offsets.set(group, await readTargetOffsets(target, { id, type }))
     }
@@ -50,7 +51,7 @@ export class GroupComparison {
   }
 
   expectSame(): void {
-    for (const group of this.#offsets.keys()) {
+    for (const group of [...this.#offsets.keys()].filter(({ id }) => id !== TRIAL_GROUP)) {
       for (const matches of this.#topics.matches.values())
         passing(matches, match =>
           group.type === 'share' ? this.#expectShare(group, match) : this.#expectCommit(group, match),

@@ -4,8 +4,19 @@
  * The target must have all that the source had at the promised time. It may have more, but only whole transactions. If
  * a topic was made again or a log was truncated after that time, the target may match either version.
  */
-import { type Batch, findBatch, findMarkers, hasOffsetsOf, isEmpty, type Row, rowsFrom } from '../backup/batches.js'
+import type { TopicPartition } from '#src/kafka-client/partitions.js'
+import {
+  type Batch,
+  committed,
+  findBatch,
+  findMarkers,
+  hasOffsetsOf,
+  isEmpty,
+  type Row,
+  rowsFrom,
+} from '../backup/batches.js'
 import { isSameRow, passing } from '../backup/compare-topics.js'
+import { listRowsWithin } from '../backup/problems.js'
 import { KAFKA_DEFAULTS, type SourceTopic } from '../backup/source/cluster.js'
 import type { SourceBatch, SourceLog, Transaction } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
@@ -20,6 +31,7 @@ const PRODUCER_IDS = 2 ** 44
 /** The clock of a node is at most this far ahead. */
 const SKEW_MS = 1500
 const FOLLOWED_OPTIONS = ['cleanup.policy', 'retention.ms', 'delete.retention.ms', 'max.message.bytes']
+const NO_COPY: Reading = { start: 0, end: 0, batches: [], rows: new Map() }
 
 /** A version of a partition of the source that has all batches of the copy. */
 export interface Match {
@@ -30,7 +42,7 @@ export interface Match {
 }
 
 export class TopicComparison {
-  /** By the name of the partition. A partition that is excused as a whole has no entry. */
+  /** By the name of the partition. A partition that may end early has no entry. */
   readonly matches = new Map<string, Match[]>()
   /** The transactions of which the target shows something. */
   readonly #shown = new Set<Transaction>()
@@ -68,9 +80,21 @@ export class TopicComparison {
         this.#expectNothingTakenBack(match, seen)
         return match
       })
-      if (promises.isDamaged(one.name)) continue
-      promises.expectEnd(one, findCopiedEnd(copy), copy.batches.find(isLocal)?.baseOffset ?? copy.end)
-      if (promises.isStopped(one) || promises.isUnfinished(one)) continue
+      const isDamaged = promises.isDamaged(one)
+      if (!isDamaged) promises.expectEnd(one, findCopiedEnd(copy), copy.batches.find(isLocal)?.baseOffset ?? copy.end)
+      const excuse = isDamaged
+        ? 'a disaster'
+        : promises.isStopped(one)
+          ? 'a stop'
+          : promises.isUnfinished(one) && 'an unfinished copy'
+      world.count(
+        excuse ? `check: partition compared up to its end, after ${excuse}` : 'check: partition compared in full',
+      )
+      if (excuse) {
+        passing(genuine, match => this.#expectCompleteToItsEnd(match))
+        if (promises.isCaughtUp && !isDamaged) this.#expectNoLag(one, copy)
+        continue
+      }
       const current = genuine.filter(match => this.#wasCurrent(match))
       if (current.length === 0) throw new Violation(`divergence is reported: the source has replaced ${one.name}`)
       this.matches.set(one.name, current)
@@ -86,25 +110,28 @@ export class TopicComparison {
       if (copy.batches.some(({ endOffset }, at) => endOffset < (copy.batches[at + 1]?.baseOffset ?? 0)))
         world.count('target: gap in a copy')
     }
-    for (const { name } of world.partitions)
-      world.count(this.matches.has(name) ? 'check: partition compared in full' : 'check: partition excused')
   }
 
   expectNothingMissing(): void {
-    const { partitions, mirrorPlan } = this.#world
+    const { partitions } = this.#world
     const promises = this.#promises
     for (const [name, matches] of this.matches)
       this.matches.set(
         name,
         passing(matches, match => this.#expectComplete(match)),
       )
-    for (const log of this.#source.cluster.logs) {
-      if (mirrorPlan.excluded.includes(log.topic) || partitions.some(({ name }) => name === log.name)) continue
+    for (const log of this.#source.selectedLogs) {
+      if (partitions.some(({ name }) => name === log.name)) continue
+      if (promises.isCaughtUp && !this.#world.deletedAtMs.has(log.topic)) this.#expectNoLag(log, NO_COPY)
       if (promises.isStopped({ ...log, partition: 0 }) || promises.isUnfinished(log) || promises.wasDeleted(log.topic))
         continue
       if (log.createdMs < promises.timeMs) throw new Violation(`a promotion misses nothing: ${log.name} does not exist`)
-      const copy = { start: 0, end: 0, batches: [], rows: new Map() }
-      this.#expectComplete({ topic: this.#source.cluster.topic(log.topic)!, log, branch: log.branch.value, copy })
+      this.#expectComplete({
+        topic: this.#source.cluster.topic(log.topic)!,
+        log,
+        branch: log.branch.value,
+        copy: NO_COPY,
+      })
     }
   }
 
@@ -174,6 +201,55 @@ export class TopicComparison {
     return isReplaced
   }
 
+  /** Whatever else a promotion reports, "caught up" means that the copy has all that a consumer of the source could get. */
+  #expectNoLag({ topic: name, partition }: TopicPartition, copy: Reading): void {
+    const topic = this.#source.cluster.topic(name)
+    const log = topic?.logs[partition]
+    if (log === undefined) return
+    const match = { topic: topic!, log, branch: log.branch.value, copy }
+    const readable = committed(log.batches).filter(({ timestamp }) => timestamp < this.#promises.timeMs)
+    const lacking = rowsFrom(readable, Math.max(copy.start, log.start.value)).find(
+      row => !isSameRow(row, copy.rows.get(row.offset)) && !this.#mayCompact(match, row),
+    )
+    if (lacking !== undefined) throw new Violation(`caught up means no lag: ${log.name} lacks offset ${lacking.offset}`)
+  }
+
+  /** A copy that may end early still has no gap of its own. */
+  #expectCompleteToItsEnd(match: Match): void {
+    const { log, branch, copy } = match
+    const due = listRowsWithin(branch, copy.batches.filter(isCopied), Math.max(copy.start, log.start.value))
+    const lost = due.find(row => this.#isLost(match, row))
+    if (lost !== undefined)
+      throw new Violation(`a promotion misses nothing: ${log.name} lacks offset ${lost.offset} before its end`)
+  }
+
+  /** Whether the copy lacks a record without a reason. A record of a missing segment must be reported. */
+  #isLost(match: Match, row: Row): boolean {
+    const { log, copy } = match
+    if (copy.rows.has(row.offset) || log.cleaned.has(row) || this.#mayCompact(match, row)) return false
+    if (log.isMissing(row.offset)) this.#promises.expectReported('records-missing', log, row.offset)
+    return !log.isMissing(row.offset)
+  }
+
+  /** Once a partition is being copied, each record must reach the target before the source deletes it, or be reported. */
+  #expectDeletionsReported({ log, branch }: Match): void {
+    const arrivals = this.#world.arrivals.get(log.name) ?? []
+    const first = arrivals.find(isCopied)
+    // With several versions of a log or of its copy, the arrivals may belong to any of them.
+    const hasVersions = log.branch.since(0).length > 1 || this.#source.listVersions(log.topic).length > 1
+    if (first === undefined || hasVersions || this.#world.deletedAtMs.has(log.topic)) return
+    if (log.topic.endsWith('-repartition') || this.#world.lostAtMs.has(log.name)) return
+    const arrived = new Set(rowsFrom(arrivals, 0).map(({ offset }) => offset))
+    const lost = rowsFrom(committed(branch), first.endOffset).find(
+      row =>
+        row.offset < log.start.at(this.#promises.timeMs) &&
+        !arrived.has(row.offset) &&
+        !log.cleaned.has(row) &&
+        !log.isMissing(row.offset),
+    )
+    if (lost !== undefined) this.#promises.expectReported('records-deleted', log, lost.offset)
+  }
+
   #expectComplete(match: Match): Match {
     const { log, branch, copy } = match
     const promises = this.#promises
@@ -189,16 +265,16 @@ export class TopicComparison {
     const copiedEnd = findCopiedEnd(copy)
     for (const batch of branch) {
       if (!isPromised(batch) && (batch.kind !== 'plain' || batch.endOffset > copiedEnd)) continue
-      const lost = rowsFrom([batch], start).find(
-        row => !copy.rows.has(row.offset) && !log.cleaned.has(row) && !this.#mayCompact(match, row),
-      )
+      const lost = rowsFrom([batch], start).find(row => this.#isLost(match, row))
       if (lost === undefined) continue
       const transaction = markers.get(batch)?.transaction
       const text = `${log.name} lacks offset ${lost.offset}`
       if (transaction && this.#shown.has(transaction)) throw new Violation(`promoted transactions are whole: ${text}`)
       throw new Violation(`a promotion misses nothing: ${text}`)
     }
-    this.#expectTable(match, rowsFrom(branch.filter(isPromised), start))
+    const promised = rowsFrom(branch.filter(isPromised), start).filter(({ offset }) => !log.isMissing(offset))
+    this.#expectTable(match, promised)
+    this.#expectDeletionsReported(match)
     return match
   }
 
@@ -210,7 +286,7 @@ export class TopicComparison {
       const found = table.get(key)
       const isDeleted = () => rowsFrom(branch, offset).some(row => row.key === key && row.value === null)
       if ((found?.offset ?? -1) >= offset || ((found?.value ?? null) === null && isDeleted())) continue
-      if (isDeleted() && this.#promises.mayLackTombstones(log)) continue
+      if ((isDeleted() && this.#promises.mayLackTombstones(log)) || this.#promises.mayLackValues(log)) continue
       const text = `${log.name} has ${key}=${found?.value} instead of ${value} from offset ${offset}`
       throw new Violation(`promoted tables are right: ${text}`)
     }

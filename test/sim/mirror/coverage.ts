@@ -41,7 +41,16 @@ export const OCCURRENCES = [
   'producer: transaction after the promotion',
   'check: checkpoint of a busy source',
   'check: partition compared in full',
-  'check: partition excused',
+  'check: partition compared up to its end, after a stop',
+  'check: partition compared up to its end, after an unfinished copy',
+  'check: partition compared up to its end, after a disaster',
+  'check: missing record reported',
+  'check: deleted record reported',
+  'check: group ahead in the target',
+  'check: partition holds up the checkpoints',
+  'check: checkpoint during a stream of gaps',
+  'problem: source-hides-topics',
+  'problem: source-hides-groups',
 ] as const
 
 /** The summary counts the runs in which each of these has weakened a check. */
@@ -50,6 +59,7 @@ export const EXCUSES = [
   'excused: a first copy was unfinished',
   'excused: a deleted copy was not made again',
   'excused: a tombstone was missed',
+  'excused: a value is unproven',
   'excused: a producer is unproven',
   'excused: offsets are not exact',
   'excused: a disaster has hit a copy',

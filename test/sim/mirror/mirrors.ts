@@ -1,12 +1,13 @@
 /** Runs `ottla mirror` and `ottla mirror promote`, and checks what they say while they run. */
-
-import { Failure, isOutage } from '#src/kafka-client/failure.js'
+import { ErrorCode } from '#protocol/errors.js'
+import { Failure, hasCode, isOutage } from '#src/kafka-client/failure.js'
 import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import { runMirror } from '#src/tools/mirror/mirror.js'
 import { promoteMirror } from '#src/tools/mirror/promote.js'
 import type { MirrorSource, MirrorStatus, Promotion } from '#src/tools/mirror/types.js'
 import type { SeededRandom } from '../../support/random.js'
 import { Violation } from '../checkers/history.js'
+import { expectCauses } from './causes.js'
 import { Command } from './command.js'
 import type { Source } from './source.js'
 import { connectSource } from './source-link.js'
@@ -73,6 +74,7 @@ export class Mirrors {
         ...this.#describeJob(command),
         waitMs,
         acceptsUnfinished: world.acceptsUnfinished,
+        groupOffsets: world.mirrorPlan.trial?.groupOffsets,
         isDryRun: false,
         openSource: async () => this.#connect(command),
         confirm: async plan => {
@@ -108,15 +110,20 @@ export class Mirrors {
     this.status = status
     const wrong = status.partitions.find(one => one.stopped !== null && !this.#source.mayStop(one))
     if (wrong !== undefined) this.#world.target.fail(new Violation(`only divergence stops a copy: ${wrong.stopped}`))
+    try {
+      expectCauses(this.#world, this.#source, status.problemDetails)
+    } catch (error) {
+      this.#world.target.fail(error as Error)
+    }
   }
 
   /** A mirror may end only if another command has fenced it, or if a cluster is away at its start. */
   #checkFailure(error: Failure, hasReported: boolean): void {
     const world = this.#world
+    const isFenced = hasCode(error, ErrorCode.PRODUCER_FENCED, ErrorCode.TOPIC_ALREADY_EXISTS)
     if (isOutage(error) && !hasReported) world.count('mirror: cannot start')
-    else if (/promot/.test(error.message) && this.promotions.length > 0) world.count('mirror: ended by a promotion')
-    else if (/FENCED|ALREADY_EXISTS|another/i.test(error.message) && this.mirrors.length + this.promotions.length > 1)
-      world.count('mirror: fenced')
+    else if (isFenced && this.promotions.length > 0) world.count('mirror: ended by a promotion')
+    else if (isFenced && this.mirrors.length > 1) world.count('mirror: fenced')
     else throw new Violation(`mirrors make progress: a mirror has ended with: ${error.message}`)
   }
 }

@@ -8,15 +8,18 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import { mirrorTopicOf } from '#src/kafka-client/admin/mirror-marks.js'
 import { Failure } from '#src/kafka-client/failure.js'
+import { UnfinishedCopy } from '#src/tools/mirror/promote.js'
 import type { SeededRandom } from '../../support/random.js'
 import { Violation } from '../checkers/history.js'
 import { SimMover } from '../client/mover.js'
 import { until } from '../client/until.js'
 import type { Command } from './command.js'
+import { Drills } from './drills.js'
 import type { Mirrors } from './mirrors.js'
 import type { MISHAPS } from './plan.js'
 import type { Source } from './source.js'
 import { TargetFaults } from './target-faults.js'
+import { runTrial } from './trial.js'
 import { LIVENESS_MS, MIRROR_NAME, type MirrorWorld } from './world.js'
 
 const RARE_CHANGES = [CreateTopics, CreatePartitions, IncrementalAlterConfigs, AlterShareGroupOffsets].map(
@@ -56,6 +59,12 @@ export class MirrorOperator {
     // A mirror that has never reached the target leaves nothing to promote, and one without a checkpoint little to check.
     const isMissing = mirrors.status === null || !world.target.truth.image.topics.byName(mirrorTopicOf(MIRROR_NAME))
     if (isMissing || (mirrors.status!.checkpointMs === null && this.#random.below(3) > 0)) await this.#recover()
+    const drills = new Drills(world, this.#source, mirrors)
+    if (drills.drawIsWanted()) {
+      await this.#recover()
+      await drills.run()
+    }
+    if (world.mirrorPlan.trial !== null) await runTrial(world)
     await this.#prepareEnding()
     await this.#promote()
     this.#faults.heal()
@@ -247,8 +256,9 @@ export class MirrorOperator {
       await world.expectSoon(() => (command.isActive ? 'the promotion hangs' : null))
       const { outcome } = command
       world.count(`promotion: ${outcome instanceof Failure ? 'failed' : (outcome ?? 'frozen')}`)
+      world.hadInterruptedPromotion ||= outcome !== 'done'
       if (!(outcome instanceof Failure)) continue
-      if (outcome.message.includes('--accept-unfinished')) world.acceptsUnfinished = true
+      if (outcome instanceof UnfinishedCopy) world.acceptsUnfinished = true
       if (world.nowMs > this.promotingMs + LIVENESS_MS)
         throw new Violation(`mirrors make progress: the promotion keeps failing: ${outcome.message}`)
     }

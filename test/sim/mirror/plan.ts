@@ -39,6 +39,7 @@ export const EPISODES = {
   ...(Object.fromEntries(HABITS.map(habit => [habit, CALM])) as Record<Habit, typeof CALM>),
   'no-habits': {},
   restore: {},
+  trial: { ...CALM, mishaps: ['source in a rush'] },
   move: { ...CALM, ending: 'planned', mishaps: ['source forgets'] },
   failover: { ...CALM, ending: 'source goes on', mishaps: ['source in a rush'] },
   checkpoint: { ...CALM, ending: 'source dies at a checkpoint', mishaps: ['killed'] },
@@ -51,6 +52,8 @@ export type Episode = keyof typeof EPISODES
 export interface MirrorPlan {
   readonly mishaps: readonly (typeof MISHAPS)[number][]
   readonly habits: ReadonlySet<Habit>
+  /** If a trial consumer reads a copy: what the operator then gives as --group-offsets. */
+  readonly trial: { readonly groupOffsets: 'source' | 'target' | undefined } | null
   readonly target: Plan
   readonly ending: (typeof ENDINGS)[number]
   /** Whether the target compacts within seconds. */
@@ -69,6 +72,7 @@ export function drawMirrorPlan(seed: number, episode?: Episode): MirrorPlan {
   return {
     compacts,
     habits: drawHabits(seed, episode),
+    trial: drawTrial(seed, episode),
     mishaps: choices.mishaps ?? MISHAPS,
     ending: choices.ending ?? random.pick(ENDINGS),
     copiesAnew: random.below(3) === 0,
@@ -76,6 +80,12 @@ export function drawMirrorPlan(seed: number, episode?: Episode): MirrorPlan {
     excluded: random.pick([[], ['archive'], ['archive', 'jobs'], ['archive', 'jobs', 'scratch']]),
     target: drawTarget(seed, random, compacts, choices),
   }
+}
+
+function drawTrial(seed: number, episode: Episode | undefined): MirrorPlan['trial'] {
+  const random = new SeededRandom(Math.imul(seed + 59, 0xc2b2ae35) >>> 0)
+  const hasTrial = episode === undefined ? random.below(4) === 0 : episode === 'trial'
+  return hasTrial ? { groupOffsets: random.pick([undefined, undefined, 'source', 'target'] as const) } : null
 }
 
 /** A cluster without the usual clients. Its timeouts are short, because an idle second costs CPU time too. */

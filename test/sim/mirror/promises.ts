@@ -1,9 +1,12 @@
 import { mirrorTopicOf } from '#src/kafka-client/admin/mirror-marks.js'
 import { nameOf, type TopicPartition } from '#src/kafka-client/partitions.js'
 import type { Promotion } from '#src/tools/mirror/types.js'
+import type { ProblemKind } from '#src/tools/transfer/report.js'
+import { findSilentlyHidden, isReported } from '../backup/problems.js'
 import { OFFSETS_TOPIC, SHARE_TOPIC } from '../backup/source/cluster.js'
 import type { SourceLog, Transaction } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
+import { expectCauses } from './causes.js'
 import type { EXCUSES } from './coverage.js'
 import type { Source } from './source.js'
 import { MIRROR_NAME, type MirrorWorld } from './world.js'
@@ -15,6 +18,7 @@ import { MIRROR_NAME, type MirrorWorld } from './world.js'
 export class Promises {
   /** The target has all that the source had before this time. */
   readonly timeMs: number
+  readonly isCaughtUp: boolean
   readonly #world: MirrorWorld
   readonly #source: Source
   readonly #told: Promotion
@@ -27,8 +31,38 @@ export class Promises {
     this.#told = told
     this.#isPlanned = world.mirrorPlan.ending === 'planned'
     this.timeMs = this.#isPlanned || told.isCaughtUp ? startedMs : (told.checkpointMs ?? 0)
+    this.isCaughtUp = told.isCaughtUp
+    for (const { kind } of told.missingDetails) world.target.coverage.count(`problem: ${kind}`)
     if (told.abortedTransactions > 0) world.count('promotion: transactions aborted')
     if (told.isCaughtUp) world.count('promotion: caught up')
+  }
+
+  /** Each problem and each doubt of the promotion has a cause in the model, and what the source hides is a problem. */
+  expectHonest(): void {
+    const { cluster } = this.#source
+    const { missingDetails, unprovenProducers, hasExactOffsets, checkpointMs } = this.#told
+    expectCauses(this.#world, this.#source, missingDetails)
+    if (checkpointMs === null) return
+
+    const idle = unprovenProducers.find(id => !cluster.hadTransaction(checkpointMs, id))
+    if (idle !== undefined) throw new Violation(`each problem has a cause: the idle producer ${idle} is unproven`)
+    const hidesOffsets = !cluster.showsInternalTopics || cluster.access.value.groups !== null
+    if (!hasExactOffsets && !hidesOffsets && !cluster.hadTransaction(checkpointMs))
+      throw new Violation('each problem has a cause: the offsets are said to be inexact')
+
+    const existing = [...cluster.names].filter(([, timeline]) => !timeline.since(checkpointMs).includes(null))
+    const topics = existing.map(([name]) => name).filter(name => !this.#world.mirrorPlan.excluded.includes(name))
+    const wrong = findSilentlyHidden(cluster, missingDetails, { topics, hasGroups: true })
+    if (wrong !== undefined) throw new Violation(`what a copy lacks is reported: ${wrong}`)
+  }
+
+  /** The copy lacks a record that the source has lost or deleted. */
+  expectReported(kind: 'records-missing' | 'records-deleted', log: SourceLog, offset: number): void {
+    this.#world.count(kind === 'records-missing' ? 'check: missing record reported' : 'check: deleted record reported')
+    if (isReported(this.#told.missingDetails, kind, log, offset)) return
+    throw new Violation(
+      `what a copy lacks is reported: offset ${offset} of ${log.name} is no problem of the kind ${kind}`,
+    )
   }
 
   get isStateDamaged(): boolean {
@@ -42,18 +76,22 @@ export class Promises {
     return !this.#excuse('excused: a disaster has hit the groups', [OFFSETS_TOPIC, SHARE_TOPIC].some(isLost))
   }
 
-  isDamaged(partition: string): boolean {
-    return this.#excuse('excused: a disaster has hit a copy', this.#world.isDamaged(partition))
+  /** A promotion must notice what the target has lost before it began. */
+  isDamaged(one: TopicPartition): boolean {
+    const world = this.#world
+    const isLate = (world.lostAtMs.get(nameOf(one)) ?? 0) > world.confirmedMs
+    const isTold = this.#says('records-lost-in-target', one) || this.isStateDamaged
+    return this.#excuse('excused: a disaster has hit a copy', world.isDamaged(nameOf(one)) && (isLate || isTold))
   }
 
   isStopped(one: TopicPartition): boolean {
-    const isTold = this.#says(`${nameOf(one)} was stopped`) || this.#says(`Topic '${one.topic}' may lack records`)
+    const isTold = this.#says('partition-stopped', one) || this.#says('topic-left-out', one)
     return this.#excuse('excused: a partition was stopped', isTold && this.#source.mayStop(one))
   }
 
   isUnfinished(one: TopicPartition): boolean {
-    const isTold = this.#says(`The first copy of topic '${one.topic}' is unfinished`)
     const isAccepted = this.#world.acceptsUnfinished && (!this.#isPlanned || this.#source.mayStop(one))
+    const isTold = this.#says('topic-unfinished', one)
     return this.#excuse('excused: a first copy was unfinished', isTold && (isAccepted || this.wasDeleted(one.topic)))
   }
 
@@ -64,9 +102,15 @@ export class Promises {
     )
   }
 
-  mayLackTombstones({ name, topic }: SourceLog): boolean {
-    const isTold = this.#says(`${name} may lack tombstones`)
-    return this.#excuse('excused: a tombstone was missed', isTold && this.#source.dropsTombstones(topic))
+  mayLackTombstones(log: SourceLog): boolean {
+    const isTold = this.#says('unproven-tombstones', log)
+    return this.#excuse('excused: a tombstone was missed', isTold && this.#source.dropsTombstones(log.topic))
+  }
+
+  /** Among the gaps of transactions, a mirror cannot recognize a value that compaction has just removed. */
+  mayLackValues(log: SourceLog): boolean {
+    const hasCause = !this.#isPlanned && log.cleanedMs >= this.timeMs
+    return this.#excuse('excused: a value is unproven', hasCause && this.#says('unproven-values', log))
   }
 
   maySplit({ producerId }: Transaction): boolean {
@@ -91,8 +135,8 @@ export class Promises {
     )
   }
 
-  #says(beginning: string): boolean {
-    return this.#told.missing.some(sentence => sentence.startsWith(beginning))
+  #says(kind: ProblemKind, { topic, partition }: TopicPartition): boolean {
+    return isReported(this.#told.missingDetails, kind, { topic, partition })
   }
 
   #excuse(excuse: (typeof EXCUSES)[number], applies: boolean): boolean {

@@ -148,8 +148,8 @@ function expectEqual(world: MirrorWorld, expected: Restored, final: Consumer, of
   }
   expectSame('partitions', world.partitions.length, TOPICS.flatMap(name => expected.topics.get(name)!.logs).length)
   for (const one of world.partitions) {
-    world.count(world.isDamaged(one.name) ? 'check: partition excused' : 'check: partition compared in full')
     if (world.isDamaged(one.name)) continue
+    world.count('check: partition compared in full')
     const { start, rows } = expected.topics.get(one.topic)!.logs[one.partition]!
     const copy = final.reading(one)
     if (!world.mayHaveOldStarts) expectSame(`the start of ${one.name}`, copy.start, start)

@@ -13,6 +13,7 @@ import { Producers } from './producers.js'
 import { Promises } from './promises.js'
 import { runRestore } from './restore.js'
 import { Source } from './source.js'
+import { expectGroupsAheadListed } from './trial.js'
 import { MirrorWorld } from './world.js'
 import { WriteChecker } from './writes.js'
 
@@ -61,9 +62,11 @@ async function runPhases(world: MirrorWorld): Promise<void> {
   const groups = new GroupComparison(offsets, topics, promises)
   topics.expectNothingWrong(final, follower)
   if (!promises.isStateDamaged) {
+    promises.expectHonest()
     groups.showTransactions()
     topics.expectNothingMissing()
     if (promises.hasGroups) groups.expectSame()
+    if (promises.hasGroups) expectGroupsAheadListed(world, mirrors.results[0]!, offsets)
     if (world.mirrorPlan.ending === 'planned') topics.expectSameSettings()
   }
 

@@ -6,6 +6,7 @@ import { Activity } from '../backup/source/activity.js'
 import { SourceCluster, type SourceTopic } from '../backup/source/cluster.js'
 import type { SourceBatch, SourceLog } from '../backup/source/log.js'
 import { BackupWorld } from '../backup/world.js'
+import { createTrialGroup } from './trial.js'
 import type { MirrorWorld } from './world.js'
 
 /** After this many steps the source slows down, so that a long wait costs little. */
@@ -17,6 +18,7 @@ export class Source {
   readonly activity: Activity
   /** A source that is away either refuses connections, or lets requests time out. */
   state: 'up' | 'refusing' | 'silent' = 'up'
+  wasAway = false
   /** Whether its clients work. */
   isBusy = true
   servedBatches = 0
@@ -39,6 +41,15 @@ export class Source {
     this.activity.isDisturbed = random.below(4) > 0
     if (random.below(3) === 0) this.setOption('table', 'delete.retention.ms', SHORT_TOMBSTONE_MS)
     if (random.below(4) === 0) this.setOption('scratch', 'retention.ms', '3000')
+    if (world.mirrorPlan.trial !== null) createTrialGroup(this.cluster)
+  }
+
+  /** The partitions that the mirror can see, and must copy. */
+  get selectedLogs(): SourceLog[] {
+    const { cluster } = this
+    return cluster.logs.filter(
+      ({ topic }) => cluster.showsTopic(topic) && !this.#world.mirrorPlan.excluded.includes(topic),
+    )
   }
 
   /** Lets the source take its steps in bursts. */
@@ -56,10 +67,10 @@ export class Source {
   step(): void {
     this.#steps++
     this.activity.step()
-    this.#answerFetches()
+    this.answerFetches()
   }
 
-  #answerFetches(): void {
+  answerFetches(): void {
     for (const retry of [...this.waiting]) retry()
   }
 
@@ -67,7 +78,7 @@ export class Source {
   async rush(): Promise<void> {
     for (let left = 100 + this.#random.below(200); left > 0 && this.isBusy; left--) {
       this.activity.workload.step()
-      this.#answerFetches()
+      this.answerFetches()
       await this.#world.sleep(this.#random.next() * 2)
     }
   }
@@ -110,6 +121,7 @@ export class Source {
   }
 
   goAway(): void {
+    this.wasAway = true
     this.state = this.#random.pick(['refusing', 'refusing', 'silent'])
     this.#world.target.note('source', `is ${this.state}`)
   }
@@ -132,7 +144,7 @@ export class Source {
       const commit = { offset: 0, metadata: 'news', transaction: null, inputs: [], outputs: [] }
       cluster.commit(cluster.groups.get('readers')!, log, commit)
     }
-    this.#answerFetches()
+    this.answerFetches()
   }
 
   /** All topics that have had this name, the newest first. */
@@ -159,6 +171,12 @@ export class Source {
     return (
       wasReplaced || (log !== undefined && (log.wasDamaged || this.#hasDiverged(log) || this.#mayHaveLostMarker(log)))
     )
+  }
+
+  /** Whether no mirror has had the time to copy a topic, since the topic was created or its copy was deleted. */
+  mayBeUnfinished(name: string): boolean {
+    const { repairedMs, deletedAtMs } = this.#world
+    return Math.max(this.listVersions(name)[0]!.logs[0]!.createdMs, deletedAtMs.get(name) ?? 0) >= repairedMs
   }
 
   /** Whether compaction removes tombstones and markers within the time of a run. */

@@ -1,4 +1,5 @@
 import { ResourceType } from '#src/metadata/image.js'
+import type { Batch } from '../backup/batches.js'
 import { Violation } from '../checkers/history.js'
 import { startNodes } from '../life-cycle.js'
 import type { SimNode } from '../node.js'
@@ -26,12 +27,17 @@ export class MirrorWorld {
   readonly mirrorPlan: MirrorPlan
   /** When the operator first said yes to a promotion. */
   confirmedMs = Infinity
+  /** Whether a command has frozen, and whether a promotion has failed, frozen or been killed. */
+  hadFrozenCommand = false
+  hadInterruptedPromotion = false
   /** Whether the operator passes --accept-unfinished, after a promotion has asked for that. */
   acceptsUnfinished = false
   /** When a command first reported that the promotion is complete. */
   promotedMs = Infinity
   /** By partition: when the target last lost committed records in a disaster. Only the LossChecker decides that. */
   readonly lostAtMs = new Map<string, number>()
+  /** By partition: all batches that a node of the target has ever written. */
+  readonly arrivals = new Map<string, Batch[]>()
   /** A mirror has had the time to repair the disasters before this time. */
   repairedMs = 0
   /** By topic: when the operator deleted its copy. It is Infinity while the request is under way. */
@@ -55,6 +61,10 @@ export class MirrorWorld {
     await this.expectSoon(() =>
       this.target.nodes.every(({ state }) => state === 'up') ? null : 'the target has not started',
     )
+  }
+
+  get mayHaveTargetFaults(): boolean {
+    return this.target.plan.faults.size > 0 || this.target.plan.nodes > 1
   }
 
   /** The partitions of all topics but the internal ones and that of the mirror's state. */

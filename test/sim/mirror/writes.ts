@@ -1,3 +1,4 @@
+import { entryOf } from '#src/base/lists.js'
 import { decodeGroupRecord } from '#src/coordinator/group/records.js'
 import { mirrorOfGroup } from '#src/kafka-client/admin/mirror-marks.js'
 import type { MetadataDelta } from '#src/metadata/delta.js'
@@ -32,6 +33,7 @@ export class WriteChecker {
     const key = `${partition} ${batch.baseOffset} ${batch.leaderEpoch}`
     if (this.#known.has(key)) return
     this.#known.add(key)
+    if (!partition.startsWith('__')) entryOf(world.arrivals, partition, () => []).push(...decodeBatches(bytes))
     if (world.target.scheduler.echo !== null) this.#trace(partition, bytes)
     if (world.nowMs > world.promotedMs && !decodeBatches(bytes).every(isLocal))
       this.#afterPromotion.push({ partition, batch })

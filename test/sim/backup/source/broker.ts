@@ -67,7 +67,7 @@ export class SourceBroker {
     OffsetFetch: request => this.#offsetFetch(request),
     DescribeShareGroupOffsets: request => this.#shareOffsets(request),
     ListTransactions: request => this.#listTransactions(request),
-    DescribeLogDirs: () => ({ errorCode: 0, results: [] }),
+    DescribeLogDirs: () => this.#describeLogDirs(),
     DescribeAcls: () => this.#describeAcls(),
     DescribeClientQuotas: () => ({ errorCode: 0, errorMessage: null, entries: [] }),
     DescribeUserScramCredentials: () => ({ errorCode: 0, errorMessage: null, results: [] }),
@@ -208,6 +208,23 @@ export class SourceBroker {
     if (damage.offsetBit === null) bytes[bytes.length - 2]! ^= 1
     else bytes.writeBigInt64BE(bytes.readBigInt64BE(0) ^ (1n << BigInt(damage.offsetBit)))
     return bytes
+  }
+
+  /** A user who may describe the cluster sees the hidden topics here. The model leaves out all others. */
+  #describeLogDirs() {
+    if (this.#cluster.access.value.describesCluster === false)
+      return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, results: [] }
+    const hidden = this.#cluster.topics.filter(({ name }) => !this.#cluster.showsTopic(name))
+    const topics = hidden.map(({ name, logs }) => ({
+      name,
+      partitions: logs.map(({ partition }) => ({
+        partitionIndex: partition,
+        partitionSize: 0,
+        offsetLag: 0,
+        isFutureKey: false,
+      })),
+    }))
+    return { errorCode: 0, results: [{ errorCode: 0, logDir: '/data', topics }] }
   }
 
   #describeAcls() {

@@ -94,6 +94,8 @@ export class SourceCluster {
   readonly isOld: boolean
   readonly access: Timeline<Access>
   readonly faults: SourceFaults
+  /** By producer id. */
+  readonly #lastTransactions = new Map<number, Transaction>()
   readonly #random: SeededRandom
 
   constructor(world: BackupWorld, id: string, habits: ReadonlySet<Habit> = new Set()) {
@@ -152,6 +154,19 @@ export class SourceCluster {
 
   option(topic: string, name: string): string {
     return this.topic(topic)!.options.value[name] ?? this.defaults.value[name] ?? KAFKA_DEFAULTS[name]!
+  }
+
+  beginTransaction(producerId: number, producerEpoch: number): Transaction {
+    const transaction = { producerId, producerEpoch, completedMs: Infinity }
+    this.transactionStates.set(producerId, 'Ongoing')
+    this.#lastTransactions.set(producerId, transaction)
+    return transaction
+  }
+
+  /** Whether a transaction, of this producer or of any, was open at some moment since this time. */
+  hadTransaction(sinceMs: number, producerId?: number): boolean {
+    const all = [...this.#lastTransactions.values()]
+    return all.some(one => one.producerId === (producerId ?? one.producerId) && one.completedMs >= sinceMs)
   }
 
   createTopic(name: string, partitions: number, options: Options): SourceTopic {

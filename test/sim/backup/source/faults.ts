@@ -7,6 +7,7 @@ import type { SourceBatch, SourceLog } from './log.js'
 
 /** A shorter gap could also be the start of a transaction on Redpanda. */
 const SEGMENT_OFFSETS_MIN = 5
+const LATE_MS_MAX = 2000
 export const NEVER_COMPACTED = ['archive', 'events', 'jobs']
 
 export const FAULT_NAMES = [
@@ -48,6 +49,8 @@ interface Stall {
 export class SourceFaults {
   /** Whether new faults begin. */
   isOn = true
+  /** Until this time, an answer of some broker may have been late. */
+  lateUntilMs = -Infinity
   readonly #cluster: SourceCluster
   readonly #random: SeededRandom
   readonly #faults: readonly Fault[]
@@ -120,7 +123,7 @@ export class SourceFaults {
   /** How much later than usual the next answer of a broker arrives. Some arrive after the client's timeout. */
   drawDelayMs(broker: number): number {
     if (this.#cluster.world.nowMs >= (this.#lateUntilMs.get(broker) ?? 0)) return 0
-    return this.#random.next() * this.#random.pick([0, 100, 800, 2000])
+    return this.#random.next() * this.#random.pick([0, 100, 800, LATE_MS_MAX])
   }
 
   /** The partition gets only empty answers, until the faults are healed or the time has passed. */
@@ -146,6 +149,7 @@ export class SourceFaults {
     log.batches.pop()
     for (const row of batch.rows) log.cleaned.add(row)
     log.settledUntil = log.end
+    log.cleanedMs = this.#cluster.world.nowMs
     return `${log.name} from ${batch.baseOffset} to ${log.end}`
   }
 
@@ -191,7 +195,7 @@ export class SourceFaults {
 
   #delay(broker: number, forMs: number): string {
     this.#lateUntilMs.set(broker, this.#cluster.world.nowMs + forMs)
-    for (const log of this.#listLed(broker)) log.noteTrouble(forMs + 2000)
+    this.lateUntilMs = Math.max(this.lateUntilMs, this.#cluster.world.nowMs + forMs + LATE_MS_MAX)
     return `broker ${broker} for ${forMs} ms`
   }
 

@@ -34,6 +34,9 @@ export class SourceLog {
   readonly start: Timeline<number>
   /** The records that compaction has removed. */
   readonly cleaned = new Set<Row>()
+  /** When compaction last changed a batch, and when a transaction last took an offset. */
+  cleanedMs = -Infinity
+  skippedMs = -Infinity
   end = 0
   /** -1 while the partition is offline. */
   leader: number
@@ -100,6 +103,11 @@ export class SourceLog {
     return this.missing.some(({ startOffset, endOffset }) => offset >= startOffset && offset < endOffset)
   }
 
+  /** Whether a fault has ever kept readers from this offset, but not from the end of the log. */
+  wasUnreadable(offset: number): boolean {
+    return this.wasDamaged || (this.troubledUntilMs > 0 && offset < this.localStart)
+  }
+
   removeSegment(startOffset: number, endOffset: number): void {
     this.batches = this.batches.filter(({ baseOffset }) => baseOffset < startOffset || baseOffset >= endOffset)
     this.missing.push({ startOffset, endOffset })
@@ -109,6 +117,7 @@ export class SourceLog {
     if (transaction !== null && this.#begun?.has(transaction) === false) {
       this.#begun.add(transaction)
       this.end++
+      this.skippedMs = this.#world.nowMs
       this.#world.count('source: offset taken by a transaction')
     }
     const rows = records.map(({ key, value }, at) => ({ offset: this.end + at, key, value }))
@@ -210,7 +219,9 @@ export class SourceLog {
     }
     const stays = (batch: Batch) =>
       !isEmpty(batch) || (batch.endOffset === this.end && !this.hasOldCleaner) || lastOfProducers.has(batch.baseOffset)
-    this.batches = [...range.map(clean).filter(stays), ...this.batches.slice(range.length)]
+    const kept = range.map(clean).filter(stays)
+    if (range.some((batch, at) => batch !== kept[at])) this.cleanedMs = nowMs
+    this.batches = [...kept, ...this.batches.slice(range.length)]
     this.cleanedUntil = until
     this.settledUntil = Math.max(this.settledUntil, until, ...range.map(batch => markers.get(batch)?.endOffset ?? 0))
   }

@@ -99,8 +99,7 @@ export class Workload {
   }
 
   #begin({ id, epoch }: Producer): Transaction {
-    this.#cluster.transactionStates.set(id, 'Ongoing')
-    return { producerId: id, producerEpoch: epoch, completedMs: Infinity }
+    return this.#cluster.beginTransaction(id, epoch)
   }
 
   /** The markers arrive one by one, in any order. */

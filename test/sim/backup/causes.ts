@@ -1,0 +1,54 @@
+/** For each kind of problem, what must have happened in the model before a backup may report it. */
+import type { Problem } from '#src/tools/transfer/report.js'
+import { type Causes, findFalseAlarm, listLogs, listSourceCauses } from './problems.js'
+import type { Restored } from './restored.js'
+import { OFFSETS_TOPIC, type SourceCluster } from './source/cluster.js'
+import type { SourceLog } from './source/log.js'
+import { Violation } from './world.js'
+
+export interface Run {
+  readonly startedMs: number
+  /** Whether the process has frozen or loses connections, so that any request may fail. */
+  isImpaired: boolean
+}
+
+export function expectCauses(cluster: SourceCluster, run: Run, { problemDetails, hasExactOffsets }: Restored['told']) {
+  const wrong = findFalseAlarm(problemDetails, listCauses(cluster, run))
+  if (wrong !== undefined) throw new Violation('false alarms', wrong)
+  const hasReason =
+    problemDetails.length > 0 || !cluster.showsInternalTopics || isTroubled(cluster, run, cluster.offsetsTopic.logs)
+  if (!hasExactOffsets && !hasReason) throw new Violation('false alarms', 'the offsets are said to be inexact')
+}
+
+function isTroubled({ faults }: SourceCluster, { startedMs, isImpaired }: Run, logs: readonly SourceLog[]): boolean {
+  return isImpaired || faults.lateUntilMs >= startedMs || logs.some(log => log.troubledUntilMs >= startedMs)
+}
+
+function listCauses(cluster: SourceCluster, run: Run): Causes {
+  const { startedMs } = run
+  const anyLog = (test: (log: SourceLog) => boolean) => (problem: Problem) => listLogs(cluster, problem).some(test)
+  const isUnreadable = (problem: Problem) => isTroubled(cluster, run, listLogs(cluster, problem))
+  const wasReplaced = ({ topic = '' }: Problem) => (cluster.names.get(topic)?.since(startedMs).length ?? 0) > 1
+  const isAnyTroubled = () =>
+    isTroubled(
+      cluster,
+      run,
+      [OFFSETS_TOPIC, 'jobs'].flatMap(topic => listLogs(cluster, { topic })),
+    ) || isTroubled(cluster, run, cluster.shareTopic.logs)
+  const hidesTopic = ({ topic }: Problem) =>
+    topic === undefined ? cluster.access.value.topics !== null : !cluster.showsTopic(topic)
+  return {
+    ...listSourceCauses(cluster, startedMs),
+    'partition-unreadable': isUnreadable,
+    'records-unread': isUnreadable,
+    'records-overtaken': anyLog(({ start }) => start.since(startedMs).length > 1),
+    'unproven-values': anyLog(log => log.cleanedMs >= startedMs || log.skippedMs >= startedMs),
+    'unproven-tombstones': anyLog(log => log.cleanedMs > 0 || log.skippedMs > 0),
+    'unproven-transaction': ({ producerId = -1 }) => cluster.hadTransaction(startedMs, producerId),
+    'unproven-offsets': ({ group }) => (group === undefined ? cluster.hadTransaction(startedMs) : isAnyTroubled()),
+    'groups-not-copied': isAnyTroubled,
+    'topic-not-copied': problem => wasReplaced(problem) || hidesTopic(problem),
+    'configs-not-copied': problem => wasReplaced(problem) || isTroubled(cluster, run, []),
+    'security-not-copied': () => cluster.access.value.describesCluster === false,
+  }
+}

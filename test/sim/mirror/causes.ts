@@ -1,0 +1,46 @@
+/** For each kind of problem, what must have happened in the model before a mirror or a promotion may report it. */
+import type { Problem } from '#src/tools/transfer/report.js'
+import { type Causes, findFalseAlarm, listLogs, listSourceCauses } from '../backup/problems.js'
+import type { SourceLog } from '../backup/source/log.js'
+import { Violation } from '../checkers/history.js'
+import type { Source } from './source.js'
+import { TRIAL_GROUP } from './trial.js'
+import type { MirrorWorld } from './world.js'
+
+export function expectCauses(world: MirrorWorld, source: Source, problems: readonly Problem[]): void {
+  const wrong = problems.length === 0 ? undefined : findFalseAlarm(problems, listCauses(world, source))
+  if (wrong !== undefined) throw new Violation(`each problem has a cause: ${wrong}`)
+}
+
+function listCauses(world: MirrorWorld, source: Source): Causes {
+  const { cluster } = source
+  const anyLog = (test: (log: SourceLog) => boolean) => (problem: Problem) => listLogs(cluster, problem).some(test)
+  const isAway = () => source.wasAway || world.hadFrozenCommand || cluster.faults.lateUntilMs > 0
+  const isTroubled = (log: SourceLog) => log.troubledUntilMs > 0
+  const isAnythingWrong = () =>
+    isAway() || world.mayHaveTargetFaults || [...cluster.logs, ...cluster.offsetsTopic.logs].some(isTroubled)
+  const mayStop = anyLog(log => source.mayStop(log))
+  const wasDeleted = ({ topic = '' }: Problem) => world.deletedAtMs.has(topic)
+  const wasLost = anyLog(({ name }) => world.lostAtMs.has(name))
+  const hasGaps = anyLog(log => log.cleanedMs > 0 || log.skippedMs > 0 || log.missing.length > 0)
+  const mayBeBehind = () => world.mirrorPlan.ending !== 'planned'
+  return {
+    ...listSourceCauses(cluster, 0),
+    'source-unreachable': isAway,
+    'task-failing': isAnythingWrong,
+    'partition-unreadable': problem => isAway() || anyLog(isTroubled)(problem),
+    'partition-stopped': mayStop,
+    'partition-behind': problem => mayBeBehind() || mayStop(problem) || wasLost(problem),
+    // A promotion that completes an interrupted one cannot know that the source was quiet.
+    'records-after-checkpoint': () => mayBeBehind() || world.hadInterruptedPromotion,
+    'records-lost-in-target': problem => wasLost(problem) || wasDeleted(problem),
+    'topic-left-out': problem => mayStop(problem) || wasDeleted(problem),
+    'topic-unfinished': problem => mayStop(problem) || source.mayBeUnfinished(problem.topic!),
+    'topic-not-copied': problem =>
+      world.mayHaveTargetFaults || mayStop(problem) || wasDeleted(problem) || !cluster.showsTopic(problem.topic ?? ''),
+    // Without topic ids, a compacted topic may have been created again.
+    'unproven-tombstones': problem => hasGaps(problem) || (cluster.isOld && mayStop(problem)),
+    'unproven-values': problem => mayBeBehind() && hasGaps(problem),
+    'group-ahead': ({ group }) => group === TRIAL_GROUP,
+  }
+}
