@@ -445,6 +445,8 @@ export class SimNode {
     const clock = new SimClock(world.scheduler, process, this.clock)
     const network = world.network.port(this.hostName, process)
     return {
+      // SASL needs this port, but only OAuth uses it.
+      web: { request: () => Promise.reject(new Error('the simulator has no web')), pause: async () => {} },
       clock,
       random: simRandom(this.#random.below(2 ** 31)),
       network: world.plan.io === null ? network : withLookups(world, process, clock, network),

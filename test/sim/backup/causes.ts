@@ -8,6 +8,7 @@ import { Violation } from './world.js'
 
 export interface Run {
   readonly startedMs: number
+  readonly hasGroups: boolean
   /** Whether the process has frozen or loses connections, so that any request may fail. */
   isImpaired: boolean
 }
@@ -17,7 +18,8 @@ export function expectCauses(cluster: SourceCluster, run: Run, { problemDetails,
   if (wrong !== undefined) throw new Violation('false alarms', wrong)
   const hasReason =
     problemDetails.length > 0 || !cluster.showsInternalTopics || isTroubled(cluster, run, cluster.offsetsTopic.logs)
-  if (!hasExactOffsets && !hasReason) throw new Violation('false alarms', 'the offsets are said to be inexact')
+  if (!hasExactOffsets && run.hasGroups && !hasReason)
+    throw new Violation('false alarms', 'the offsets are said to be inexact')
 }
 
 function isTroubled({ faults }: SourceCluster, { startedMs, isImpaired }: Run, logs: readonly SourceLog[]): boolean {

@@ -3,6 +3,7 @@ import type { ProblemKind } from '#src/tools/transfer/report.js'
 import type { SeededRandom } from '../../support/random.js'
 import { Commands, type Conditions, type Flags, type Result } from './commands.js'
 import { expectCut, expectNewTopicIds, expectSecondRound } from './other-restores.js'
+import { hasGapsWithoutPolicy } from './problems.js'
 import { FULL_ACCESS } from './source/access.js'
 import { Activity } from './source/activity.js'
 import { SourceCluster } from './source/cluster.js'
@@ -288,7 +289,7 @@ export class Operator {
     this.#source.calmDown()
     await this.#source.settle()
     this.#cluster.access.set(FULL_ACCESS)
-    const hasGaps = this.#cluster.logs.some(log => log.missing.length > 0)
+    const hasGaps = this.#cluster.logs.some(log => log.gaps.length > 0 || hasGapsWithoutPolicy(this.#cluster, log))
     const flags = hasGaps ? { allowGaps: ['*'] } : {}
     const lacked = commands.auditor.newestWhole?.restored.told.problemDetails ?? []
     if (lacked.some(({ kind }) => kind === 'partition-unreadable' || kind === 'records-unread'))

@@ -50,7 +50,7 @@ export function listSourceCauses(cluster: SourceCluster, sinceMs: number): Cause
     'group-not-copied': ({ group = '' }) => accesses().some(access => !cluster.showsGroup(group, access)),
     'records-missing': problem =>
       listLogs(cluster, problem).some(
-        log => log.missing.some(gap => overlaps(gap, problem)) || hasGapsWithoutPolicy(cluster, log),
+        log => log.gaps.some(gap => overlaps(gap, problem)) || hasGapsWithoutPolicy(cluster, log),
       ),
     'records-deleted': problem =>
       !problem.topic!.endsWith('-repartition') &&
@@ -63,7 +63,7 @@ function overlaps(gap: SourceLog['missing'][number], { startOffset = 0, endOffse
 }
 
 /** No reader can tell a loss from the gaps of a topic that is no longer compacted. */
-function hasGapsWithoutPolicy(cluster: SourceCluster, log: SourceLog): boolean {
+export function hasGapsWithoutPolicy(cluster: SourceCluster, log: SourceLog): boolean {
   const topic = cluster.names
     .get(log.topic)!
     .since(0)

@@ -22,7 +22,7 @@ function listCauses(world: MirrorWorld, source: Source): Causes {
   const mayStop = anyLog(log => source.mayStop(log))
   const wasDeleted = ({ topic = '' }: Problem) => world.deletedAtMs.has(topic)
   const wasLost = anyLog(({ name }) => world.lostAtMs.has(name))
-  const hasGaps = anyLog(log => log.cleanedMs > 0 || log.skippedMs > 0 || log.missing.length > 0)
+  const hasGaps = anyLog(log => log.cleanedMs > 0 || log.skippedMs > 0 || log.gaps.length > 0)
   const mayBeBehind = () => world.mirrorPlan.ending !== 'planned'
   return {
     ...listSourceCauses(cluster, 0),

@@ -27,9 +27,23 @@ export const MISHAPS = [
 interface Choices extends Partial<Pick<MirrorPlan, 'ending' | 'mishaps'>> {
   readonly nodes?: number
   readonly faults?: readonly string[]
+  readonly options?: Readonly<Record<string, string>>
 }
 
 const CALM = { nodes: 1, faults: [] }
+export const SASL_PORT = 9094
+/** The commands and the node are anonymous, and may do anything. Alice logs in. */
+const WITH_ACLS = {
+  listeners: `PLAINTEXT://node1:9092,CONTROLLER://node1:9093,SASL_PLAINTEXT://node1:${SASL_PORT}`,
+  'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT',
+  'sasl.enabled.mechanisms': 'PLAIN',
+  'listener.name.sasl_plaintext.plain.sasl.jaas.config':
+    'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice";',
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+}
+/** One in this many seeds is a move in stages. */
+const STAGED_ONE_IN = 25
 
 /**
  * An episode replaces some choices of the seed, so that a few seeds find a mutant. restore.ts has no mirror at all.
@@ -39,6 +53,7 @@ export const EPISODES = {
   ...(Object.fromEntries(HABITS.map(habit => [habit, CALM])) as Record<Habit, typeof CALM>),
   'no-habits': {},
   restore: {},
+  stages: { ...CALM, ending: 'planned', options: WITH_ACLS },
   trial: { ...CALM, mishaps: ['source in a rush'] },
   move: { ...CALM, ending: 'planned', mishaps: ['source forgets'] },
   failover: { ...CALM, ending: 'source goes on', mishaps: ['source in a rush'] },
@@ -63,6 +78,10 @@ export interface MirrorPlan {
   /** The number of steps that the source takes before the mirror starts. */
   readonly pastSteps: number
   readonly excluded: readonly string[]
+}
+
+export function drawEpisode(seed: number): Episode | undefined {
+  return seed % STAGED_ONE_IN === 0 ? 'stages' : undefined
 }
 
 export function drawMirrorPlan(seed: number, episode?: Episode): MirrorPlan {
@@ -121,6 +140,7 @@ function drawTarget(seed: number, random: SeededRandom, compacts: boolean, choic
     'log.cleaner.backoff.ms': compacts ? 700 : 3_600_000,
     'log.cleaner.min.cleanable.ratio': compacts ? 0.01 : 1,
     ...(isFlushed ? { 'log.flush.interval.messages': 1 } : {}),
+    ...choices.options,
   }
   return {
     nodes,

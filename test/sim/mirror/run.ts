@@ -8,11 +8,12 @@ import { TopicComparison } from './compare-topics.js'
 import { Consumer } from './consumer.js'
 import { Mirrors } from './mirrors.js'
 import { MirrorOperator } from './operator.js'
-import type { Episode } from './plan.js'
+import { drawEpisode, type Episode } from './plan.js'
 import { Producers } from './producers.js'
 import { Promises } from './promises.js'
 import { runRestore } from './restore.js'
 import { Source } from './source.js'
+import { prepareStagedMove, StagedMove } from './staged.js'
 import { expectGroupsAheadListed } from './trial.js'
 import { MirrorWorld } from './world.js'
 import { WriteChecker } from './writes.js'
@@ -25,12 +26,17 @@ interface RunOptions {
 }
 
 /** Only one seed may run at a time, because it replaces the clock of the process. */
-export async function runSeed(seed: number, { episode, echo = null, debug = false }: RunOptions = {}): Promise<World> {
+export async function runSeed(seed: number, options: RunOptions = {}): Promise<World> {
+  const { episode = drawEpisode(seed), echo = null, debug = false } = options
   // A mirror loads this codec, which takes real time only once.
   await loadCompression('zstd').catch(() => {})
+  if (episode === 'stages') await prepareStagedMove()
   const world = new MirrorWorld(seed, debug, episode)
   world.target.scheduler.echo = echo
-  const run = () => (episode === 'restore' ? runRestore(world) : runPhases(world))
+  const run = () => {
+    if (episode === 'stages') return new StagedMove(world).run()
+    return episode === 'restore' ? runRestore(world) : runPhases(world)
+  }
   const undo = compressWithoutThreads()
   await runWorld(world.target, () => ({ run }), { timerOwner: () => world.target.scheduler.current })
   undo()

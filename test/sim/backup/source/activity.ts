@@ -248,8 +248,10 @@ export class Activity {
     const least = Math.max(log.start.value, log.localStart, settled, ...acknowledged, ...gapEnds)
     const first = this.#random.pick(log.branch.value.slice(-10).filter(({ baseOffset }) => baseOffset >= least))
     if (first === undefined) return null
-    const detail = `${log.name} from ${log.end} to ${first.baseOffset}`
-    log.truncate(first.baseOffset, isElection ? BROKERS.find(id => id !== log.leader)! : log.leader)
+    // The offset that a transaction has taken goes with its batch. Alone, it could not be told from a lost record.
+    const end = Math.max(least, log.branch.value.findLast(one => one.endOffset <= first.baseOffset)?.endOffset ?? 0)
+    const detail = `${log.name} from ${log.end} to ${end}`
+    log.truncate(end, isElection ? BROKERS.find(id => id !== log.leader)! : log.leader)
     this.#refill(log)
     const compacts = cluster.option(log.topic, 'cleanup.policy').includes('compact') && this.#random.below(2) === 0
     return compacts ? `${detail}, then compaction of ${this.compact(log)}` : detail

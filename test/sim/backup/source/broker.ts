@@ -1,5 +1,6 @@
 /** What a broker of the source answers. The rules are those of Apache Kafka 4, changed by the habits. */
 import { ErrorCode } from '#protocol/errors.js'
+import type { DescribeAcls } from '#protocol/messages/describe-acls.js'
 import type { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import type { DescribeGroups } from '#protocol/messages/describe-groups.js'
 import type { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
@@ -68,7 +69,7 @@ export class SourceBroker {
     DescribeShareGroupOffsets: request => this.#shareOffsets(request),
     ListTransactions: request => this.#listTransactions(request),
     DescribeLogDirs: () => this.#describeLogDirs(),
-    DescribeAcls: () => this.#describeAcls(),
+    DescribeAcls: request => this.#describeAcls(request),
     DescribeClientQuotas: () => ({ errorCode: 0, errorMessage: null, entries: [] }),
     DescribeUserScramCredentials: () => ({ errorCode: 0, errorMessage: null, results: [] }),
   }
@@ -227,10 +228,12 @@ export class SourceBroker {
     return { errorCode: 0, results: [{ errorCode: 0, logDir: '/data', topics }] }
   }
 
-  #describeAcls() {
+  #describeAcls({ resourceNameFilter }: RequestOf<typeof DescribeAcls>) {
     const { describesCluster } = this.#cluster.access.value
     const refusal = describesCluster === null ? ErrorCode.SECURITY_DISABLED : ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-    return { errorCode: describesCluster ? 0 : refusal, errorMessage: null, resources: [] }
+    if (!describesCluster) return { errorCode: refusal, errorMessage: null, resources: [] }
+    const found = this.#cluster.acls.filter(({ resourceName }) => resourceName === (resourceNameFilter ?? resourceName))
+    return { errorCode: 0, errorMessage: null, resources: found.map(acl => ({ ...acl, acls: [acl] })) }
   }
 
   #describeConfigs({ resources }: RequestOf<typeof DescribeConfigs>) {

@@ -2,6 +2,7 @@
 import { entryOf, sum } from '#src/base/lists.js'
 import { offsetRecord } from '#src/coordinator/group/records.js'
 import { snapshotRecord, updateRecord } from '#src/coordinator/share/records.js'
+import type { Acl } from '#src/kafka-client/admin/acls.js'
 import type { SeededRandom } from '../../../support/random.js'
 import { encodeBatch, toText } from '../batches.js'
 import { type BackupWorld, DAY_MS } from '../world.js'
@@ -93,6 +94,8 @@ export class SourceCluster {
   /** Whether the brokers are those of Kafka 2.0, without topic ids, leader epochs or group configs. */
   readonly isOld: boolean
   readonly access: Timeline<Access>
+  /** The ACLs of other users. */
+  readonly acls: Acl[] = []
   readonly faults: SourceFaults
   /** By producer id. */
   readonly #lastTransactions = new Map<number, Transaction>()

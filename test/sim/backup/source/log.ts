@@ -47,6 +47,8 @@ export class SourceLog {
   unreadable: { readonly from: number; readonly until: number } | null = null
   /** The segments that are gone from the middle of the log. */
   readonly missing: OffsetRange[] = []
+  /** The true offsets of batches whose base offset was lowered. A reader may see only a gap there. */
+  readonly lowered: OffsetRange[] = []
   /** A batch with a flipped bit: in its base offset, or else in the part that its checksum covers. */
   damage: { readonly baseOffset: number; readonly offsetBit: number | null } | null = null
   wasDamaged = false
@@ -99,8 +101,13 @@ export class SourceLog {
     this.troubledUntilMs = Math.max(this.troubledUntilMs, this.#world.nowMs + forMs)
   }
 
+  /** The offsets that a reader may find missing, although the topic is not compacted. */
+  get gaps(): OffsetRange[] {
+    return [...this.missing, ...this.lowered]
+  }
+
   isMissing(offset: number): boolean {
-    return this.missing.some(({ startOffset, endOffset }) => offset >= startOffset && offset < endOffset)
+    return this.gaps.some(({ startOffset, endOffset }) => offset >= startOffset && offset < endOffset)
   }
 
   /** Whether a fault has ever kept readers from this offset, but not from the end of the log. */
