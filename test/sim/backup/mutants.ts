@@ -189,7 +189,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     breaks: 'transactions',
     episode: 'single',
     seed: 7,
-    edits: [{ file: 'src/tools/backup/format/read-batches.js', find: 'offsets.size === 0', put: 'true' }],
+    edits: [{ file: 'src/tools/transfer/markers.js', find: 'offsets.size === 0', put: 'true' }],
   },
   {
     name: 'prunes the objects that older backups need',
@@ -203,6 +203,99 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
         put: 'for (const page of kept.length > 1 ? [] : manifest.index)',
       },
     ],
+  },
+  {
+    name: 'takes empty answers for an empty tail',
+    breaks: 'records',
+    episode: 'empty-answers',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/empty-tail.js',
+        find: 'const { offset } = position;',
+        put: 'return true; const { offset } = position;',
+      },
+    ],
+  },
+  {
+    name: 'takes a missing segment for compaction',
+    breaks: 'reported',
+    episode: 'missing-segments',
+    seed: 1,
+    edits: [{ file: 'src/tools/backup/saved-state.js', find: 'log.missing !== null', put: 'false' }],
+  },
+  {
+    name: 'keeps quiet about deleted records',
+    breaks: 'reported',
+    episode: 'no-habits',
+    seed: 1,
+    edits: [{ file: 'src/tools/backup/source/copier.js', find: 'startOffset <= savedEnd ||', put: 'true ||' }],
+  },
+  {
+    name: 'overlooks hidden groups',
+    breaks: 'reported',
+    episode: 'hidden-groups',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/hidden.js',
+        find: 'groups[0]?.errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED',
+        put: 'true',
+      },
+    ],
+  },
+  {
+    name: 'overlooks hidden topics',
+    breaks: 'reported',
+    episode: 'hidden-topics',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/hidden.js',
+        find: 'one.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED',
+        put: 'false',
+      },
+    ],
+  },
+  {
+    name: 'takes the gaps of transactions for a loss',
+    breaks: 'false alarms',
+    episode: 'transaction-gaps',
+    seed: 1,
+    edits: [{ file: 'src/kafka-client/gaps.js', find: '<= (this.#producers?.size ?? 0)', put: '<= 0' }],
+  },
+  {
+    name: 'believes a damaged base offset',
+    breaks: 'records',
+    episode: 'damaged-batches',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/kafka-client/batch-order.js',
+        find: 'const { first, last, rest, fault } = scan(records, position.offset);',
+        put: 'const { first, last, rest, fault } = scan(records, position.offset); if (last !== null) return cutAt(rest, null);',
+      },
+    ],
+  },
+  {
+    name: 'asks old brokers for group configs',
+    breaks: 'old brokers',
+    episode: 'old-brokers',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/options.js',
+        find: 'client.supports(ConsumerGroupHeartbeat, 1)',
+        put: 'Promise.resolve(true)',
+      },
+    ],
+  },
+  {
+    name: 'never reads a skipped segment again',
+    breaks: 'false alarms',
+    episode: 'empty-answers',
+    seed: 1,
+    edits: [{ file: 'src/tools/backup/source/unreadable.js', find: 'log.unread !== null &&', put: 'false &&' }],
   },
   {
     name: 'gives up after a lost answer to a completion',

@@ -144,7 +144,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     edits: [
       {
         file: 'src/tools/mirror/promote.js',
-        find: 'await new GroupWriter(target).write()',
+        find: "await new GroupWriter(target, groupOffsets === 'source').write()",
         put: '{ active: [], problems: [] }',
       },
     ],
@@ -168,8 +168,9 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     episode: 'move',
     seed: 2,
     edits: [
-      { file: 'src/tools/mirror/promote.js', find: 'leftOutSinceMs !== null', put: 'false' },
-      { file: 'src/tools/mirror/promote.js', find: 'stopped !== null', put: 'false' },
+      { file: 'src/tools/mirror/promotion-plan.js', find: 'row.leftOutSinceMs !== null', put: 'false' },
+      { file: 'src/tools/mirror/promotion-plan.js', find: 'stopped !== null', put: 'false' },
+      { file: 'src/tools/mirror/reporter.js', find: 'if (stopped === null)', put: 'if (true)' },
     ],
   },
   {
@@ -204,7 +205,10 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     breaks: 'promoted tables are right',
     episode: 'move',
     seed: 14,
-    edits: [{ file: 'src/tools/mirror/promote.js', find: 'if (mayLackTombstones)', put: 'if (false)' }],
+    edits: [
+      { file: 'src/tools/mirror/promotion-plan.js', find: 'if (mayLackTombstones)', put: 'if (false)' },
+      { file: 'src/tools/mirror/reporter.js', find: 'history.mayLackTombstones &&', put: 'false &&' },
+    ],
   },
   {
     name: 'the mirror distrusts a new leader after a first copy has caught up',
@@ -214,7 +218,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     edits: [
       {
         file: 'src/tools/mirror/source/source-log.js',
-        find: 'this.isCompacted && this.#isFirstPass',
+        find: 'this.compaction.isOn && this.#isFirstPass',
         put: 'false',
       },
     ],
@@ -225,6 +229,176 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     episode: 'no-habits',
     seed: 6470,
     edits: [{ file: 'src/tools/mirror/topic-follower.js', find: 'tombstoneMsOf(options)', put: '0' }],
+  },
+  {
+    name: 'the mirror takes empty answers for an empty tail',
+    breaks: 'a promotion misses nothing',
+    episode: 'empty-answers',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/empty-tail.js',
+        find: 'const { offset } = position;',
+        put: 'return true; const { offset } = position;',
+      },
+    ],
+  },
+  {
+    name: 'the mirror never accepts an empty tail',
+    breaks: 'mirrors make progress',
+    episode: 'old-cleaner',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/source/silences.js', find: '!isEmpty ||', put: 'true ||' }],
+  },
+  {
+    name: 'the mirror takes a missing segment for compaction',
+    breaks: 'what a copy lacks is reported',
+    episode: 'missing-segments',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/source/source-log.js', find: "cause === 'unknown' &&", put: 'false &&' }],
+  },
+  {
+    name: 'the mirror keeps quiet about deleted records',
+    breaks: 'what a copy lacks is reported',
+    episode: 'move',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/reporter.js', find: 'if (deleted)', put: 'if (false)' }],
+  },
+  {
+    name: 'the mirror overlooks hidden groups',
+    breaks: 'what a copy lacks is reported',
+    episode: 'hidden-groups',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/hidden.js',
+        find: 'groups[0]?.errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED',
+        put: 'true',
+      },
+    ],
+  },
+  {
+    name: 'the mirror overlooks hidden topics',
+    breaks: 'what a copy lacks is reported',
+    episode: 'hidden-topics',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/hidden.js',
+        find: 'one.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED',
+        put: 'false',
+      },
+    ],
+  },
+  {
+    name: 'the mirror takes the gaps of transactions for a loss',
+    breaks: 'each problem has a cause',
+    episode: 'transaction-gaps',
+    seed: 1,
+    edits: [{ file: 'src/kafka-client/gaps.js', find: '<= (this.#producers?.size ?? 0)', put: '<= 0' }],
+  },
+  {
+    name: 'each gap of a transaction ends a checkpoint',
+    breaks: 'checkpoints go on',
+    episode: 'transaction-gaps',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/source/source-log.js', find: "cause !== 'transactions'", put: 'true' }],
+  },
+  {
+    name: 'the mirror believes a damaged base offset',
+    breaks: 'a copy equals its source',
+    episode: 'damaged-batches',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/kafka-client/batch-order.js',
+        find: 'const { first, last, rest, fault } = scan(records, position.offset);',
+        put: 'const { first, last, rest, fault } = scan(records, position.offset); if (last !== null) return cutAt(rest, null);',
+      },
+    ],
+  },
+  {
+    name: 'the mirror asks old brokers for group configs',
+    breaks: 'old brokers',
+    episode: 'old-brokers',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/options.js',
+        find: 'client.supports(ConsumerGroupHeartbeat, 1)',
+        put: 'Promise.resolve(true)',
+      },
+    ],
+  },
+  {
+    name: 'the mirror appends a new topic without an id to the old one',
+    breaks: 'a copy equals its source',
+    episode: 'old-brokers',
+    seed: 1,
+    edits: [
+      { file: 'src/tools/mirror/source/history-check.js', find: 'found.lastRecord === last.lastRecord', put: 'true' },
+    ],
+  },
+  {
+    name: 'the status does not name a silent partition',
+    breaks: 'what holds up a checkpoint is named',
+    episode: 'empty-answers',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/checkpoints.js', find: 'running.filter(isAwaited)', put: '[]' }],
+  },
+  {
+    name: 'a promotion is caught up although a partition is stopped',
+    breaks: 'caught up means no lag',
+    episode: 'move',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/promotion-plan.js', find: 'partial.length + absent.length === 0', put: 'true' }],
+  },
+  {
+    name: 'a promotion overlooks a group that is ahead',
+    breaks: 'groups that are ahead are listed',
+    episode: 'trial',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/target/group-writer.js', find: 'one.offset > row.highest', put: 'false' }],
+  },
+  {
+    name: 'a promotion keeps quiet about records that the target has lost',
+    breaks: 'a promotion misses nothing',
+    episode: 'no-habits',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/promotion-plan.js', find: 'if (end < cut.endOffset)', put: 'if (false)' }],
+  },
+  {
+    name: 'both registries give out the same ids',
+    breaks: 'an id means one schema',
+    episode: 'stages',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/schema-changes.js', find: '...planIdRange(source, target),', put: '' }],
+  },
+  {
+    name: 'staged records need only the ACLs of the state topic',
+    breaks: 'staged records keep their ACLs',
+    episode: 'stages',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/replication/fetch/fetch-handler.js',
+        find: 'isStagingPartition(asked.topicName, asked.index)',
+        put: 'false',
+      },
+    ],
+  },
+  {
+    name: 'the target hands out the producer ids of the source',
+    breaks: 'producer ids stay apart',
+    episode: 'stages',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/controller/topics/copy-guard.js',
+        find: 'image.producerIds.nextProducerId >= OWN_PRODUCER_ID_MIN',
+        put: 'true',
+      },
+    ],
   },
 ]
 

@@ -187,7 +187,7 @@ export class Activity {
       ['the brokers', defaults, random.pick(OPTION_VALUES)],
       [group.id, group.options, ['share.isolation.level', 'read_committed']],
     ] as const)
-    if (options === group.options && this.#cluster.isOld) return null
+    if (options === group.options && !this.#cluster.isKafka4) return null
     const { [name]: before, ...others } = options.value
     options.set(before === value ? others : { ...others, [name]: value })
     return `${name}=${options.value[name]} for ${owner}`

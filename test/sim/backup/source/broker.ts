@@ -76,7 +76,7 @@ export class SourceBroker {
 
   #metadata(request: RequestOf<typeof Metadata>) {
     const cluster = this.#cluster
-    const all = [...cluster.topics, cluster.offsetsTopic, ...(cluster.isOld ? [] : [cluster.shareTopic])]
+    const all = [...cluster.topics, cluster.offsetsTopic, ...(cluster.isKafka4 ? [cluster.shareTopic] : [])]
     const topics = (request.topics ?? all.filter(({ name }) => cluster.showsTopic(name))).map(({ name }) => {
       const topic = cluster.showsTopic(name!) ? cluster.topic(name!) : null
       const partitions = (topic?.logs ?? []).map(({ leader, leaderEpoch, partition }) => ({
@@ -237,7 +237,7 @@ export class SourceBroker {
   }
 
   #describeConfigs({ resources }: RequestOf<typeof DescribeConfigs>) {
-    if (this.#cluster.isOld && resources.some(({ resourceType }) => resourceType === RESOURCE.group))
+    if (!this.#cluster.isKafka4 && resources.some(({ resourceType }) => resourceType === RESOURCE.group))
       throw new Violation('old brokers', 'a request for the configs of a group makes them log an error')
     const results = resources.map(({ resourceType, resourceName, configurationKeys }) => {
       const layers = this.#configLayers(resourceType, resourceName)

@@ -21,6 +21,7 @@ const VERSIONS: Readonly<Record<string, number>> = {
   OffsetFetch: 9,
   DescribeGroups: 5,
 }
+const KAFKA_4_APIS = ['ConsumerGroupHeartbeat', 'ListConfigResources', 'DescribeShareGroupOffsets']
 /** All that the old brokers support. */
 const OLD_VERSIONS: Readonly<Record<string, number>> = {
   Fetch: 8,
@@ -81,8 +82,9 @@ export function lostConnection(): Failure {
 }
 
 /** Returns -1 if the brokers lack the API. */
-export function chooseVersion({ isOld }: SourceCluster, api: Api): number {
-  return isOld ? (OLD_VERSIONS[api.name] ?? -1) : (VERSIONS[api.name] ?? api.versions.to)
+export function chooseVersion({ isOld, isKafka4 }: SourceCluster, api: Api): number {
+  if (isOld) return OLD_VERSIONS[api.name] ?? -1
+  return isKafka4 || !KAFKA_4_APIS.includes(api.name) ? (VERSIONS[api.name] ?? api.versions.to) : -1
 }
 
 /** A real client that sends all its requests through `send`. */
@@ -98,7 +100,7 @@ export function createClient(
   const client = new Client(settings as unknown as ClientSettings, () => {})
   return Object.assign(client, {
     toBroker,
-    supports: (api: Api, version: number) => Promise.resolve(!cluster.isOld || chooseVersion(cluster, api) >= version),
+    supports: (api: Api, version: number) => Promise.resolve(chooseVersion(cluster, api) >= version),
     toAny: (api: Api, request: unknown) => client.retrying(() => toBroker(BROKERS[0]!, api, request)),
     toCoordinator: (group: string, api: Api, request: unknown, outcomesOf: (response: unknown) => ApiOutcome[]) =>
       client.retrying(async () => {

@@ -8,7 +8,7 @@ import { encodeBatch, toText } from '../batches.js'
 import { type BackupWorld, DAY_MS } from '../world.js'
 import { type Access, drawAccess } from './access.js'
 import { SourceFaults } from './faults.js'
-import type { Habit } from './habits.js'
+import { BEFORE_KAFKA_4, type Habit } from './habits.js'
 import { type SourceBatch, SourceLog, type Transaction } from './log.js'
 import { Timeline } from './timeline.js'
 
@@ -91,7 +91,9 @@ export class SourceCluster {
   /** Whether `defaults` are in the files of the brokers, or are dynamic options of the cluster. */
   hasStaticDefaults = false
   readonly habits: ReadonlySet<Habit>
-  /** Whether the brokers are those of Kafka 2.0, without topic ids, leader epochs or group configs. */
+  /** Other brokers have only classic groups and no group configs, and a reader cannot know how their cleaner works. */
+  readonly isKafka4: boolean
+  /** Whether the brokers are those of Kafka 2.0, which also lack topic ids and leader epochs. */
   readonly isOld: boolean
   readonly access: Timeline<Access>
   /** The ACLs of other users. */
@@ -106,6 +108,8 @@ export class SourceCluster {
     this.id = id
     this.habits = habits
     this.isOld = habits.has('old-brokers')
+    const isOther = habits.has('empty-answers') && world.randomOf('version').below(3) > 0
+    this.isKafka4 = !isOther && !BEFORE_KAFKA_4.some(habit => habits.has(habit))
     this.access = new Timeline(world, drawAccess(habits, world.randomOf('access')))
     this.faults = new SourceFaults(this)
     for (const habit of habits) world.count(`habit: ${habit}`, '')
@@ -193,7 +197,7 @@ export class SourceCluster {
   }
 
   createGroup(id: string, type: SourceGroup['type'], options: Options = {}): SourceGroup {
-    if (this.isOld && type !== 'classic') return this.createGroup(id, 'classic')
+    if (!this.isKafka4 && type !== 'classic') return this.createGroup(id, 'classic')
     const home = this.#random.pick(this.offsetsTopic.logs)
     const group = { id, type, home, options: new Timeline(this.world, options), commits: new Map(), shares: new Map() }
     this.groups.set(id, group)

@@ -17,6 +17,8 @@ export const HABITS = [
 
 export type Habit = (typeof HABITS)[number]
 
+export const BEFORE_KAFKA_4: readonly Habit[] = ['transaction-gaps', 'old-cleaner', 'old-topic', 'old-brokers']
+
 export function isHabit(name: string | undefined): name is Habit {
   return HABITS.includes(name as Habit)
 }
