@@ -22,7 +22,9 @@ function listCauses(world: MirrorWorld, source: Source): Causes {
   const mayStop = anyLog(log => source.mayStop(log))
   const wasDeleted = ({ topic = '' }: Problem) => world.deletedAtMs.has(topic)
   const wasLost = anyLog(({ name }) => world.lostAtMs.has(name))
-  const hasGaps = anyLog(log => log.cleanedMs > 0 || log.skippedMs > 0 || log.gaps.length > 0)
+  const wasCompacted = ({ topic }: SourceLog) =>
+    source.listVersions(topic).some(one => source.listValues(one, 'cleanup.policy').join().includes('compact'))
+  const hasGaps = anyLog(log => log.cleanedMs > 0 || (log.skippedMs > 0 && wasCompacted(log)) || log.gaps.length > 0)
   const mayBeBehind = () => world.mirrorPlan.ending !== 'planned'
   return {
     ...listSourceCauses(cluster, 0),

@@ -83,13 +83,15 @@ export class Drills {
     if (log === undefined) return
     const sinceMs = world.nowMs + 50
     world.count('check: checkpoint during a stream of gaps', log.name)
-    for (let serial = 0; this.#mirrors.status!.checkpointMs! < sinceMs; await world.sleep(5)) {
+    for (let serial = 0; this.#mirrors.status!.checkpointMs! < sinceMs; await world.sleep(2)) {
       if (world.nowMs > sinceMs + STREAM_MS)
         throw new Violation(`checkpoints go on: there is none within ${STREAM_MS} ms while ${log.name} gets records`)
-      const transaction = log.isOld ? null : this.#source.cluster.beginTransaction(STREAM_PRODUCER_ID, 0)
+      // The stream waits for the mirror, whose link may be slow. Its epochs make the ends of its transactions provable.
+      if (!this.#source.hasServedAll(log)) continue
+      const transaction = log.isOld ? null : this.#source.cluster.beginTransaction(STREAM_PRODUCER_ID, serial)
       log.write([{ key: `stream${serial++}`, value: 's' }], transaction)
       if (transaction !== null) {
-        log.mark('COMMIT', transaction, 0)
+        log.mark('COMMIT', transaction, serial)
         transaction.completedMs = world.nowMs
         this.#source.cluster.transactionStates.set(STREAM_PRODUCER_ID, 'CompleteCommit')
       }

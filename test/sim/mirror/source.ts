@@ -164,6 +164,10 @@ export class Source {
     this.#servedEnds.set(branch.value, Math.max(end, this.#servedEnds.get(branch.value) ?? 0))
   }
 
+  hasServedAll({ branch, batches }: SourceLog): boolean {
+    return (this.#servedEnds.get(branch.value) ?? 0) >= (batches.at(-1)?.endOffset ?? 0)
+  }
+
   /** Whether a mirror may have a reason to stop copying this partition. */
   mayStop({ topic, partition }: TopicPartition): boolean {
     const log = this.cluster.topic(topic)?.logs[partition]
