@@ -351,6 +351,8 @@ export class SourceLog implements TopicPartition {
     const isRemoval = cause !== 'transactions'
     if (isRemoval) this.#generation++
     else this.#gapCounts = { ...this.#gapCounts, ofTransactions: this.#gapCounts.ofTransactions + 1 }
+    if (!isRemoval && !this.compaction.isOn && !this.#history.wasCompacted) return
+
     // The topic may have been compacted for a moment, between two readings of its configs.
     const isUnexpected = isRemoval && !this.compaction.isOn && this.hasCaughtUp && this.#endOffset > this.#start.offset
     if (isUnexpected || this.#readsUnwatched || this.#mayMissRemovals(nowMs)) this.suspectTombstones()
