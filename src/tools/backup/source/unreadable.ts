@@ -40,7 +40,9 @@ export async function skipUnreadable(partitions: Partitions, log: SavedLog): Pro
 export async function restartRepaired(partitions: Partitions): Promise<void> {
   for (const log of partitions.logs) {
     const offset = (log.unread ?? log.missing)?.startOffset
-    if (offset !== undefined && ((await findBatch(partitions, log, offset)) ?? Infinity) <= offset) log.restart()
+    const found = offset === undefined ? null : await findBatch(partitions, log, offset)
+    // An unread range may begin with a gap, so any batch shows that it can be read.
+    if (found !== null && (log.unread !== null || found <= offset!)) log.restart()
   }
 }
 
