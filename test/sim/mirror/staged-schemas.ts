@@ -1,6 +1,7 @@
 /** The two schema registries of a move in stages. That of the source is a model, and that of the target is real code. */
 import { Pace } from '#src/base/pace.js'
 import type { Client } from '#src/kafka-client/client.js'
+import { REAL_TIME } from '#src/runtime/node/real-time.js'
 import { ALL_PERMISSIONS } from '#src/security/acl/authorizer.js'
 import type { RegistryState } from '#src/serde/registry/state/registry-state.js'
 import { Access } from '#src/services/registry/operations/access.js'
@@ -37,7 +38,7 @@ export class Registries {
   /** The registry's own code chooses the id. The records are appended only if nobody else has written meanwhile. */
   async registerInTarget(target: Client): Promise<void> {
     const wanted = this.#newSchema()
-    const writer = await openSchemasWriter(target)
+    const writer = await openSchemasWriter(target, REAL_TIME)
     const { reader } = writer
     const find = () => reader.log.state.versionsOf(wanted.subject)[0]
     for (await reader.read(); find() === undefined; ) {
@@ -50,7 +51,7 @@ export class Registries {
 
   /** Each id that a record may have means the same in the target as where it was given out. */
   async expectAllInTarget(target: Client): Promise<void> {
-    const { reader } = await openSchemasWriter(target)
+    const { reader } = await openSchemasWriter(target, REAL_TIME)
     await reader.read()
     for (const [id, schema] of this.#schemas) {
       const found = reader.log.state.schemaOfId(id, '.')?.schema
