@@ -295,7 +295,13 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     breaks: 'false alarms',
     episode: 'empty-answers',
     seed: 1,
-    edits: [{ file: 'src/tools/backup/source/unreadable.js', find: 'found !== null && (log.unread', put: 'false && (log.unread' }],
+    edits: [
+      {
+        file: 'src/tools/backup/source/unreadable.js',
+        find: 'found !== null && (log.unread',
+        put: 'false && (log.unread',
+      },
+    ],
   },
   {
     name: 'gives up after a lost answer to a completion',

@@ -70,9 +70,9 @@ export class Holes {
     if (this.digest !== null) this.digest = (Math.imul(this.digest, 31) + (crc ^ endOffset)) >>> 0
   }
 
-  addHole(): void {
-    this.areNew = true
-    this.#needsLaterValues = true
+  addHole(mayBeValue = true): void {
+    this.areNew ||= mayBeValue
+    this.#needsLaterValues ||= mayBeValue
     this.#holeAgeMs = Math.max(this.#holeAgeMs, this.#responseAgeMs)
   }
 

@@ -15,6 +15,9 @@ import { Holes } from './holes.js'
 import { trim, widen } from './losses.js'
 import { compareHistory, describeBatch, type OtherHistory, type SourceBatch } from './same-history.js'
 
+/** If this many transactions in a row follow a gap of one offset, the source leaves such gaps, and not compaction. */
+const REGULAR_GAPS_MIN = 6
+
 /** Consecutive batches from one fetch, ready to be stored as a chunk. */
 export interface TakenBatches extends Pick<SavedPartition, 'log' | 'endOffset'> {
   /** Where the previous batches of the saved log end. */
@@ -81,6 +84,7 @@ export class SavedLog implements TopicPartition {
   /** Whether the source has shown that gap in this run. An earlier version took a slow source for such a gap. */
   #isGapShown = false
   readonly #gaps = new GapFinder()
+  #regularGaps = 0
   #missing: OffsetRange | null
   #lastBatch: LastBatch | null
   #bytes: number
@@ -264,8 +268,9 @@ export class SavedLog implements TopicPartition {
       if (this.#gapEnd > Math.max(firstOffset, this.#offset)) return 'skipped'
       if (this.#isAfterItsSample(found)) return 'diverged'
 
+      const isRegular = !isLegacy && this.#isRegularGap(bytes, at)
       for (; (gaps[nextGap]?.startOffset ?? Infinity) < found.endOffset; nextGap++) {
-        if (gaps[nextGap]!.endOffset > this.#gapEnd) this.#addGap(gaps[nextGap]!)
+        if (gaps[nextGap]!.endOffset > this.#gapEnd) this.#addGap(gaps[nextGap]!, isRegular)
       }
       if (!isLegacy) this.#follow(bytes, at)
       maxTimestamp = Math.max(maxTimestamp, maxTimestampAt(bytes, at))
@@ -339,9 +344,17 @@ export class SavedLog implements TopicPartition {
     this.#isGapShown = true
   }
 
-  #addGap({ cause, ...range }: Gap): void {
+  /** Whether this batch begins a transaction after a gap of one offset, as all recent transactions have. */
+  #isRegularGap(bytes: Uint8Array, at: number): boolean {
+    const isData = batch.isTransactional(bytes, at) && !batch.isControl(bytes, at)
+    if (!isData || this.#open.has(batch.producerId(bytes, at))) return false
+    this.#regularGaps = batch.baseOffset(bytes, at) === this.#offset + 1 ? this.#regularGaps + 1 : 0
+    return this.#regularGaps >= REGULAR_GAPS_MIN
+  }
+
+  #addGap({ cause, ...range }: Gap, isRegular = false): void {
     const mayBeCompaction = this.isCompacted || this.wasCompacted
-    if (cause !== 'transactions' || mayBeCompaction) this.holes.addHole()
+    if (cause !== 'transactions' || mayBeCompaction) this.holes.addHole(!isRegular || cause !== 'transactions')
     if (cause === 'unknown' && !mayBeCompaction) this.#missing = widen(this.#missing, range)
   }
 
