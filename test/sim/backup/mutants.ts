@@ -1,7 +1,7 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
 import type { Edit } from '../mutants/mutable-build.js'
 import { type EpisodeMutant, episodeMutant, type SimMutant } from '../search.js'
-import type { Episode } from './operator.js'
+import type { RunEpisode } from './run.js'
 import type { Check } from './world.js'
 
 const RUNS = 150
@@ -14,7 +14,7 @@ interface TestedMutant {
   readonly edits: readonly Edit[]
 }
 
-export const MUTANTS: readonly (EpisodeMutant<Episode, Check> | TestedMutant)[] = [
+export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)[] = [
   {
     name: 'takes --keep 30 as milliseconds',
     breaks: 'kept backups stay',
@@ -189,7 +189,7 @@ export const MUTANTS: readonly (EpisodeMutant<Episode, Check> | TestedMutant)[] 
     breaks: 'transactions',
     episode: 'single',
     seed: 7,
-    edits: [{ file: 'src/tools/backup/format/read-batches.js', find: 'offsets.size === 0', put: 'true' }],
+    edits: [{ file: 'src/tools/transfer/markers.js', find: 'offsets.size === 0', put: 'true' }],
   },
   {
     name: 'prunes the objects that older backups need',
@@ -201,6 +201,105 @@ export const MUTANTS: readonly (EpisodeMutant<Episode, Check> | TestedMutant)[] 
         file: 'src/tools/backup/prune.js',
         find: 'for (const page of manifest.index)',
         put: 'for (const page of kept.length > 1 ? [] : manifest.index)',
+      },
+    ],
+  },
+  {
+    name: 'takes empty answers for an empty tail',
+    breaks: 'records',
+    episode: 'empty-answers',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/empty-tail.js',
+        find: 'const { offset } = position;',
+        put: 'return true; const { offset } = position;',
+      },
+    ],
+  },
+  {
+    name: 'takes a missing segment for compaction',
+    breaks: 'reported',
+    episode: 'missing-segments',
+    seed: 1,
+    edits: [{ file: 'src/tools/backup/saved-state.js', find: 'log.missing !== null', put: 'false' }],
+  },
+  {
+    name: 'keeps quiet about deleted records',
+    breaks: 'reported',
+    episode: 'no-habits',
+    seed: 1,
+    edits: [{ file: 'src/tools/backup/source/copier.js', find: 'startOffset <= savedEnd ||', put: 'true ||' }],
+  },
+  {
+    name: 'overlooks hidden groups',
+    breaks: 'reported',
+    episode: 'hidden-groups',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/hidden.js',
+        find: 'groups[0]?.errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED',
+        put: 'true',
+      },
+    ],
+  },
+  {
+    name: 'overlooks hidden topics',
+    breaks: 'reported',
+    episode: 'hidden-topics',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/hidden.js',
+        find: 'one.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED',
+        put: 'false',
+      },
+    ],
+  },
+  {
+    name: 'takes the gaps of transactions for a loss',
+    breaks: 'false alarms',
+    episode: 'transaction-gaps',
+    seed: 1,
+    edits: [{ file: 'src/kafka-client/gaps.js', find: '<= (this.#producers?.size ?? 0)', put: '<= 0' }],
+  },
+  {
+    name: 'believes a damaged base offset',
+    breaks: 'records',
+    episode: 'damaged-batches',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/kafka-client/batch-order.js',
+        find: 'const { first, last, rest, fault } = scan(records, position.offset);',
+        put: 'const { first, last, rest, fault } = scan(records, position.offset); if (last !== null) return cutAt(rest, null);',
+      },
+    ],
+  },
+  {
+    name: 'asks old brokers for group configs',
+    breaks: 'old brokers',
+    episode: 'old-brokers',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/options.js',
+        find: 'client.supports(ConsumerGroupHeartbeat, 1)',
+        put: 'Promise.resolve(true)',
+      },
+    ],
+  },
+  {
+    name: 'never reads a skipped segment again',
+    breaks: 'false alarms',
+    episode: 'empty-answers',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/backup/source/unreadable.js',
+        find: 'found !== null && (log.unread',
+        put: 'false && (log.unread',
       },
     ],
   },

@@ -1,3 +1,4 @@
+import { HABIT_OCCURRENCES } from '../backup/coverage.js'
 import { CHANGE_NAMES } from '../backup/source/activity.js'
 import { ENDINGS, MISHAPS } from './plan.js'
 
@@ -10,6 +11,7 @@ export const OCCURRENCES = [
   'source: tombstone or marker cleaned',
   // Few records grow old enough for retention within a run.
   ...CHANGE_NAMES.filter(name => name !== 'retention').map(name => `source: ${name}` as const),
+  ...HABIT_OCCURRENCES,
   'source: dead at a checkpoint',
   'fault: kill',
   'fault: power',
@@ -37,9 +39,21 @@ export const OCCURRENCES = [
   'producer: refused by a copy',
   'producer: accepted during a promotion',
   'producer: transaction after the promotion',
+  'stages: secret record staged',
+  'stages: Alice reads a state topic',
+  'stages: move complete',
   'check: checkpoint of a busy source',
   'check: partition compared in full',
-  'check: partition excused',
+  'check: partition compared up to its end, after a stop',
+  'check: partition compared up to its end, after an unfinished copy',
+  'check: partition compared up to its end, after a disaster',
+  'check: missing record reported',
+  'check: deleted record reported',
+  'check: group ahead in the target',
+  'check: partition holds up the checkpoints',
+  'check: checkpoint during a stream of gaps',
+  'problem: source-hides-topics',
+  'problem: source-hides-groups',
 ] as const
 
 /** The summary counts the runs in which each of these has weakened a check. */
@@ -48,6 +62,7 @@ export const EXCUSES = [
   'excused: a first copy was unfinished',
   'excused: a deleted copy was not made again',
   'excused: a tombstone was missed',
+  'excused: a value is unproven',
   'excused: a producer is unproven',
   'excused: offsets are not exact',
   'excused: a disaster has hit a copy',

@@ -1,4 +1,5 @@
 import { SeededRandom } from '../../support/random.js'
+import { drawHabits, HABITS, type Habit } from '../backup/source/habits.js'
 import { drawIo } from '../io-plan.js'
 import { CLUSTER_FAULTS, type Plan, SINGLE_FAULTS } from '../plan.js'
 
@@ -26,13 +27,34 @@ export const MISHAPS = [
 interface Choices extends Partial<Pick<MirrorPlan, 'ending' | 'mishaps'>> {
   readonly nodes?: number
   readonly faults?: readonly string[]
+  readonly options?: Readonly<Record<string, string>>
 }
 
 const CALM = { nodes: 1, faults: [] }
+export const SASL_PORT = 9094
+/** The commands and the node are anonymous, and may do anything. Alice logs in. */
+const WITH_ACLS = {
+  listeners: `PLAINTEXT://node1:9092,CONTROLLER://node1:9093,SASL_PLAINTEXT://node1:${SASL_PORT}`,
+  'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT',
+  'sasl.enabled.mechanisms': 'PLAIN',
+  'listener.name.sasl_plaintext.plain.sasl.jaas.config':
+    'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice";',
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+}
+/** One in this many seeds is a move in stages. */
+const STAGED_ONE_IN = 25
 
-/** An episode replaces some choices of the seed, so that a few seeds find a mutant. restore.ts has no mirror at all. */
+/**
+ * An episode replaces some choices of the seed, so that a few seeds find a mutant. restore.ts has no mirror at all.
+ * Each habit of the source has an episode with a calm target.
+ */
 export const EPISODES = {
+  ...(Object.fromEntries(HABITS.map(habit => [habit, CALM])) as Record<Habit, typeof CALM>),
+  'no-habits': {},
   restore: {},
+  stages: { ...CALM, ending: 'planned', options: WITH_ACLS },
+  trial: { ...CALM, mishaps: ['source in a rush'] },
   move: { ...CALM, ending: 'planned', mishaps: ['source forgets'] },
   failover: { ...CALM, ending: 'source goes on', mishaps: ['source in a rush'] },
   checkpoint: { ...CALM, ending: 'source dies at a checkpoint', mishaps: ['killed'] },
@@ -44,6 +66,9 @@ export type Episode = keyof typeof EPISODES
 
 export interface MirrorPlan {
   readonly mishaps: readonly (typeof MISHAPS)[number][]
+  readonly habits: ReadonlySet<Habit>
+  /** If a trial consumer reads a copy: what the operator then gives as --group-offsets. */
+  readonly trial: { readonly groupOffsets: 'source' | 'target' | undefined } | null
   readonly target: Plan
   readonly ending: (typeof ENDINGS)[number]
   /** Whether the target compacts within seconds. */
@@ -55,12 +80,18 @@ export interface MirrorPlan {
   readonly excluded: readonly string[]
 }
 
+export function drawEpisode(seed: number): Episode | undefined {
+  return seed % STAGED_ONE_IN === 0 ? 'stages' : undefined
+}
+
 export function drawMirrorPlan(seed: number, episode?: Episode): MirrorPlan {
   const choices: Choices = episode === undefined ? {} : EPISODES[episode]
   const random = new SeededRandom(Math.imul(seed + 41, 0x85ebca6b) >>> 0)
   const compacts = random.below(3) === 0
   return {
     compacts,
+    habits: drawHabits(seed, episode),
+    trial: drawTrial(seed, episode),
     mishaps: choices.mishaps ?? MISHAPS,
     ending: choices.ending ?? random.pick(ENDINGS),
     copiesAnew: random.below(3) === 0,
@@ -68,6 +99,12 @@ export function drawMirrorPlan(seed: number, episode?: Episode): MirrorPlan {
     excluded: random.pick([[], ['archive'], ['archive', 'jobs'], ['archive', 'jobs', 'scratch']]),
     target: drawTarget(seed, random, compacts, choices),
   }
+}
+
+function drawTrial(seed: number, episode: Episode | undefined): MirrorPlan['trial'] {
+  const random = new SeededRandom(Math.imul(seed + 59, 0xc2b2ae35) >>> 0)
+  const hasTrial = episode === undefined ? random.below(4) === 0 : episode === 'trial'
+  return hasTrial ? { groupOffsets: random.pick([undefined, undefined, 'source', 'target'] as const) } : null
 }
 
 /** A cluster without the usual clients. Its timeouts are short, because an idle second costs CPU time too. */
@@ -103,6 +140,7 @@ function drawTarget(seed: number, random: SeededRandom, compacts: boolean, choic
     'log.cleaner.backoff.ms': compacts ? 700 : 3_600_000,
     'log.cleaner.min.cleanable.ratio': compacts ? 0.01 : 1,
     ...(isFlushed ? { 'log.flush.interval.messages': 1 } : {}),
+    ...choices.options,
   }
   return {
     nodes,

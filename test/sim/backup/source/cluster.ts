@@ -2,9 +2,13 @@
 import { entryOf, sum } from '#src/base/lists.js'
 import { offsetRecord } from '#src/coordinator/group/records.js'
 import { snapshotRecord, updateRecord } from '#src/coordinator/share/records.js'
+import type { Acl } from '#src/kafka-client/admin/acls.js'
 import type { SeededRandom } from '../../../support/random.js'
 import { encodeBatch, toText } from '../batches.js'
 import { type BackupWorld, DAY_MS } from '../world.js'
+import { type Access, drawAccess } from './access.js'
+import { SourceFaults } from './faults.js'
+import { BEFORE_KAFKA_4, type Habit } from './habits.js'
 import { type SourceBatch, SourceLog, type Transaction } from './log.js'
 import { Timeline } from './timeline.js'
 
@@ -86,13 +90,29 @@ export class SourceCluster {
   showsInternalTopics = true
   /** Whether `defaults` are in the files of the brokers, or are dynamic options of the cluster. */
   hasStaticDefaults = false
-  /** Whether the brokers are as old as Kafka 2.1. */
-  isOld = false
+  readonly habits: ReadonlySet<Habit>
+  /** Other brokers have only classic groups and no group configs, and a reader cannot know how their cleaner works. */
+  readonly isKafka4: boolean
+  /** Whether the brokers are those of Kafka 2.0, which also lack topic ids and leader epochs. */
+  readonly isOld: boolean
+  readonly access: Timeline<Access>
+  /** The ACLs of other users. */
+  readonly acls: Acl[] = []
+  readonly faults: SourceFaults
+  /** By producer id. */
+  readonly #lastTransactions = new Map<number, Transaction>()
   readonly #random: SeededRandom
 
-  constructor(world: BackupWorld, id: string) {
+  constructor(world: BackupWorld, id: string, habits: ReadonlySet<Habit> = new Set()) {
     this.world = world
     this.id = id
+    this.habits = habits
+    this.isOld = habits.has('old-brokers')
+    const isOther = habits.has('empty-answers') && world.randomOf('version').below(3) > 0
+    this.isKafka4 = !isOther && !BEFORE_KAFKA_4.some(habit => habits.has(habit))
+    this.access = new Timeline(world, drawAccess(habits, world.randomOf('access')))
+    this.faults = new SourceFaults(this)
+    for (const habit of habits) world.count(`habit: ${habit}`, '')
     this.#random = world.randomOf(id)
     this.defaults = new Timeline(world, {})
     this.shareTopic = this.#newTopic(SHARE_TOPIC, 1, {})
@@ -127,12 +147,33 @@ export class SourceCluster {
     return this.groups.get(group)?.home ?? this.offsetsTopic.logs[0]!
   }
 
+  showsTopic(name: string, { topics } = this.access.value): boolean {
+    return topics?.includes(name) ?? true
+  }
+
+  showsGroup(id: string, { groups } = this.access.value): boolean {
+    return groups?.includes(id) ?? true
+  }
+
   has(log: SourceLog): boolean {
     return this.topic(log.topic)?.logs[log.partition] === log
   }
 
   option(topic: string, name: string): string {
     return this.topic(topic)!.options.value[name] ?? this.defaults.value[name] ?? KAFKA_DEFAULTS[name]!
+  }
+
+  beginTransaction(producerId: number, producerEpoch: number): Transaction {
+    const transaction = { producerId, producerEpoch, completedMs: Infinity }
+    this.transactionStates.set(producerId, 'Ongoing')
+    this.#lastTransactions.set(producerId, transaction)
+    return transaction
+  }
+
+  /** Whether a transaction, of this producer or of any, was open at some moment since this time. */
+  hadTransaction(sinceMs: number, producerId?: number): boolean {
+    const all = [...this.#lastTransactions.values()]
+    return all.some(one => one.producerId === (producerId ?? one.producerId) && one.completedMs >= sinceMs)
   }
 
   createTopic(name: string, partitions: number, options: Options): SourceTopic {
@@ -142,7 +183,7 @@ export class SourceCluster {
   }
 
   addPartition({ name, logs }: SourceTopic): void {
-    logs.push(new SourceLog(this.world, name, logs.length, this.#random.pick(BROKERS)))
+    logs.push(new SourceLog(this.world, this.habits, name, logs.length, this.#random.pick(BROKERS)))
   }
 
   deleteTopic({ name, logs }: SourceTopic): void {
@@ -156,6 +197,7 @@ export class SourceCluster {
   }
 
   createGroup(id: string, type: SourceGroup['type'], options: Options = {}): SourceGroup {
+    if (!this.isKafka4 && type !== 'classic') return this.createGroup(id, 'classic')
     const home = this.#random.pick(this.offsetsTopic.logs)
     const group = { id, type, home, options: new Timeline(this.world, options), commits: new Map(), shares: new Map() }
     this.groups.set(id, group)
