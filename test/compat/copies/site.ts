@@ -1,0 +1,150 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import type { MirrorStatus, Promotion } from '#src/tools/mirror/types.js'
+import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
+import { freePort } from '../../harness/ports.js'
+import { outputOf, run } from '../../harness/process.js'
+import { Program } from '../../harness/program.js'
+import { eventually } from '../../support/wait.js'
+import { planNodes } from '../backup/drill.js'
+import { PartitionClient, SETTLE_MS } from '../backup/partition-client.js'
+import { MixedCluster, readSorted } from '../mixed/mixed-cluster.js'
+import { builtOttla, withoutJava } from '../mixed/programs.js'
+
+const POLL_MS = 250
+const BATCH_RECORDS = 100
+const VALUE_BYTES = 500
+
+/** A source and a target of one node each, and a folder for backups. `script` is always a version of `ottla`. */
+export class Site {
+  readonly context: SuiteContext
+  readonly source: string
+  readonly target: string
+  readonly backups: string
+  readonly sourceClient: PartitionClient
+  readonly targetClient: PartitionClient
+  #mirror: Program | null = null
+
+  private constructor(context: SuiteContext, source: string, target: string) {
+    this.context = context
+    this.source = source
+    this.target = target
+    this.backups = temporaryFolder(context, 'backups')
+    this.sourceClient = new PartitionClient(source)
+    this.targetClient = new PartitionClient(target)
+    context.defer(async () => {
+      for (const client of [this.sourceClient, this.targetClient]) client[Symbol.dispose]()
+      await this.killMirror()
+    })
+  }
+
+  /** Starts the formatted `source` and a new target. Both are removed with the part. */
+  static async start(context: SuiteContext, source: MixedCluster): Promise<Site> {
+    context.defer(() => source.remove())
+    const target = await MixedCluster.make(planNodes('ottla', 1), withoutJava(), {})
+    context.defer(() => target.remove())
+    await Promise.all([source.startAll(), target.startAll()])
+    return new Site(context, source.allAddresses, target.allAddresses)
+  }
+
+  /** Retries, because a new cluster refuses topics until its broker has registered. */
+  async createTopic(name: string, configs: readonly string[], partitions = 1): Promise<void> {
+    const flags = [`--partitions ${partitions}`, ...configs.map(one => `--config ${one}`)].join(' ')
+    await eventually(() => ottla(builtOttla(), `topics create ${name} ${flags} -b ${this.source}`), SETTLE_MS)
+  }
+
+  /** Writes a record of 500 bytes for each of the keys `from` to `to - 1`. */
+  async write(topic: string, from: number, to: number): Promise<void> {
+    for (let first = from; first < to; first += BATCH_RECORDS) {
+      const keys = Array.from({ length: Math.min(BATCH_RECORDS, to - first) }, (_, at) => String(first + at))
+      const records = keys.map(key => ({ key: Buffer.from(key), value: Buffer.alloc(VALUE_BYTES, `${key} `) }))
+      await this.sourceClient.produceOnce(topic, 0, records)
+    }
+  }
+
+  startMirror(script: string): void {
+    this.#mirror = new Program('copies-mirror', [process.execPath, script, 'mirror', this.source, '-b', this.target])
+  }
+
+  async killMirror(): Promise<void> {
+    await this.#mirror?.stop('SIGKILL')
+  }
+
+  async status(script: string): Promise<MirrorStatus> {
+    const { stdout, stderr } = await attempt(script, `mirror status --json -b ${this.target}`)
+    return JSON.parse(stdout || '[]')[0] ?? assert.fail(`there is no status: ${stderr}`)
+  }
+
+  /** Repeats `expect` until it passes. Fails at once if the mirror ends. */
+  async untilMirrored(expect: () => Promise<void>): Promise<void> {
+    const mirror = this.#mirror!
+    await eventually(async () => mirror.isRunning && (await expect()), SETTLE_MS, POLL_MS)
+    mirror.assertRunning()
+  }
+
+  /** Waits until the target has the end offset of the source, whatever is before it. */
+  async untilSameEnd(topic: string): Promise<void> {
+    const end = await this.sourceClient.offset(topic, 0, 'end')
+    await this.untilMirrored(async () => assert.equal(await this.targetClient.offset(topic, 0, 'end'), end))
+  }
+
+  /** The promotion must say that nothing is missing. */
+  async promote(script: string): Promise<void> {
+    const line = `mirror promote --yes --json --wait ${SETTLE_MS}ms -b ${this.target}`
+    const { isCaughtUp, hasExactOffsets, missing }: Promotion = JSON.parse(await ottla(script, line))
+    assert.deepEqual({ isCaughtUp, hasExactOffsets, missing }, { isCaughtUp: true, hasExactOffsets: true, missing: [] })
+  }
+
+  /** The backup must end with status 0. Resolves with the number of bytes that it has added. */
+  async backUp(script: string): Promise<number> {
+    return JSON.parse(await ottla(script, `backup ${this.backups} --json -b ${this.source}`)).addedBytes
+  }
+
+  /** Restores the newest backup as a new node, which runs during `body`. */
+  async withRestored<T>(script: string, body: (address: string) => Promise<T>): Promise<T> {
+    const data = join(temporaryFolder(this.context, 'restored'), 'data')
+    await ottla(script, `restore ${this.backups} --data ${data}`)
+    const port = await freePort(2)
+    const node = new Program('copies-restored', [
+      process.execPath,
+      script,
+      'start',
+      '--data',
+      data,
+      '--port',
+      `${port}`,
+    ])
+    try {
+      await node.untilServing(`localhost:${port}`)
+      return await body(`localhost:${port}`)
+    } finally {
+      await node.stop('SIGKILL')
+    }
+  }
+
+  /** Compares the committed records that librdkafka reads from the source and from `address`. */
+  async expectSameRecords(address: string, topic: string): Promise<void> {
+    const [expected, found] = [await readRecords(this.source, topic), await readRecords(address, topic)]
+    assert.ok(expected.length > 0, `${topic} is empty in the source`)
+    assert.equal(
+      found.length,
+      expected.length,
+      `the copy of ${topic} has ${found.length} of ${expected.length} records`,
+    )
+    assert.ok(isDeepStrictEqual(found, expected), `the copy of ${topic} has other records`)
+  }
+}
+
+export async function readRecords(address: string, topic: string): Promise<string[]> {
+  return (await readSorted(address, topic, '%p %o %T %k %s\n')).filter(Boolean)
+}
+
+function attempt(script: string, line: string) {
+  return run(process.execPath, [script, ...line.split(' ')], { timeoutMs: 2 * SETTLE_MS })
+}
+
+/** Runs a version of `ottla` with the words of the line. The status must be 0. Returns the standard output. */
+export async function ottla(script: string, line: string): Promise<string> {
+  return outputOf(`ottla ${line}`, await attempt(script, line))
+}

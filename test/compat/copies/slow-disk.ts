@@ -1,0 +1,124 @@
+/** Copies a compacted topic from a node whose disk hangs or is slow. Ottla then answers fetches without records. */
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { check, type SuiteContext, step, temporaryFolder } from '../../harness/checks.js'
+import { SlowDisk } from '../../support/slow/disk.js'
+import { planNodes } from '../backup/drill.js'
+import { MixedCluster } from '../mixed/mixed-cluster.js'
+import type { Kind } from '../mixed/node.js'
+import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
+import { readRecords, Site } from './site.js'
+
+const TOPIC = 'table'
+const STALL_MS = 7000
+
+/** The source has `keys` records in one compacted topic. Its metadata log is on another disk. */
+async function startOnSlowDisk(context: SuiteContext, kind: Kind, keys: number) {
+  const disk = await SlowDisk.create(512)
+  context.defer(() => disk.close())
+  const plan = planNodes(kind, 1)
+  const folders = { 'log.dirs': join(disk.path, 'data'), 'metadata.log.dir': temporaryFolder(context, 'metadata') }
+  const programs = kind === 'kafka' ? await installPrograms() : withoutJava()
+  const source = await MixedCluster.make({ ...plan, options: { ...plan.options, ...folders } }, programs, {})
+  const site = await Site.start(context, source)
+  // A process that waits for a stalled disk cannot be killed.
+  context.defer(() => disk.resume())
+  await site.createTopic(TOPIC, ['cleanup.policy=compact'])
+  await site.write(TOPIC, 0, keys)
+  return { site, disk }
+}
+
+/** Runs `body` with a cold cache, while the disk reads 1 MB/s. Fails unless `body` has made it read. */
+async function whileSlow<T>(disk: SlowDisk, body: () => Promise<T>): Promise<T> {
+  await disk.evict(TOPIC)
+  await disk.throttle({ megabytesPerSecond: 1 })
+  const before = await disk.counts()
+  const result = await body().finally(() => disk.throttle({}))
+  assert.ok((await disk.counts()).readBytes > before.readBytes, 'the cache was not cold')
+  return result
+}
+
+/** Starts a mirror while the disk hangs with a cold cache. The 7 s begin when the target has the topic. */
+async function mirrorDuringStall(site: Site, disk: SlowDisk, script: string): Promise<void> {
+  await disk.evict(TOPIC)
+  await disk.stall()
+  site.startMirror(script)
+  await site.targetClient.offset(TOPIC, 0, 'end')
+  await pause(STALL_MS)
+  assert.ok((await disk.counts()).waiting > 0, 'nothing waits for the disk')
+  await disk.resume()
+  await site.untilSameEnd(TOPIC)
+}
+
+export async function stalledDisk(context: SuiteContext, copier: string): Promise<void> {
+  const { site, disk } = await startOnSlowDisk(context, 'ottla', 10_000)
+  await step(context, 'a mirror begins while the disk hangs for 7 s, and is promoted', async () => {
+    await mirrorDuringStall(site, disk, copier)
+    await site.promote(copier)
+  })
+  await check(context, 'the target has every key', () => site.expectSameRecords(site.target, TOPIC))
+}
+
+export async function slowDisk(context: SuiteContext, copier: string, kind: Kind): Promise<void> {
+  const { site, disk } = await startOnSlowDisk(context, kind, 20_000)
+  const backUpAndCompare = async () => {
+    const addedBytes = await whileSlow(disk, () => site.backUp(copier))
+    await site.withRestored(copier, address => site.expectSameRecords(address, TOPIC))
+    return addedBytes
+  }
+  await check(context, 'a first backup has every record', backUpAndCompare)
+  await check(context, 'the next backup adds only the new records', async () => {
+    await site.write(TOPIC, 20_000, 22_000)
+    const addedBytes = await backUpAndCompare()
+    assert.ok(addedBytes < 1_100_000, `it has added ${addedBytes} bytes`)
+  })
+  await check(context, 'a mirror is killed in its first copy, and the next one gets every record', async () => {
+    let killedAt = 0
+    await whileSlow(disk, async () => {
+      site.startMirror(copier)
+      await site.untilMirrored(async () => assert.ok((await site.targetClient.offset(TOPIC, 0, 'end')) > 0))
+      await site.killMirror()
+      killedAt = await site.targetClient.offset(TOPIC, 0, 'end')
+      await disk.evict(TOPIC)
+      site.startMirror(copier)
+      await site.untilSameEnd(TOPIC)
+      await site.promote(copier)
+    })
+    await site.expectSameRecords(site.target, TOPIC)
+    return `killed at offset ${killedAt}`
+  })
+}
+
+/** `released` takes a slow disk for compaction: it moves to the end offset without the records before it. */
+export async function paddedCopies(context: SuiteContext, released: string): Promise<void> {
+  const current = builtOttla()
+  const { site, disk } = await startOnSlowDisk(context, 'ottla', 20_000)
+  const expectLoss = async (address: string) => {
+    const { length } = await readRecords(address, TOPIC)
+    assert.ok(length < 20_000, 'the release has lost nothing')
+    return `it has ${length} of 20000 records`
+  }
+  await step(context, 'the release makes a backup that lacks records', async () => {
+    await whileSlow(disk, () => site.backUp(released))
+    return site.withRestored(released, expectLoss)
+  })
+  await check(context, 'the next backup repairs the chain, while the disk is still slow', async () => {
+    await whileSlow(disk, () => site.backUp(current))
+    await site.withRestored(current, address => site.expectSameRecords(address, TOPIC))
+  })
+  await step(context, 'the release pads a mirrored partition', async () => {
+    await mirrorDuringStall(site, disk, released)
+    await site.killMirror()
+    return expectLoss(site.target)
+  })
+  await check(context, 'the next mirror reports the skipped records, while the disk is still slow', () =>
+    whileSlow(disk, async () => {
+      site.startMirror(current)
+      await site.untilMirrored(async () => {
+        const problems = (await site.status(current)).problemDetails.map(({ kind, topic }) => [kind, topic])
+        assert.deepEqual(problems, [['records-skipped', TOPIC]])
+      })
+    }),
+  )
+}
