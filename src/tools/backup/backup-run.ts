@@ -63,7 +63,7 @@ export class BackupRun {
   constructor(parts: RunParts) {
     const { client, options, lease, report, start, from } = parts
     const writer = new ObjectWriter(lease, start, options.objectBytes ?? OBJECT_BYTES)
-    const partitions = new Partitions(client, options, from.topics, parts.mark, report, options.signal)
+    const partitions = new Partitions(client, options, from, parts.mark, report, options.signal)
     const onProgress = () => options.onProgress(writer.bytes)
     const copierParts = { partitions, writer, report, wallTime: options.wallTime, onProgress }
     this.#parts = parts

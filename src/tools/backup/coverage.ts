@@ -8,6 +8,7 @@ import type { BackupManifest, SavedSelection } from './format/manifest.js'
 
 const NAMES_SHOWN_MAX = 10
 const EVERYTHING: SavedSelection = { topics: [], exclude: [], without: [] }
+const TOPIC_OMISSIONS = ['topic-not-copied', 'source-hides-topics', 'other']
 /** The values of `--without`, each with the manifest field that it leaves empty. */
 const PARTS = [
   ['groups', 'groups'],
@@ -19,6 +20,14 @@ const PARTS = [
 /** The selection of a backup. An old manifest without one counts as a backup of the whole cluster. */
 export function selectionOf({ selection }: Pick<BackupManifest, 'selection'>): SavedSelection {
   return selection ?? EVERYTHING
+}
+
+/** Whether a backup would have a topic of this name, if the cluster had had one. */
+export function wouldHaveTopic(manifest: BackupManifest, name: string): boolean {
+  const mayLack = manifest.problemDetails?.some(
+    ({ kind, topic = name }) => topic === name && TOPIC_OMISSIONS.includes(kind),
+  )
+  return isSelected(selectionOf(manifest), name) && !(mayLack ?? manifest.problems.length > 0)
 }
 
 /** Whether `wide` selects all that `narrow` selects, in any cluster. The relation is transitive. */

@@ -24,14 +24,14 @@ export class StartingPoint {
   /** The index of the base backup. Null if there is no base, or its index cannot be read. */
   index: Pick<BackupManifest, 'index' | 'indexChunksMax'> | null
   readonly #lease: Lease
-  readonly #base: BackupManifest | null
+  readonly base: BackupManifest | null
   readonly #report: Report
   readonly #nowMs: number
   readonly #topics: Map<string, SavedTopic & { readonly partitions: SavedPartition[] }>
 
   constructor(lease: Lease, base: BackupManifest | null, report: Report, nowMs: number) {
     this.#lease = lease
-    this.#base = base
+    this.base = base
     this.#report = report
     this.#nowMs = nowMs
     this.#topics = new Map(base?.topics.map(topic => [topic.name, { ...topic, partitions: [...topic.partitions] }]))
@@ -55,7 +55,7 @@ export class StartingPoint {
 
   /** Discards the base backup's copies of some topics. Fresh copies made by interrupted runs are kept. */
   dropTopics(isDropped: (name: string) => boolean): void {
-    const logs = startOffsetsOf(this.#base?.topics.filter(({ name }) => isDropped(name)) ?? [])
+    const logs = startOffsetsOf(this.base?.topics.filter(({ name }) => isDropped(name)) ?? [])
     for (const { name, partitions } of this.#topics.values()) {
       for (const [at, { log }] of partitions.entries()) if (logs.has(log)) partitions[at] = this.#uncopied(name, at)
     }
@@ -76,11 +76,11 @@ export class StartingPoint {
     }
     this.objects.forEach(check)
     try {
-      if (this.#base !== null) for await (const object of neededObjects(store, this.#base, signal)) check(object)
+      if (this.base !== null) for await (const object of neededObjects(store, this.base, signal)) check(object)
     } catch (error) {
       if (!isDamage(error)) throw error
       this.index = null
-      for (const log of startOffsetsOf(this.#base!.topics).keys()) reasons.set(log, error.message)
+      for (const log of startOffsetsOf(this.base!.topics).keys()) reasons.set(log, error.message)
     }
     for (const { name, partitions } of this.#topics.values()) {
       for (const [at, { log }] of partitions.entries()) {

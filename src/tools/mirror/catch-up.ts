@@ -92,11 +92,13 @@ async function explainTimeout({ name, target, clock }: PromotionJob, { state }: 
     await getWriter(target, name),
     clock.wallTime(),
   )
+  const isReceiving = waitsFor.some(({ kind }) => kind === 'partition-receiving')
   const sentences = [
     `nothing was promoted, because the source still gets records, or the mirror is behind (lag: ${lagRecords}).`,
     ...problems.slice(0, 3),
     ...waitsFor.slice(0, 3).map(({ text }) => text),
-    'Stop the producers of the source, or raise --wait. To promote only what has arrived, add --no-wait.',
+    isReceiving ? 'Stop the producers of the source, or raise --wait.' : 'Raise --wait, or see `ottla mirror status`.',
+    'To promote only what has arrived, add --no-wait.',
     ...(hasTakenOver ? ['No mirror runs now.'] : []),
   ]
   return new Failure(sentences.join(' '))

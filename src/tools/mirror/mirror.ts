@@ -208,7 +208,7 @@ class Mirror {
     const watch = new TargetWatch(target)
     session.repeat('Topics and leaders are not followed', 100, () => topics.syncIfDue())
     session.repeat('The offsets of groups are not committed', 500, async () => {
-      session.problems.set('offsets', (await groups.write()).problems)
+      session.problems.set('offsets', await groups.write())
     })
     session.repeat('Old records are not deleted', 1000, () => target.followStartOffsets().then(() => target.trim()))
     // The other tasks also wait for the target, so their silence says nothing about the source.

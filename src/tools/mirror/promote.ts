@@ -18,10 +18,10 @@ import { claimCopies, newCopyWriter, releaseCopies, requireCopySupport } from '.
 import { Failure, hasCode } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
 import { catchUp } from './catch-up.js'
-import { describeAhead, describePlan, withProblems } from './promotion-plan.js'
+import { describeGroups, describePlan, withoutRemedy, withProblems } from './promotion-plan.js'
 import { explainRefusal } from './refusals.js'
 import { getWriter } from './status.js'
-import { findGroupsAhead, GroupWriter } from './target/group-writer.js'
+import { compareGroups, GroupWriter } from './target/group-writer.js'
 import { MirrorTarget } from './target/mirror-target.js'
 import { release } from './target/staging.js'
 import { type MirrorState, paddedEndOf } from './target/state.js'
@@ -49,12 +49,11 @@ export async function promoteMirror(job: PromotionJob): Promise<Promotion> {
   const wait = async () => !isBegun && waitMs !== null && (await catchUp(job, reader, waitMs))
   const isQuiet = !job.isDryRun && (await wait())
   const quietEnds = listEnds(state)
-  const groupsAhead = isBegun ? [] : await findGroupsAhead(target, () => reader.catchUp())
-  const remedy = 'To move it back, add --group-offsets source. To keep it there, add --group-offsets target.'
-  const undecided = job.groupOffsets === undefined ? groupsAhead.map(one => ({ ...describeAhead(one), remedy })) : []
+  const groups = isBegun ? { ahead: [], active: [] } : await compareGroups(target, () => reader.catchUp())
+  const undecided = describeGroups(groups, job.groupOffsets)
   // The state was read again, so the source may have got records since the quiet checkpoint.
   if (isQuiet && !isDeepStrictEqual(listEnds(state), quietEnds)) return promoteMirror(job)
-  const plan = withProblems({ ...describePlan(name, state, isQuiet), groupsAhead }, undecided)
+  const plan = withProblems({ ...describePlan(name, state, isQuiet), groupsAhead: groups.ahead }, undecided)
   if (job.isDryRun) return { ...plan, wasPromoted: false, abortedTransactions: 0, ends: [] }
   if (isBegun) job.say('note', 'An earlier promotion was interrupted. This one completes it.')
   else {
@@ -148,14 +147,13 @@ async function appendStaged(name: string, target: MirrorTarget, quietEnds: Reado
   }
 }
 
-async function settle({ say, groupOffsets }: PromotionJob, target: MirrorTarget): Promise<void> {
+async function settle({ groupOffsets }: PromotionJob, target: MirrorTarget): Promise<void> {
   await target.abortOpenTransactions()
   await target.followStartOffsets()
-  const { active, problems } = await new GroupWriter(target, groupOffsets === 'source').write()
-  for (const group of active) say('note', `Group '${group}' has members in the target, and keeps its offsets there.`)
-  const groupsAhead = await findGroupsAhead(target.client, async () => target.state)
-  const unwanted = groupOffsets === 'target' ? [] : groupsAhead.map(describeAhead)
-  const result = withProblems({ ...target.state.values.promotion!.result, groupsAhead }, [...problems, ...unwanted])
+  const refusals = await new GroupWriter(target, groupOffsets === 'source').write()
+  const groups = await compareGroups(target.client, async () => target.state)
+  const problems = [...refusals, ...describeGroups(groups, groupOffsets).map(withoutRemedy)]
+  const result = withProblems({ ...target.state.values.promotion!.result, groupsAhead: groups.ahead }, problems)
   await target.update(() => ({ promotion: { result, isSettled: true } }))
   target.staging.neededOffset = target.staging.endOffset
   await target.trim()

@@ -1,10 +1,12 @@
 /** Tells what a promotion lacks, from the state of its mirror. */
+
 import { nameOf } from '../../kafka-client/partitions.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { type Problem, partitionOf, Report } from '../transfer/report.js'
 import { describeLosses } from './reporter.js'
+import type { GroupDifferences } from './target/group-writer.js'
 import { type MirrorState, paddedEndOf } from './target/state.js'
-import type { GroupAhead, PromotionPlan } from './types.js'
+import type { PromotionJob, PromotionPlan } from './types.js'
 
 const SPLIT = 'Transactions that wrote to it may be there in part.'
 
@@ -69,9 +71,9 @@ function reportPartitions(state: MirrorState, ends: ReadonlyMap<string, number> 
     if (stopped !== null) report.problem('partition-stopped', `${key} was stopped: ${stopped}.`, partitionOf(history))
     const text = `${key} may lack tombstones, and so have keys that the source has deleted.`
     if (mayLackTombstones) report.problem('unproven-tombstones', text, partitionOf(history))
-    report.add(describeLosses(history, state.cuts.get(key)?.startOffset ?? 0).map(({ remedy: _, ...loss }) => loss))
+    report.add(describeLosses(history, state.cuts.get(key)?.startOffset ?? 0).map(withoutRemedy))
   }
-  for (const { remedy: _, ...problem } of state.problems) {
+  for (const problem of state.problems.map(withoutRemedy)) {
     const isLoss = problem.kind.startsWith('records-')
     report.add([isLoss ? problem : { ...problem, text: `The mirror has reported: ${problem.text}` }])
   }
@@ -90,8 +92,22 @@ export function withProblems<T extends PromotionPlan>(plan: T, problems: readonl
   return { ...plan, groupsAhead: plan.groupsAhead ?? [], missing: report.problems, missingDetails: report.details }
 }
 
-export function describeAhead({ offset, sourceOffset, ...subject }: GroupAhead): Problem {
-  const places = `offset ${offset} of ${nameOf(subject)} in the target, but at ${sourceOffset} in the source`
-  const text = `Group '${subject.group}' is at ${places}. Consumers from the source would skip records.`
-  return { kind: 'group-ahead', ...subject, startOffset: sourceOffset, endOffset: offset, text }
+/** Lists the groups that would keep other offsets than the source's, unless the user has chosen that. */
+export function describeGroups({ ahead, active }: GroupDifferences, choice: PromotionJob['groupOffsets']): Problem[] {
+  const keep = 'To keep its offsets in the target, add --group-offsets target.'
+  const ofAhead = ahead.map(({ offset, sourceOffset, ...subject }): Problem => {
+    const places = `offset ${offset} of ${nameOf(subject)} in the target, but at ${sourceOffset} in the source`
+    const text = `Group '${subject.group}' is at ${places}. Consumers from the source would skip records.`
+    const remedy = `To move it back, add --group-offsets source. ${keep}`
+    return { kind: 'group-ahead', ...subject, startOffset: sourceOffset, endOffset: offset, text, remedy }
+  })
+  const ofActive = active.map((group): Problem => {
+    const text = `Group '${group}' has members in the target, so it does not get the offsets of the source.`
+    return { kind: 'group-not-copied', group, text, remedy: `Stop those consumers. ${keep}` }
+  })
+  return choice === 'target' ? [] : [...(choice === 'source' ? [] : ofAhead), ...ofActive]
+}
+
+export function withoutRemedy({ remedy: _, ...problem }: Problem): Problem {
+  return problem
 }

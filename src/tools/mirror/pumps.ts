@@ -196,6 +196,7 @@ export class Pumps {
     if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return
     if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && (await this.#skipDeleted(log))) return
     const trusted = await trustBatches(source.client, position, checked(fetched, log.name))
+    log.sourceEndOffset = Math.max(log.sourceEndOffset, fetched.highWatermark)
     const records = upgradeLegacyBatches(trusted.records)
     const gaps = log.gaps.find(records, position.offset)
     // Compaction may have been turned on a moment ago.
@@ -280,7 +281,7 @@ export class Pumps {
 }
 
 function stopAtDamage(log: SourceLog): void {
-  log.stop(`the source has a damaged batch at or after offset ${log.fetchOffset}`)
+  log.stop(`the source has a damaged batch at or after offset ${log.fetchOffset}`, true)
 }
 
 function isBehind(log: SourceLog): boolean {

@@ -105,9 +105,12 @@ export function describeProblems(session: MirrorSession) {
   // These come first, so that the problems of many partitions cannot push them out of the list.
   for (const problems of session.problems.values()) report.add(problems)
   for (const [topic, logs] of session.topics) {
-    const remedy = recopyAdvice(topic)
     for (const [stopped, some] of groupBy(logs, log => log.stopped)) {
       if (stopped === null) continue
+      const isDamage = some[0]!.history.isSourceDamaged && stopped === some[0]!.history.stopped
+      const remedy = isDamage
+        ? 'It continues when a replica without that damage leads the partition.'
+        : recopyAdvice(topic)
       const say = (name: string) => `${name} is stopped: ${stopped}. Its copy is kept.`
       if (some.length > 1 && some.length === logs.length)
         report.problem('partition-stopped', say(`Topic '${topic}'`), { topic, remedy })

@@ -30,8 +30,9 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 const REFUSAL_MS = 2000
 /** How long checkpoints wait for partitions for which the target lacks nodes, as during a restart. */
 const NODES_WAIT_MS = 5 * 60_000
-/** How often the mirror asks whether the source hides something. The source logs each refusal. */
-const HIDDEN_CHECK_MS = 10_000
+/** How often the mirror asks whether the source hides something, and how often while it does. */
+const HIDDEN_CHECK_MS = 60_000
+const HIDDEN_RECHECK_MS = 10_000
 
 interface Refusal {
   readonly reason: string
@@ -54,7 +55,7 @@ export class TopicFollower {
   readonly #clock: JobClock
   readonly #options = new Map<string, SavedOptions>()
   #listedAt = -Infinity
-  #hiddenCheckedAt = -Infinity
+  #hiddenDueAt = -Infinity
   #cluster: TargetCluster | null = null
 
   constructor(session: MirrorSession) {
@@ -161,12 +162,13 @@ export class TopicFollower {
 
   async #checkHiddenIfDue(): Promise<void> {
     const { source, settings } = this.#session.job
-    if (settings.acceptsHidden || this.#clock.now() - this.#hiddenCheckedAt < HIDDEN_CHECK_MS) return
+    if (settings.acceptsHidden || this.#clock.now() < this.#hiddenDueAt) return
     const needsSchemas = settings.copiesSchemas && source.registry === null
-    const ofTopics = await findHiddenTopics(source.client, settings.selection.topics, needsSchemas)
+    const ofTopics = await findHiddenTopics(source.client, settings.selection, needsSchemas)
     const ofGroups = settings.copiesGroups ? await findHiddenGroups(source.client) : []
-    this.#session.problems.set('hidden', [...ofTopics, ...ofGroups])
-    this.#hiddenCheckedAt = this.#clock.now()
+    const problems = [...ofTopics, ...ofGroups]
+    this.#session.problems.set('hidden', problems)
+    this.#hiddenDueAt = this.#clock.now() + (problems.length > 0 ? HIDDEN_RECHECK_MS : HIDDEN_CHECK_MS)
   }
 
   /** Lists the topics on several brokers, and believes the one that knows most about each. */

@@ -116,7 +116,7 @@ export async function noteSource(job: VerifyJob, { reading: { client, findings }
   for (const pattern of unmatched) findings.add('incomplete', `No selected topic matches '${pattern}'.`)
   if (!job.without.includes('hidden')) {
     const groups = job.without.includes('groups') ? [] : await findHiddenGroups(client)
-    const hidden = [...(await findHiddenTopics(client, job.selection.topics, false)), ...groups]
+    const hidden = [...(await findHiddenTopics(client, job.selection, false)), ...groups]
     for (const problem of hidden) findings.add('incomplete', textOf(problem))
   }
   const source = await readSchemas(job).catch(error => findings.unreadable('The schemas', error))

@@ -45,10 +45,19 @@ export async function verify(session: AdminSession, options: Options, addresses:
   const problems = promotion?.result.missing ?? status.problems
   const scope = chooseScope(options, origin.settings)
   // Neither cluster has the records that retention deleted before they were copied. Only the mirror knows of them.
-  const deleted = (promotion?.result.missingDetails ?? status.problemDetails).filter(
-    ({ kind, topic = '' }) =>
-      kind === 'records-deleted' && isSelected(scope.selection, topic) && !scope.allowsGaps(topic),
-  )
+  const deleted = (promotion?.result.missingDetails ?? status.problemDetails)
+    .filter(
+      ({ kind, topic = '' }) =>
+        kind === 'records-deleted' && isSelected(scope.selection, topic) && !scope.allowsGaps(topic),
+    )
+    .map(({ text }) => text)
+  // A promotion also releases the topics that an earlier run has copied, and that the mirror no longer selects.
+  const asked = { topics: options.topics ?? [], exclude: options.exclude ?? [] }
+  const deselected = [...state.topics.keys()]
+    .filter(topic => isSelected(asked, topic) && !isSelected(scope.selection, topic))
+    .map(
+      topic => `Topic '${topic}' has a copy, but the mirror no longer selects it. Delete the copy, or add --exclude.`,
+    )
   await runJob(session, connector, async ({ target, signal }) => {
     const source = await connector.open(origin.settings.source)
     // Closing the clients ends the requests in progress.
@@ -66,7 +75,7 @@ export async function verify(session: AdminSession, options: Options, addresses:
       bytesPerSecond: throttle === 'none' ? Infinity : throttle,
     })
     const { wrong, records, partitions } = comparison
-    const unchecked = [...comparison.unchecked, ...deleted.map(({ text }) => text)]
+    const unchecked = [...comparison.unchecked, ...deleted, ...deselected]
     const isComplete = unchecked.length === 0
     const compared = `${counted(records, 'equal record')} in ${counted(partitions, 'partition')}`
     await session.show({ name, state: status.state, ...comparison, unchecked, isComplete, problems }, [

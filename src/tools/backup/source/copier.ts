@@ -2,8 +2,14 @@ import { ErrorCode } from '#protocol/errors.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
 import { trustBatches } from '../../../kafka-client/batch-order.js'
-import { checked, Failure, refusal } from '../../../kafka-client/failure.js'
-import { EARLIEST, fetchFromLeader, LATEST, type LeaderFetch } from '../../../kafka-client/leader-requests.js'
+import { checked, Failure, nullIfFailure, refusal } from '../../../kafka-client/failure.js'
+import {
+  EARLIEST,
+  fetchFromLeader,
+  LATEST,
+  type LeaderFetch,
+  listFromLeader,
+} from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { recycleFrame } from '../../../peers/spare-frames.js'
 import { allowsGaps, partitionOf, type Report } from '../../transfer/report.js'
@@ -97,7 +103,11 @@ export class Copier {
 
   /** Updates the log start offsets and begins a snapshot attempt. Resolves with the attempt's time. */
   async beginCut(logs: readonly SavedLog[]): Promise<number> {
-    for (const [log, start] of await this.#parts.partitions.offsets(logs, EARLIEST)) this.#startAt(log, start)
+    for (const [log, start] of await this.#parts.partitions.offsets(logs, EARLIEST)) {
+      if (start > 0 && log.createdAfterMs !== null) await this.#reportEarlyLoss(log, start, log.createdAfterMs)
+      log.createdAfterMs = null
+      this.#startAt(log, start)
+    }
     const timeMs = this.#parts.wallTime()
     for (const log of logs) log.beginCut(timeMs)
     return timeMs
@@ -149,6 +159,13 @@ export class Copier {
   #restartForTombstones(log: SavedLog): void {
     if (log.isFirstCopy) this.markVolatile(log)
     log.restart()
+  }
+
+  /** Reports the deleted records of a new partition. A restore also creates such logs, but with older records. */
+  async #reportEarlyLoss(log: SavedLog, start: number, createdAfterMs: number): Promise<void> {
+    const [first] = (await listFromLeader(this.#parts.partitions.client, [log], 0).catch(nullIfFailure)) ?? []
+    const isRestored = first !== undefined && first.offset >= 0 && first.timestamp! < createdAfterMs
+    if (!isRestored) reportUnsaved(this.#parts.report, log, 0, start)
   }
 
   /** Follows the source's log start offset, and reports records that were deleted before they were saved. */

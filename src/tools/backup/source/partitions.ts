@@ -18,7 +18,10 @@ import {
 } from '../../transfer/source/options.js'
 import { SavedLog } from '../../transfer/source/saved-log.js'
 import { isSelected, type TopicSelection } from '../../transfer/source/selection.js'
+import { wouldHaveTopic } from '../coverage.js'
+import type { BackupManifest } from '../format/manifest.js'
 import type { MarkState } from '../mark.js'
+import type { StartingPoint } from '../starting-point.js'
 
 const PARTITIONS_PER_REQUEST = 2000
 /**
@@ -55,6 +58,7 @@ export class Partitions {
   readonly #selection: TopicSelection
   readonly #report: Report
   readonly #mark: MarkState
+  readonly #base: BackupManifest | null
   readonly #previous: ReadonlyMap<string, SavedTopic>
   /** Caches this run's `SavedLog` objects, so that progress survives if stale metadata omits a partition. */
   readonly #savedLogs = new Map<string, SavedLog>()
@@ -66,7 +70,7 @@ export class Partitions {
   constructor(
     client: Client,
     selection: TopicSelection,
-    previous: readonly SavedTopic[],
+    from: Pick<StartingPoint, 'topics' | 'base'>,
     mark: MarkState,
     report: Report,
     signal: AbortSignal,
@@ -76,7 +80,8 @@ export class Partitions {
     this.#selection = selection
     this.#report = report
     this.#mark = mark
-    this.#previous = new Map(previous.map(topic => [topic.name, topic]))
+    this.#base = from.base
+    this.#previous = new Map(from.topics.map(topic => [topic.name, topic]))
   }
 
   /** The topics found by the last `discover`, except those that were deleted or forbidden since. */
@@ -86,10 +91,6 @@ export class Partitions {
 
   get logs(): SavedLog[] {
     return this.topics.flatMap(({ logs }) => logs).filter(log => !this.unavailable.has(log))
-  }
-
-  get visibleNames(): Set<string> {
-    return new Set(this.#metadata.keys())
   }
 
   /** Names the selected topics that `discover` missed in whole or in part. `listed` comes from other brokers. */
@@ -278,6 +279,9 @@ export class Partitions {
           { topic: name, knownTopicId: id, partition },
           isCompacted && hasDoubled ? null : saved,
         )
+        const isNew =
+          saved === null && this.#base !== null && wouldHaveTopic(this.#base, name) && !this.mirrored.has(name)
+        if (isNew) created.createdAfterMs = this.#base.timeMs
         created.lifetime = lifetimeOf(current)
         created.wasCompacted = previous !== undefined && mayBeCompacted(previous)
         created.holes.limitTombstones(tombstoneMsOf(previous ?? current))

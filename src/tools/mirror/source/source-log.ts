@@ -212,9 +212,9 @@ export class SourceLog implements TopicPartition {
     this.#stage = this.#history.stopped === null ? { name: 'copying', outage: this.outage } : { name: 'stopped' }
   }
 
-  stop(reason: string): void {
+  stop(reason: string, isSourceDamaged = false): void {
     assert.notEqual(this.#stage.name, 'absent')
-    this.remember({ stopped: reason })
+    this.remember({ stopped: reason, isSourceDamaged })
     this.#enter({ name: 'stopped' })
   }
 

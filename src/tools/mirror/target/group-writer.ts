@@ -1,5 +1,6 @@
 import { mapConcurrently } from '../../../base/concurrency.js'
-import { groupBy } from '../../../base/lists.js'
+import { groupBy, unique } from '../../../base/lists.js'
+import { findGroup } from '../../../kafka-client/admin/groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { readTargetOffsets, writeTargetOffsets } from '../../transfer/group-offsets.js'
@@ -27,26 +28,25 @@ export class GroupWriter {
     this.#target = target
   }
 
-  /** Resolves with the groups that were left alone because they have members, and with the refusals of the target. */
-  async write(): Promise<{ readonly active: string[]; readonly problems: Problem[] }> {
+  /** Resolves with the refusals of the target. Groups that have members there are left alone. */
+  async write(): Promise<Problem[]> {
     const { state, copies, clock } = this.#target
     if (clock.now() - this.#renewedAt > RENEWAL_MS) [this.#written, this.#renewedAt] = [new WeakSet(), clock.now()]
     const isDue = (row: OffsetRow) => row.goneSinceMs === null && !this.#written.has(row) && copies.has(nameOf(row))
-    const active: string[] = []
     const problems: Problem[] = []
     const groups = groupBy([...state.offsets.values()].filter(isDue), ({ group }) => group)
     await mapConcurrently([...groups], async ([group, rows]) => {
       try {
-        if (!(await this.#writeGroup(rows))) active.push(group)
+        await this.#writeGroup(rows)
       } catch (error) {
         const text = `The target refuses the offsets of ${explainRefusal(error)}`
         problems.push({ kind: 'group-not-copied', group, text })
       }
     })
-    return { active, problems }
+    return problems
   }
 
-  async #writeGroup(rows: readonly OffsetRow[]): Promise<boolean> {
+  async #writeGroup(rows: readonly OffsetRow[]): Promise<void> {
     const { client, copies } = this.#target
     const group = { id: rows[0]!.group, type: rows[0]!.type }
     const present = new Map((await readTargetOffsets(client, group)).map(one => [nameOf(one), one.offset]))
@@ -55,26 +55,36 @@ export class GroupWriter {
     const offsets = rows
       .filter(row => this.#rewinds || (present.get(nameOf(row)) ?? -1) <= row.highest)
       .map(row => ({ ...row, offset: Math.min(row.offset, endOf(row)), leaderEpoch: -1 }))
-    if (offsets.length > 0 && (await writeTargetOffsets(client, group, offsets)) === 'active') return false
+    if (offsets.length > 0 && (await writeTargetOffsets(client, group, offsets)) === 'active') return
     for (const row of reached) this.#written.add(row)
-    return true
   }
 }
 
-/** Lists the offsets that consumers of the target have moved beyond the source's. */
-export async function findGroupsAhead(client: Client, readState: () => Promise<MirrorState>): Promise<GroupAhead[]> {
-  const groups = groupBy((await readState()).offsets.values(), ({ group }) => group)
-  const found = await mapConcurrently([...groups], async ([group, rows]) => {
+/** How the groups of the target differ from the source's in ways that a commit of the mirror does not repair. */
+export interface GroupDifferences {
+  readonly ahead: GroupAhead[]
+  /** The groups that have members in the target, and other offsets than in the source. */
+  readonly active: string[]
+}
+
+export async function compareGroups(client: Client, readState: () => Promise<MirrorState>): Promise<GroupDifferences> {
+  const listRows = async () => [...(await readState()).offsets.values()].filter(row => row.goneSinceMs === null)
+  const present = new Map<string, number>()
+  await mapConcurrently([...groupBy(await listRows(), ({ group }) => group)], async ([group, rows]) => {
     // `GroupWriter` reports the groups that the target refuses.
     const offsets = await readTargetOffsets(client, { id: group, type: rows[0]!.type }).catch(explainRefusal)
-    return typeof offsets === 'string'
-      ? []
-      : offsets.map(({ topic, partition, offset }) => ({ group, topic, partition, offset }))
+    for (const one of typeof offsets === 'string' ? [] : offsets) present.set(offsetKey({ ...one, group }), one.offset)
   })
+
   // Read the state again, because a running mirror may have committed newer offsets meanwhile.
-  const { offsets } = await readState()
-  return found.flat().flatMap(one => {
-    const row = offsets.get(offsetKey(one))
-    return row?.goneSinceMs === null && one.offset > row.highest ? { ...one, sourceOffset: row.offset } : []
+  const others = (await listRows()).filter(row => present.get(offsetKey(row)) !== row.offset)
+  const ahead = others.flatMap(({ group, topic, partition, offset: sourceOffset, highest }) => {
+    const offset = present.get(offsetKey({ group, topic, partition })) ?? -1
+    return offset > highest ? { group, topic, partition, offset, sourceOffset } : []
   })
+  const active = await mapConcurrently(unique(others.map(({ group }) => group)), async group => {
+    const found = await findGroup(client, group).catch(explainRefusal)
+    return typeof found !== 'string' && found?.members.length ? group : []
+  })
+  return { ahead, active: active.flat() }
 }

@@ -83,6 +83,8 @@ export interface HistoryRow extends TopicPartition {
   readonly caughtUpOffset?: number | null
   /** Why the partition is no longer copied. */
   readonly stopped: string | null
+  /** Whether the reason is a damaged batch in the source. */
+  readonly isSourceDamaged?: boolean
   /** Whether the source may have removed tombstones before they were copied. */
   readonly mayLackTombstones: boolean
   /** Whether a mirror has ever seen the topic as compacted, which explains its gaps. */

@@ -56,6 +56,8 @@ export class SavedLog implements TopicPartition {
   isCompacted = false
   /** Whether the topic was compacted at the time of the previous backup. */
   wasCompacted = false
+  /** The time of the previous backup, if the partition was created after it and nothing of it is saved yet. */
+  createdAfterMs: number | null = null
   topicOptions: Pick<SavedTopic, 'options' | 'inherited'> = { options: {}, inherited: {} }
   /**
    * The topic's retention class, which decides which partitions share a data object. It must stay fixed during a run,

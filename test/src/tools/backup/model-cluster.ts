@@ -33,6 +33,8 @@ export class ModelLog {
   end = 0
   leader = 1
   epoch = 0
+  /** The timestamp of all records. */
+  timestamp = 1
   /** Whether a fetch at this offset gets no records, as from slow storage. */
   isSilent: (offset: number) => boolean = () => false
   /** The first offsets of the open transactions, by producer. */
@@ -46,7 +48,7 @@ export class ModelLog {
   write(texts: readonly string[], options: BatchHeaderOptions = {}): void {
     const records = texts.map(text => {
       const [value, key] = text.split('=').reverse()
-      return { timestamp: 1, key: key ? Buffer.from(key) : null, value: value ? Buffer.from(value) : null }
+      return { timestamp: this.timestamp, key: key ? Buffer.from(key) : null, value: value ? Buffer.from(value) : null }
     })
     this.append(buildBatch({ ...options, records }))
   }
@@ -192,7 +194,7 @@ export class ModelCluster {
           const { log, errorCode } = this.#find('ListOffsets', name, partitionIndex, currentLeaderEpoch)
           const end = isolationLevel === 1 ? log.stableOffset : log.end
           const offset = timestamp === -2 ? log.start : timestamp === -1 ? end : log.findByTime(timestamp)
-          return { partitionIndex, errorCode, offset }
+          return { partitionIndex, errorCode, offset, timestamp: log.timestamp }
         }),
       })),
     }

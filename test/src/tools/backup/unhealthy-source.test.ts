@@ -133,6 +133,22 @@ test('a backup that has the records of a missing segment is not replaced by one 
   assert.deepEqual(omitted, [['records of t-0'], [], []])
 })
 
+test('deleted records of a partition that is newer than the previous backup are a problem, unless it is restored', async () => {
+  const { cluster, store } = setUp('a')
+  const create = (name: string, timestamp: number, start: number) => {
+    const log = Object.assign(cluster.create(name)[0]!, { timestamp })
+    for (const value of 'abc') log.write([value])
+    log.start = start
+  }
+  create('excluded', cluster.nowMs, 1)
+  await cluster.backUp(store, { exclude: ['excluded'] })
+  create('new', cluster.nowMs, 2)
+  create('emptied', 1, 3)
+  create('restored', cluster.nowMs - 1, 2)
+  assert.deepEqual(brief(await cluster.backUp(store)), ['records-deleted new 0 0 2', 'records-deleted emptied 0 0 3'])
+  assert.deepEqual([brief(await cluster.backUp(store)), brief(await cluster.backUp(store, { isFull: true }))], [[], []])
+})
+
 test('a gap before each transaction needs no further attempt, and no backup copies the log again', async () => {
   const { cluster, log, store } = setUp('')
   const producer = { producerId: 7, producerEpoch: 0 }
@@ -195,5 +211,7 @@ test('a user who may not describe all groups or topics has a problem, unless the
   assert.deepEqual(await kinds({ topics: ['t'], exclude: [], without: ['acls', 'groups'] }), ['source-hides-topics'])
   assert.deepEqual(await kinds({ acceptsHidden: true }), [])
   handlers.DescribeAcls = () => ({ errorCode: 0, errorMessage: null, resources: [] })
-  assert.deepEqual(await kinds(), [])
+  const onDisk = ['t', 'secret'].map(name => ({ name, partitions: [] }))
+  handlers.DescribeLogDirs = () => ({ errorCode: 0, results: [{ errorCode: 0, logDir: '/', topics: onDisk }] })
+  assert.deepEqual([await kinds(), await kinds({ topics: ['t*'] })], [['topic-not-copied secret'], []])
 })

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
+import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartbeat.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { buildFiller } from '#protocol/records/foreign-producers.js'
 import type { StartBrokerOptions } from '#src/index.js'
@@ -148,6 +149,8 @@ describe('a mirror', { concurrency: 4 }, () => {
         String((await first.reaches(has('partition-stopped'))).problems),
         /damaged batch at or after offset 2/,
       )
+      const { partitions, problems } = await first.reaches(() => true)
+      assert.deepEqual([partitions[0]!.lagRecords, /topics delete/.test(String(problems))], [3, false])
       await first.stop()
       const { isCaughtUp, missingDetails } = await promote({ acceptsUnfinished: true })
       assert.ok(brief(missingDetails).includes('partition-stopped t 0'))
@@ -276,7 +279,10 @@ describe('a promotion', { concurrency: 4 }, () => {
   const ofTopics = (topic: string) => [{ user: 'ANONYMOUS', allow: ['read', 'describeConfigs'], topic }] as const
 
   test('reports a user who may not see the groups, unless that is accepted', async context => {
-    const { start, promote } = await startWith(context, 'a', { topics: ['t'], acls: ofTopics('*') })
+    const { start, promote } = await startWith(context, 'a', {
+      topics: ['t'],
+      acls: [...ofTopics('*'), { user: 'ANONYMOUS', allow: 'read', group: 'ottla-*' }],
+    })
     const first = await start()
     assert.deepEqual(brief((await first.settled()).problemDetails), ['source-hides-groups'])
     const { missingDetails, hasExactOffsets } = await promote({ isDryRun: true })
@@ -326,6 +332,50 @@ describe('a promotion', { concurrency: 4 }, () => {
       assert.equal((await readTargetOffsets(to, GROUP))[0]!.offset, offset)
     })
   }
+
+  test('names a topic that a DENY hides, if the user may describe the cluster', async context => {
+    const user = 'ANONYMOUS'
+    const rules = [
+      { user, allow: 'describe', cluster: true },
+      { user, deny: 'all', topic: 'pay*' },
+    ] as const
+    const options = { topics: ['t', 'payments', 'payroll'], acls: [...ofTopics('*'), ...rules] }
+    const { target, start } = await startWith(context, 'a', options)
+    const mirror = await start({ selection: { topics: [], exclude: ['payroll'] } })
+    assert.deepEqual(brief((await mirror.settled()).problemDetails), ['source-hides-topics payments'])
+    assert.match(
+      (await commandsFor(target).fails('mirror verify', 1, /incomplete/)).stdout,
+      /Not checked: .*'payments'/,
+    )
+  })
+
+  test('warns of a group that has members in the target, and so keeps older offsets', async context => {
+    const { start, promote, from, to } = await startWith(context, 'abcd')
+    await commit(from, 1)
+    await (await start()).settled()
+    await until(
+      () => readTargetOffsets(to, GROUP),
+      offsets => offsets.length > 0,
+    )
+    const member = { groupId: 'g', memberId: 'trial', memberEpoch: 0, rebalanceTimeoutMs: 60_000 }
+    const join = { ...member, subscribedTopicNames: ['t'], topicPartitions: [] }
+    await to.toCoordinator('g', ConsumerGroupHeartbeat, join, response => [response])
+    assert.deepEqual(brief((await promote({ isDryRun: true })).missingDetails), ['records-after-checkpoint'])
+    await commit(from, 3)
+    await assert.rejects(promote({ isStrict: true, groupOffsets: 'source' }), /'g' has members in the target/)
+    assert.deepEqual(brief((await promote()).missingDetails), ['group-not-copied'])
+  })
+
+  test('is not verified while it has a copy that the mirror no longer selects', async context => {
+    const { target, start } = await startWith(context, 'a', { topics: ['t', 'other'] })
+    const first = await start()
+    await first.settled()
+    await first.stop()
+    await (await start({ selection: { topics: ['t'], exclude: [] } })).reaches(has('partition-stopped'))
+    const { ok, fails } = commandsFor(target)
+    assert.match((await fails('mirror verify', 1, /incomplete/)).stdout, /'other' has a copy/)
+    for (const flags of ['--topics t', '--exclude other', '--topics other']) await ok(`mirror verify ${flags}`)
+  })
 
   test('does not say that the lag was 0 if a partition is stopped', async context => {
     const { source, target, start, write } = await startWith(context, 'a')
