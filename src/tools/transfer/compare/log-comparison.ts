@@ -253,8 +253,8 @@ export class LogComparison {
     }
     const keys = tally()
     if (keys.count === 0) return
-    // Tombstones may have deleted the keys, and then expired. After the compared range, that leaves a missing offset per
-    // key. Within it, the other log has dropped the values since we read them.
+    // Tombstones may have deleted the keys, and then expired. After the compared range, that leaves a missing offset
+    // per key. Within it, the other log has dropped the values since we read them.
     const other = log === copy ? original : copy
     const isDropped = async () =>
       other instanceof LiveLog && (await other.find(keys.start))?.record.offset !== keys.start
