@@ -160,6 +160,6 @@ export function describeLosses(history: HistoryRow, startOffset: number): Proble
   return problems
 }
 
-function recopyAdvice(topic: string): string {
+export function recopyAdvice(topic: string): string {
   return `To give the copy up and start again, run \`ottla topics delete ${shellWord(topic)}\` in the target.`
 }

@@ -1,5 +1,7 @@
 import { sharedRuns } from '../../base/waits.js'
+import type { JobClock } from '../transfer/clock.js'
 import { syncAcls } from './acl-follower.js'
+import { findEarlyDeletions } from './retention-check.js'
 import type { MirrorSession } from './session.js'
 import { syncGroupOptions } from './target/options.js'
 import type { TopicFollower } from './topic-follower.js'
@@ -11,6 +13,7 @@ const QUIET_INTERVAL_MS_MAX = 4000
 /** Copies options and ACLs. A source does not announce their changes, so each sync reads them all. */
 export class SettingsFollower {
   readonly #session: MirrorSession
+  readonly #clock: JobClock
   readonly #topics: TopicFollower
   readonly #sync = sharedRuns(() => this.#copy())
   #startedAt = -Infinity
@@ -19,28 +22,29 @@ export class SettingsFollower {
 
   constructor(session: MirrorSession, topics: TopicFollower) {
     this.#session = session
+    this.#clock = session.job.clock
     this.#topics = topics
   }
 
   /** Spends about 5 % of the time on syncs. */
   async syncIfDue(): Promise<void> {
     const intervalMs = Math.min(INTERVAL_MS_MAX, Math.max(INTERVAL_MS_MIN, 20 * this.#durationMs))
-    if (this.#session.job.clock.now() - this.#startedAt >= intervalMs) await this.#sync()
+    if (this.#clock.now() - this.#startedAt >= intervalMs) await this.#sync()
   }
 
   /** Spends up to 25 % of the time, because a promotion may be waiting. Resolves with whether it has synced. */
   async syncWhileQuiet(): Promise<boolean> {
-    if (this.#session.job.clock.now() - this.#quietStartedAt < Math.min(QUIET_INTERVAL_MS_MAX, 4 * this.#durationMs))
-      return false
-    this.#quietStartedAt = this.#session.job.clock.now()
+    if (this.#clock.now() - this.#quietStartedAt < Math.min(QUIET_INTERVAL_MS_MAX, 4 * this.#durationMs)) return false
+    this.#quietStartedAt = this.#clock.now()
     await this.#sync()
     return true
   }
 
   async #copy(): Promise<void> {
     const { job, target } = this.#session
-    this.#startedAt = this.#session.job.clock.now()
+    this.#startedAt = this.#clock.now()
     await this.#topics.syncOptions()
+    this.#session.problems.set('retention', await findEarlyDeletions(this.#session))
     if (job.settings.copiesGroups) {
       this.#session.report('group options', 'configs-not-copied', await syncGroupOptions(job.source.client, target))
     }
@@ -50,6 +54,6 @@ export class SettingsFollower {
       const problems = await syncAcls(job.source.client, target.client, job.settings.selection, own, remember)
       this.#session.report('ACLs', 'security-not-copied', problems)
     }
-    this.#durationMs = this.#session.job.clock.now() - this.#startedAt
+    this.#durationMs = this.#clock.now() - this.#startedAt
   }
 }

@@ -80,6 +80,7 @@ function openLogs({ clock, promotedEnds, ...job }: VerifyJob, name: string, targ
   const [original, copy] = [open(source), open(target)]
   const [theirs = {}, own = {}] = [source, target].map(({ configs }) => configs.Topic.get(topic)?.all)
   const [retentionMs, retentionBytes] = [Number(own['retention.ms']), Number(own['retention.bytes'])]
+  const policy = own['cleanup.policy']
   const tombstoneMs = Math.min(...[theirs, own].map(configs => Number(configs['delete.retention.ms'] ?? 0)))
   const startMs = promotedEnds === null ? clock.wallTime() : 0
   const isOlder = (timeMs: number, ageMs: number) => ageMs >= 0 && clock.wallTime() - timeMs + CLOCK_MARGIN_MS >= ageMs
@@ -89,7 +90,10 @@ function openLogs({ clock, promotedEnds, ...job }: VerifyJob, name: string, targ
     readCopy: () => copy.batches(0, end),
     isCompacted: theirs['cleanup.policy']?.includes('compact') ?? true,
     mayLoseTombstones: () => isOlder(startMs, tombstoneMs),
-    isExpired: (ms: number) => own['cleanup.policy'] !== 'compact' && (retentionBytes >= 0 || isOlder(ms, retentionMs)),
+    isExpired: (ms: number) => policy !== 'compact' && isOlder(ms, retentionMs),
+    // Retention by size leaves at least retention.bytes. Compaction or later records may hide that.
+    isFull: (bytes: number) =>
+      policy !== 'compact' && retentionBytes >= 0 && (policy !== 'delete' || copy.end > end || bytes >= retentionBytes),
   }
 }
 

@@ -30,6 +30,8 @@ export interface LogParts {
   mayLoseTombstones(): boolean
   /** Whether the retention of the copy may have deleted a record with this timestamp. */
   isExpired?(timestamp: number): boolean
+  /** Whether a copy of this size may have deleted any earlier records. */
+  isFull?(bytes: number): boolean
   /** Whether the copy rightly has an ABORT marker in place of this marker of the original. */
   isLateCommit?(entry: LogEntry): boolean
   readonly budget: KeyBudget
@@ -54,6 +56,7 @@ export class LogComparison {
   /** The producers that have an open transaction at the current position in the copy. */
   readonly #openProducers = new Set<number>()
   #markers = 0
+  #copyBytes = 0
   /** The offset after the last entry of either side. */
   #next = 0
 
@@ -76,6 +79,7 @@ export class LogComparison {
   /** Compares the next batches of the copy with the original. */
   async compare(batches: Uint8Array): Promise<void> {
     const { original, copy, end } = this.parts
+    this.#copyBytes += batches.length
     for (const at of batch.batchPositions(batches)) {
       const own = batches.subarray(at, at + batch.sizeInBytes(batches, at))
       const limit = Math.min(lastOffsetAt(own, 0) + 1, end)
@@ -97,8 +101,10 @@ export class LogComparison {
       return this.#stop(`${fact} in ${nouns.original}`)
     }
     this.#table.endPass()
-    if (this.#deleted.count > 0) await original.refreshRange()
-    if (this.#deleted.end > original.start) this.say('wrong', `${nouns.copy} lacks ${this.#deleted.text('record')}`)
+    const mayLack = this.#deleted.count > 0 && !this.parts.isFull?.(this.#copyBytes)
+    if (mayLack) await original.refreshRange()
+    if (mayLack && this.#deleted.end > original.start)
+      this.say('wrong', `${nouns.copy} lacks ${this.#deleted.text('record')}`)
     this.#sayLacking()
     if (isCompacted) await this.#judgeTable()
     else if (!allowsGaps) this.#judgeGaps()

@@ -8,22 +8,26 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeGroups } from '#protocol/messages/describe-groups.js'
+import { Metadata } from '#protocol/messages/metadata.js'
 import { findAcls } from '../../../kafka-client/admin/acls.js'
 import { hiddenTopics } from '../../../kafka-client/admin/brokers.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { isOutage, nullIfFailure } from '../../../kafka-client/failure.js'
+import { Failure, isOutage, nullIfFailure } from '../../../kafka-client/failure.js'
+import { AclOperation } from '../../../metadata/acl/acl-codes.js'
 import type { Problem } from '../report.js'
 import { isSelected, type TopicSelection } from './selection.js'
 
 /** It does not begin with 'ottla', because users are told to grant access to names that do. */
 const UNUSED_NAME = '0-ottla-probe'
+const OPEN_BY_DEFAULT = ', if allow.everyone.if.no.acl.found is set. This user lacks Describe on the cluster to tell.'
 const REMEDY = 'Allow that in the source, or add --without hidden to copy only what the user can see.'
 
 /** Reports the selected topics that the user may not describe. Without their names, it reports the patterns. */
 export async function findHiddenTopics(client: Client, selection: TopicSelection, needsSchemas: boolean) {
-  const names = (await mayDescribeCluster(client)) ? await findOnDisks(client).catch(nullIfFailure) : null
+  const access = await findClusterAccess(client)
+  const names = access === 'allowed' ? await findOnDisks(client).catch(nullIfFailure) : null
   const describe = (text: string, subject = {}): Problem => ({
     kind: 'source-hides-topics',
     ...subject,
@@ -47,6 +51,9 @@ export async function findHiddenTopics(client: Client, selection: TopicSelection
     .map(pattern => `Topics may be missing, because this user may not describe all that match '${pattern}'.`)
   if (isRefused(SCHEMAS_TOPIC))
     texts.push(`Schemas may be missing, because this user may not describe ${SCHEMAS_TOPIC}.`)
+  if (wide.length > 0 && access === 'denied' && (await mayBeOpenByDefault(client))) {
+    texts.push(`Topics that have an ACL may be missing${OPEN_BY_DEFAULT}`)
+  }
   return texts.map(text => describe(text))
 }
 
@@ -57,16 +64,38 @@ async function findOnDisks(client: Client): Promise<string[]> {
 }
 
 export async function findHiddenGroups(client: Client): Promise<Problem[]> {
+  const access = await findClusterAccess(client)
+  if (access === 'allowed') return []
+  const report = (text: string): Problem[] => [{ kind: 'source-hides-groups', text, remedy: REMEDY }]
   const { groups } = await client.toAny(DescribeGroups, { groups: [UNUSED_NAME] })
-  if (groups[0]?.errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED || (await mayDescribeCluster(client))) return []
-  const text = 'Consumer groups may be missing, because this user may not describe all groups.'
-  return [{ kind: 'source-hides-groups', text, remedy: REMEDY }]
+  if (groups[0]?.errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED) {
+    return report('Consumer groups may be missing, because this user may not describe all groups.')
+  }
+  const isOpen = access === 'denied' && (await mayBeOpenByDefault(client))
+  return isOpen ? report(`Consumer groups that have an ACL may be missing${OPEN_BY_DEFAULT}`) : []
 }
 
-function mayDescribeCluster(client: Client): Promise<boolean> {
-  const reading = client.retrying(() => findAcls(client, { resourceName: UNUSED_NAME }))
-  return reading.then(
-    () => true,
-    error => (isOutage(error) ? Promise.reject(error) : nullIfFailure(error) !== null),
-  )
+/** 'unknown' stands for a source without an authorizer, or with one that is not Kafka's. */
+async function findClusterAccess(client: Client): Promise<'allowed' | 'denied' | 'unknown'> {
+  try {
+    await client.retrying(() => findAcls(client, { resourceName: UNUSED_NAME }))
+    return 'allowed'
+  } catch (error) {
+    if (isOutage(error) || !(error instanceof Failure)) throw error
+    return error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED ? 'denied' : 'unknown'
+  }
+}
+
+/**
+ * With allow.everyone.if.no.acl.found, the probes pass, although each name with an ACL may be hidden. The user may then
+ * even delete the unused topic, which no account for copying needs.
+ */
+async function mayBeOpenByDefault(client: Client): Promise<boolean> {
+  const request = {
+    topics: [{ name: UNUSED_NAME }],
+    allowAutoTopicCreation: false,
+    includeTopicAuthorizedOperations: true,
+  }
+  const { topics } = await client.toAny(Metadata, request)
+  return ((topics[0]?.topicAuthorizedOperations ?? 0) & (1 << AclOperation.DELETE)) !== 0
 }

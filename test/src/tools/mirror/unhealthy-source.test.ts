@@ -333,6 +333,37 @@ describe('a promotion', { concurrency: 4 }, () => {
     })
   }
 
+  test('reports a source that is open by default, and hides the names that have an ACL', async context => {
+    const acls = [
+      { user: 'bob', allow: 'describe', cluster: true },
+      { user: 'bob', allow: 'read', topic: 'pay' },
+    ] as const
+    const options = { 'allow.everyone.if.no.acl.found': true, 'offsets.topic.num.partitions': 1 }
+    const { start } = await startWith(context, 'a', { topics: ['t', 'pay'], acls, options })
+    assert.deepEqual(brief((await (await start()).settled()).problemDetails), [
+      'source-hides-topics',
+      'source-hides-groups',
+    ])
+  })
+
+  for (const [config, isLost] of [
+    [{}, true],
+    [{ 'retention.bytes': '1000000' }, true],
+    [{ 'retention.bytes': '0' }, false],
+    [{ 'retention.ms': '200000' }, false],
+  ] as const) {
+    test(`${isLost ? 'reports' : 'accepts'} that the target has deleted records, with ${JSON.stringify(config)}`, async context => {
+      const { target, start, promote, to } = await startWith(context, 'abc', {
+        topics: { t: { partitions: 1, config } },
+      })
+      await (await start()).settled()
+      const [writer, topicId] = [(await readCopyWriters(to, ['t'])).get('t')!, (await to.topics(['t']))[0]!.id]
+      await new CopyAppender(to, writer).append([{ topic: 't', topicId, partition: 0, afterOffset: 3, startOffset: 2 }])
+      assert.deepEqual(brief((await promote()).missingDetails), isLost ? ['records-lost-in-target t 0 0 2'] : [])
+      assert.equal((await commandsFor(target).run('mirror verify')).status, isLost ? 4 : 0)
+    })
+  }
+
   test('names a topic that a DENY hides, if the user may describe the cluster', async context => {
     const user = 'ANONYMOUS'
     const rules = [
