@@ -12,6 +12,8 @@ import { readRecords, Site } from './site.js'
 
 const TOPIC = 'table'
 const STALL_MS = 7000
+/** Ottla assumes that records are cached for this long after their append. */
+const FRESH_MS = 2000
 
 /** The source has `keys` records in one compacted topic. Its metadata log is on another disk. */
 async function startOnSlowDisk(context: SuiteContext, kind: Kind, keys: number) {
@@ -29,9 +31,15 @@ async function startOnSlowDisk(context: SuiteContext, kind: Kind, keys: number) 
   return { site, disk }
 }
 
+/** Empties the cache. With fresh records, the node would block on the disk instead of sending empty responses. */
+async function coolDown(disk: SlowDisk): Promise<void> {
+  await pause(FRESH_MS)
+  await disk.evict(TOPIC)
+}
+
 /** Runs `body` with a cold cache, while the disk reads 1 MB/s. Fails unless `body` has made it read. */
 async function whileSlow<T>(disk: SlowDisk, body: () => Promise<T>): Promise<T> {
-  await disk.evict(TOPIC)
+  await coolDown(disk)
   await disk.throttle({ megabytesPerSecond: 1 })
   const before = await disk.counts()
   const result = await body().finally(() => disk.throttle({}))
@@ -39,22 +47,25 @@ async function whileSlow<T>(disk: SlowDisk, body: () => Promise<T>): Promise<T> 
   return result
 }
 
-/** Starts a mirror while the disk hangs with a cold cache. The 7 s begin when the target has the topic. */
-async function mirrorDuringStall(site: Site, disk: SlowDisk, script: string): Promise<void> {
-  await disk.evict(TOPIC)
+/** Starts a mirror, and lets the disk hang with a cold cache until `wait` resolves. */
+async function mirrorDuringStall(site: Site, disk: SlowDisk, script: string, wait: () => Promise<void>) {
+  await coolDown(disk)
   await disk.stall()
   site.startMirror(script)
-  await site.targetClient.offset(TOPIC, 0, 'end')
-  await pause(STALL_MS)
+  await wait()
   assert.ok((await disk.counts()).waiting > 0, 'nothing waits for the disk')
   await disk.resume()
-  await site.untilSameEnd(TOPIC)
 }
 
 export async function stalledDisk(context: SuiteContext, copier: string): Promise<void> {
   const { site, disk } = await startOnSlowDisk(context, 'ottla', 10_000)
   await step(context, 'a mirror begins while the disk hangs for 7 s, and is promoted', async () => {
-    await mirrorDuringStall(site, disk, copier)
+    await mirrorDuringStall(site, disk, copier, async () => {
+      // The mirror begins to fetch when the target has the topic.
+      await site.targetClient.offset(TOPIC, 0, 'end')
+      await pause(STALL_MS)
+    })
+    await site.untilSameEnd(TOPIC)
     await site.promote(copier)
   })
   await check(context, 'the target has every key', () => site.expectSameRecords(site.target, TOPIC))
@@ -108,7 +119,7 @@ export async function paddedCopies(context: SuiteContext, released: string): Pro
     await site.withRestored(current, address => site.expectSameRecords(address, TOPIC))
   })
   await step(context, 'the release pads a mirrored partition', async () => {
-    await mirrorDuringStall(site, disk, released)
+    await mirrorDuringStall(site, disk, released, () => site.untilSameEnd(TOPIC))
     await site.killMirror()
     return expectLoss(site.target)
   })

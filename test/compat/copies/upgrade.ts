@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { batchPositions } from '#protocol/records/batch.js'
 import { readRecords as recordsOfBatch } from '#protocol/records/reader.js'
+import { STAGING_PARTITION } from '#src/config/copy-writer.js'
 import { check, type SuiteContext, step } from '../../harness/checks.js'
 import { committedOffset } from '../../support/transactional-producer.js'
 import { eventually } from '../../support/wait.js'
@@ -14,7 +15,7 @@ import { ottla, readRecords, Site } from './site.js'
 
 const COMPACTED = 'table'
 const PARTITIONS = { [INPUT]: INPUT_PARTITIONS, [OUTPUT]: OUTPUT_PARTITIONS, [COMPACTED]: [0] }
-const STAGING = ['__ottla_mirror.default', 1] as const
+const STAGING = ['__ottla_mirror.default', STAGING_PARTITION] as const
 
 export async function upgrade(context: SuiteContext, released: string): Promise<void> {
   const current = builtOttla()
