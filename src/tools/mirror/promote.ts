@@ -15,7 +15,7 @@ import { sum, unique } from '../../base/lists.js'
 import { deleteGroup } from '../../kafka-client/admin/groups.js'
 import { mirrorGroupOf, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { claimCopies, newCopyWriter, releaseCopies, requireCopySupport } from '../../kafka-client/copies/copy-topics.js'
-import { Failure, hasCode } from '../../kafka-client/failure.js'
+import { Failure, hasCode, Status } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
 import { catchUp } from './catch-up.js'
 import { describeGroups, describePlan, withoutRemedy, withProblems } from './promotion-plan.js'
@@ -31,9 +31,6 @@ import type { Promotion, PromotionJob, PromotionPlan } from './types.js'
 /** If the user takes longer than this to answer, the lag is checked again. */
 const ANSWER_MS_MAX = 1000
 export const INCOMPLETE_STATUS = 4
-
-/** The refusal that --accept-unfinished overrides. */
-export class UnfinishedCopy extends Failure {}
 
 export async function promoteMirror(job: PromotionJob): Promise<Promotion> {
   const { name, target, waitMs, clock } = job
@@ -85,9 +82,11 @@ function expectFinished(state: MirrorState): void {
   if (names.length === 0 && state.values.checkpoint !== undefined) return
   const listed =
     names.length === 0 ? '' : ` of ${names.slice(0, 10).join(', ')}${names.length > 10 ? ' and others' : ''}`
-  throw new UnfinishedCopy(
+  throw new Failure(
     `nothing was promoted, because the first copy${listed} is unfinished. Records and the offsets of groups are ` +
       'missing, and transactions may be there in part. To promote it anyway, add --accept-unfinished',
+    Status.FAILED,
+    ErrorCode.POLICY_VIOLATION,
   )
 }
 

@@ -1,4 +1,5 @@
 /** What happens to the mirror in one run, up to its promotion. */
+import { ErrorCode } from '#protocol/errors.js'
 import { AlterShareGroupOffsets } from '#protocol/messages/alter-share-group-offsets.js'
 import { CreatePartitions } from '#protocol/messages/create-partitions.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
@@ -8,7 +9,6 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import { mirrorTopicOf } from '#src/kafka-client/admin/mirror-marks.js'
 import { Failure } from '#src/kafka-client/failure.js'
-import { UnfinishedCopy } from '#src/tools/mirror/promote.js'
 import type { SeededRandom } from '../../support/random.js'
 import { Violation } from '../checkers/history.js'
 import { SimMover } from '../client/mover.js'
@@ -258,7 +258,7 @@ export class MirrorOperator {
       world.count(`promotion: ${outcome instanceof Failure ? 'failed' : (outcome ?? 'frozen')}`)
       world.hadInterruptedPromotion ||= outcome !== 'done'
       if (!(outcome instanceof Failure)) continue
-      if (outcome instanceof UnfinishedCopy) world.acceptsUnfinished = true
+      if (outcome.code === ErrorCode.POLICY_VIOLATION) world.acceptsUnfinished = true
       if (world.nowMs > this.promotingMs + LIVENESS_MS)
         throw new Violation(`mirrors make progress: the promotion keeps failing: ${outcome.message}`)
     }
