@@ -208,7 +208,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'takes empty answers for an empty tail',
     breaks: 'records',
     episode: 'empty-answers',
-    seed: 1,
+    seed: 11,
     edits: [
       {
         file: 'src/tools/transfer/source/empty-tail.js',
@@ -228,14 +228,14 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'keeps quiet about deleted records',
     breaks: 'reported',
     episode: 'no-habits',
-    seed: 1,
+    seed: 23,
     edits: [{ file: 'src/tools/backup/source/copier.js', find: 'startOffset <= savedEnd ||', put: 'true ||' }],
   },
   {
     name: 'overlooks hidden groups',
     breaks: 'reported',
     episode: 'hidden-groups',
-    seed: 1,
+    seed: 2,
     edits: [
       {
         file: 'src/tools/transfer/source/hidden.js',
@@ -248,7 +248,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'overlooks hidden topics',
     breaks: 'reported',
     episode: 'hidden-topics',
-    seed: 1,
+    seed: 2,
     edits: [
       {
         file: 'src/tools/transfer/source/hidden.js',
@@ -268,7 +268,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'believes a damaged base offset',
     breaks: 'records',
     episode: 'damaged-batches',
-    seed: 1,
+    seed: 24,
     edits: [
       {
         file: 'src/kafka-client/batch-order.js',
@@ -294,7 +294,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'never reads a skipped segment again',
     breaks: 'false alarms',
     episode: 'empty-answers',
-    seed: 1,
+    seed: 14,
     edits: [
       {
         file: 'src/tools/backup/source/unreadable.js',

@@ -4,10 +4,11 @@ import type { SourceLog } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
 import type { Mirrors } from './mirrors.js'
 import type { Source } from './source.js'
-import type { MirrorWorld } from './world.js'
+import { LIVENESS_MS, type MirrorWorld } from './world.js'
 
-/** A mirror calls an outage a problem after 10 s. */
-const NAMING_MS = 15_000
+/** The status is read this long after a hold-up has begun: before and after the mirror calls it a problem. */
+const HOLD_UP_MS = [3000, 11_000]
+const NAMING_MS = 3000
 const STREAM_MS = 10_000
 const STREAM_PRODUCER_ID = 4
 
@@ -55,13 +56,12 @@ export class Drills {
     const { activity, cluster } = this.#source
     const log = this.#pickLog(({ topic }) => !topic.startsWith('app-'))
     if (log === undefined) return
-    const detail = isOffline ? log.name : cluster.faults.withhold(log, 2 * NAMING_MS)
+    const detail = isOffline ? log.name : cluster.faults.withhold(log, LIVENESS_MS)
     activity.workload.produce(log)
-    if (isOffline) cluster.faults.takeOffline(log, 2 * NAMING_MS)
+    if (isOffline) cluster.faults.takeOffline(log, LIVENESS_MS)
     world.count('check: partition holds up the checkpoints', detail)
 
-    // A stale status may name the partition by chance, as one that is behind for a moment.
-    const sinceMs = world.nowMs + this.#random.pick([3000, 11_000])
+    const sinceMs = world.nowMs + this.#random.pick(HOLD_UP_MS)
     const isNamed = () => {
       const { reportedMs, waitsFor, problemDetails } = this.#mirrors.status!
       const named = [...waitsFor, ...problemDetails].filter(
@@ -71,7 +71,7 @@ export class Drills {
         reportedMs > sinceMs && named.some(({ kind }) => ['partition-behind', 'partition-unreadable'].includes(kind))
       )
     }
-    if (!(await world.waitAtMost(NAMING_MS, isNamed)))
+    if (!(await world.waitAtMost(sinceMs - world.nowMs + NAMING_MS, isNamed)))
       throw new Violation(`what holds up a checkpoint is named: the status does not name ${log.name}`)
     this.#source.heal()
   }

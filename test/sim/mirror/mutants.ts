@@ -45,7 +45,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'a leader that has lost records goes on after the gap',
     breaks: 'a promotion misses nothing',
     episode: 'power',
-    seed: 13,
+    seed: 19,
     edits: [
       { file: 'src/replication/copies/copy-append.js', find: 'partition.log.logEndOffset < afterOffset', put: 'false' },
     ],
@@ -67,7 +67,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror stages no COMMIT marker',
     breaks: 'promoted transactions are whole',
     episode: 'failover',
-    seed: 34,
+    seed: 56,
     edits: [{ file: 'src/tools/mirror/pumps.js', find: 'hasCommit && !isFirstCopy(log)', put: 'false' }],
   },
   {
@@ -82,13 +82,16 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     breaks: 'a promotion misses nothing',
     episode: 'checkpoint',
     seed: 6,
-    edits: [{ file: 'src/tools/mirror/source/cut-search.js', find: 'this.#logs.every(isStored)', put: 'true' }],
+    edits: [
+      { file: 'src/tools/mirror/source/cut-search.js', find: 'this.#logs.every(isStored)', put: 'true' },
+      { file: 'src/tools/mirror/checkpoints.js', find: 'unstored !== undefined', put: 'false' },
+    ],
   },
   {
     name: 'the mirror ignores a diverged source',
     breaks: 'a copy equals its source',
     episode: 'move',
-    seed: 2,
+    seed: 3,
     edits: [{ file: 'src/tools/mirror/pumps.js', find: "verdict === 'diverged'", put: 'false' }],
   },
   {
@@ -153,7 +156,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'a promotion does not wait for the lag',
     breaks: 'a promotion misses nothing',
     episode: 'move',
-    seed: 1,
+    seed: 5,
     edits: [
       {
         file: 'src/tools/mirror/catch-up.js',
@@ -177,7 +180,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror ends at an outage of the target',
     breaks: 'mirrors make progress',
     episode: 'power',
-    seed: 1,
+    seed: 4,
     edits: [{ file: 'src/tools/mirror/mirror.js', find: ' && !isOutage(error)', put: '' }],
   },
   {
@@ -247,28 +250,28 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror never accepts an empty tail',
     breaks: 'mirrors make progress',
     episode: 'old-cleaner',
-    seed: 1,
+    seed: 13,
     edits: [{ file: 'src/tools/mirror/source/silences.js', find: '!isEmpty ||', put: 'true ||' }],
   },
   {
     name: 'the mirror takes a missing segment for compaction',
     breaks: 'what a copy lacks is reported',
     episode: 'missing-segments',
-    seed: 1,
+    seed: 7,
     edits: [{ file: 'src/tools/mirror/source/source-log.js', find: "cause === 'unknown' &&", put: 'false &&' }],
   },
   {
     name: 'the mirror keeps quiet about deleted records',
     breaks: 'what a copy lacks is reported',
     episode: 'move',
-    seed: 1,
+    seed: 5,
     edits: [{ file: 'src/tools/mirror/reporter.js', find: 'if (deleted)', put: 'if (false)' }],
   },
   {
     name: 'the mirror overlooks hidden groups',
     breaks: 'what a copy lacks is reported',
     episode: 'hidden-groups',
-    seed: 1,
+    seed: 2,
     edits: [
       {
         file: 'src/tools/transfer/source/hidden.js',
@@ -281,7 +284,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror overlooks hidden topics',
     breaks: 'what a copy lacks is reported',
     episode: 'hidden-topics',
-    seed: 1,
+    seed: 2,
     edits: [
       {
         file: 'src/tools/transfer/source/hidden.js',
@@ -308,7 +311,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror believes a damaged base offset',
     breaks: 'a copy equals its source',
     episode: 'damaged-batches',
-    seed: 1,
+    seed: 16,
     edits: [
       {
         file: 'src/kafka-client/batch-order.js',
@@ -334,7 +337,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror appends a new topic without an id to the old one',
     breaks: 'a copy equals its source',
     episode: 'old-brokers',
-    seed: 1,
+    seed: 19,
     edits: [
       { file: 'src/tools/mirror/source/history-check.js', find: 'found.lastRecord === last.lastRecord', put: 'true' },
     ],
@@ -350,7 +353,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'a promotion is caught up although a partition is stopped',
     breaks: 'caught up means no lag',
     episode: 'move',
-    seed: 1,
+    seed: 2,
     edits: [{ file: 'src/tools/mirror/promotion-plan.js', find: 'partial.length + absent.length === 0', put: 'true' }],
   },
   {
