@@ -239,8 +239,8 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     edits: [
       {
         file: 'src/tools/transfer/source/hidden.js',
-        find: 'groups[0]?.errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED',
-        put: 'true',
+        find: 'groups[0]?.errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED',
+        put: 'false',
       },
     ],
   },

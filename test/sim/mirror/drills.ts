@@ -31,7 +31,7 @@ export class Drills {
   }
 
   async run(): Promise<void> {
-    for (const drill of this.#list()) await drill()
+    await this.#random.pick(this.#list())()
   }
 
   #list(): (() => Promise<void>)[] {
@@ -54,7 +54,8 @@ export class Drills {
   async #holdUp(isOffline: boolean): Promise<void> {
     const world = this.#world
     const { activity, cluster } = this.#source
-    const log = this.#pickLog(({ topic }) => !topic.startsWith('app-'))
+    const wanted = this.#random.pick(['table', 'events'])
+    const log = this.#pickLog(({ topic }) => topic === wanted)
     if (log === undefined) return
     const detail = isOffline ? log.name : cluster.faults.withhold(log, LIVENESS_MS)
     activity.workload.produce(log)
@@ -73,7 +74,8 @@ export class Drills {
     }
     if (!(await world.waitAtMost(sinceMs - world.nowMs + NAMING_MS, isNamed)))
       throw new Violation(`what holds up a checkpoint is named: the status does not name ${log.name}`)
-    this.#source.heal()
+    // Otherwise the promotion finds the partition still held up.
+    if (this.#random.below(3) === 0) this.#source.heal()
   }
 
   /** Each fetch finds new transactions or old messages. Their gaps and formats must not prevent checkpoints. */

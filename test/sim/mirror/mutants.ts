@@ -201,7 +201,10 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     breaks: 'a restored topic is whole',
     episode: 'restore',
     seed: 5,
-    edits: [{ file: 'src/tools/restore/plan.js', find: 'areSealed(writers, ids)', put: 'true' }],
+    edits: [
+      { file: 'src/tools/restore/plan.js', find: 'areSealed(writers, ids)', put: 'true' },
+      { file: 'src/tools/restore/restore-topics.js', find: 'areSealed(writers, ids)', put: 'true' },
+    ],
   },
   {
     name: 'a promotion keeps quiet about missed tombstones',
@@ -234,15 +237,15 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     edits: [{ file: 'src/tools/mirror/topic-follower.js', find: 'tombstoneMsOf(options)', put: '0' }],
   },
   {
-    name: 'the mirror takes empty answers for an empty tail',
+    name: 'the mirror takes empty answers for the empty tail of a table',
     breaks: 'a promotion misses nothing',
     episode: 'empty-answers',
-    seed: 1,
+    seed: 14,
     edits: [
       {
         file: 'src/tools/transfer/source/empty-tail.js',
         find: 'const { offset } = position;',
-        put: 'return true; const { offset } = position;',
+        put: "if (position.topic === 'table') return true; const { offset } = position;",
       },
     ],
   },
@@ -275,8 +278,8 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     edits: [
       {
         file: 'src/tools/transfer/source/hidden.js',
-        find: 'groups[0]?.errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED',
-        put: 'true',
+        find: 'groups[0]?.errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED',
+        put: 'false',
       },
     ],
   },
@@ -346,7 +349,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the status does not name a silent partition',
     breaks: 'what holds up a checkpoint is named',
     episode: 'empty-answers',
-    seed: 1,
+    seed: 4,
     edits: [{ file: 'src/tools/mirror/checkpoints.js', find: 'running.filter(isAwaited)', put: '[]' }],
   },
   {
@@ -361,12 +364,12 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     breaks: 'groups that are ahead are listed',
     episode: 'trial',
     seed: 1,
-    edits: [{ file: 'src/tools/mirror/target/group-writer.js', find: 'one.offset > row.highest', put: 'false' }],
+    edits: [{ file: 'src/tools/mirror/target/group-writer.js', find: 'offset > highest', put: 'false' }],
   },
   {
     name: 'a promotion keeps quiet about records that the target has lost',
     breaks: 'a promotion misses nothing',
-    episode: 'no-habits',
+    episode: 'blackout',
     seed: 1,
     edits: [{ file: 'src/tools/mirror/promotion-plan.js', find: 'if (end < cut.endOffset)', put: 'if (false)' }],
   },

@@ -59,6 +59,7 @@ export const EPISODES = {
   failover: { ...CALM, ending: 'source goes on', mishaps: ['source in a rush'] },
   checkpoint: { ...CALM, ending: 'source dies at a checkpoint', mishaps: ['killed'] },
   power: { nodes: 1, faults: ['power'], ending: 'planned', mishaps: ['frozen'] },
+  blackout: { nodes: 1, faults: ['power'], ending: 'source dies', mishaps: ['frozen'] },
   elections: { nodes: 3, faults: [], mishaps: ['leader cut off'] },
 } satisfies Record<string, Choices>
 
