@@ -79,7 +79,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
   },
   {
     name: 'a checkpoint does not wait for its records',
-    breaks: 'a promotion misses nothing',
+    breaks: 'promoted transactions are whole',
     episode: 'checkpoint',
     seed: 6,
     edits: [
