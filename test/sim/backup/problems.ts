@@ -45,7 +45,7 @@ export function listLogs(cluster: SourceCluster, { topic = '', partition }: Subj
 export function listSourceCauses(cluster: SourceCluster, sinceMs: number): Causes {
   const accesses = () => cluster.access.since(sinceMs)
   return {
-    'source-hides-topics': () => accesses().some(({ topics }) => topics !== null),
+    'source-hides-topics': ({ topic = '' }) => accesses().some(access => !cluster.showsTopic(topic, access)),
     'source-hides-groups': () => accesses().some(({ groups }) => groups !== null),
     'group-not-copied': ({ group = '' }) => accesses().some(access => !cluster.showsGroup(group, access)),
     'records-missing': problem =>
@@ -81,6 +81,7 @@ export function findSilentlyHidden(
     name =>
       !cluster.showsTopic(name) &&
       !isReported(problems, 'source-hides-topics') &&
+      !isReported(problems, 'source-hides-topics', { topic: name }) &&
       !isReported(problems, 'topic-not-copied', { topic: name }),
   )
   if (topic !== undefined) return `nothing tells that topic ${topic} is hidden`
