@@ -186,13 +186,13 @@ export class Checkpointer {
       absentTopics,
     }
     const offsets = offsetRows(state, groups.groups(cut.late), new Map(cuts), timeMs)
-    // A promotion may act on a quiet checkpoint at once, so the problems are stored with it.
+    // A promotion may act on a checkpoint at once, so the problems are stored with it.
     const change = () => ({
       checkpoint,
       cuts: [...cuts, ...otherCuts],
       offsets,
       topics: topicRows(state, logs, leftOut),
-      ...(isQuiet && describeProblems(session)),
+      ...describeProblems(session),
     })
     await session.storeHistories(logs)
     await session.endOnFailure(target.update(change))

@@ -186,6 +186,10 @@ class Mirror {
     await release(target, 'wait')
     const topics = new TopicFollower(session)
     await topics.resume()
+    // The source may die before this session has looked again at what it hides.
+    const stored = (...kinds: string[]) => target.state.problems.filter(({ kind }) => kinds.includes(kind))
+    session.problems.set('hidden', stored('source-hides-topics', 'source-hides-groups'))
+    session.problems.set('groups', stored('group-not-copied'))
     const report = () => session.endOnFailure(reportStatus(session, this.#toldProblems, true))
     await report()
     const pumps = new Pumps(session, topics)
