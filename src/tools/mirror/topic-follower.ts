@@ -229,8 +229,10 @@ export class TopicFollower {
     const compaction = { isOn: mayBeCompacted(options), tombstoneMs: tombstoneMsOf(options) }
     const isKnown = 'cleanup.policy' in options.options || 'cleanup.policy' in options.inherited
     for (const log of this.#session.topics.get(name)!) {
-      // A topic that was compacted once may have gaps for ever.
-      if (compaction.isOn || !log.compaction.isOn) log.compaction = compaction
+      // A topic that was compacted once may have gaps for ever. A longer retention does not save older tombstones.
+      const { isOn, tombstoneMs } = log.compaction
+      const isShorter = compaction.isOn && compaction.tombstoneMs < (tombstoneMs || Infinity)
+      if (!isOn || isShorter) log.compaction = compaction
       if (compaction.isOn && isKnown) log.remember({ wasCompacted: true })
     }
   }
