@@ -40,7 +40,7 @@ export async function syncAcls(
   remember: Remember,
 ): Promise<string[]> {
   const found = await source.retrying(() => findAcls(source, {})).catch(explainRefusal)
-  if (typeof found === 'string') return [`The source does not show its ${found}`]
+  if (typeof found === 'string') return [`The source does not show its ACLs: ${found.replace(/^ACLs: /, '')}`]
   return follow(target, selectAcls(found, selection), own, remember).catch(error => [
     `The target does not take ${explainRefusal(error)}`,
   ])

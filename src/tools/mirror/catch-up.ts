@@ -94,7 +94,7 @@ async function explainTimeout({ name, target, clock }: PromotionJob, { state }: 
   )
   const isReceiving = waitsFor.some(({ kind }) => kind === 'partition-receiving')
   const sentences = [
-    `nothing was promoted, because the source still gets records, or the mirror is behind (lag: ${lagRecords}).`,
+    `nothing was promoted, because ${isReceiving ? 'the source still gets records' : 'the mirror has not caught up'} (lag: ${lagRecords}).`,
     ...problems.slice(0, 3),
     ...waitsFor.slice(0, 3).map(({ text }) => text),
     isReceiving ? 'Stop the producers of the source, or raise --wait.' : 'Raise --wait, or see `ottla mirror status`.',

@@ -14,7 +14,7 @@ import { Pumps } from './pumps.js'
 import { commitMark, reportStatus } from './reporter.js'
 import { SchemaFollower } from './schema-follower.js'
 import { MirrorSession } from './session.js'
-import { SettingsFollower } from './settings-follower.js'
+import { followAcls, SettingsFollower } from './settings-follower.js'
 import { findWriter } from './status.js'
 import { GroupWriter } from './target/group-writer.js'
 import { findCopies, MirrorTarget } from './target/mirror-target.js'
@@ -184,7 +184,8 @@ class Mirror {
     const origin = { clusterId, settings: job.settings, startedMs, readsRegistry: job.source.registry !== null }
     await target.update(() => ({ origin }))
     await release(target, 'wait')
-    const topics = new TopicFollower(session)
+    const syncAcls = sharedRuns(() => followAcls(session))
+    const topics = new TopicFollower(session, syncAcls)
     await topics.resume()
     // The source may die before this session has looked again at what it hides.
     const stored = (...kinds: string[]) => target.state.problems.filter(({ kind }) => kinds.includes(kind))
@@ -193,7 +194,7 @@ class Mirror {
     const report = () => session.endOnFailure(reportStatus(session, this.#toldProblems, true))
     await report()
     const pumps = new Pumps(session, topics)
-    const settings = new SettingsFollower(session, topics)
+    const settings = new SettingsFollower(session, topics, syncAcls)
     const copiesSchemas = job.settings.copiesSchemas && isSelected(job.settings.selection, SCHEMAS_TOPIC)
     const note = (text: string) => job.say('note', text)
     const schemas = copiesSchemas

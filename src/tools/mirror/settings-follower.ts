@@ -15,12 +15,14 @@ export class SettingsFollower {
   readonly #session: MirrorSession
   readonly #clock: JobClock
   readonly #topics: TopicFollower
+  readonly #syncAcls: () => Promise<void>
   readonly #sync = sharedRuns(() => this.#copy())
   #startedAt = -Infinity
   #quietStartedAt = -Infinity
   #durationMs = 0
 
-  constructor(session: MirrorSession, topics: TopicFollower) {
+  constructor(session: MirrorSession, topics: TopicFollower, syncAcls: () => Promise<void>) {
+    this.#syncAcls = syncAcls
     this.#session = session
     this.#clock = session.job.clock
     this.#topics = topics
@@ -48,12 +50,17 @@ export class SettingsFollower {
     if (job.settings.copiesGroups) {
       this.#session.report('group options', 'configs-not-copied', await syncGroupOptions(job.source.client, target))
     }
-    if (job.settings.copiesAcls) {
-      const remember = (acls: string[]) => this.#session.endOnFailure(target.update(() => ({ acls })))
-      const own = target.state.values.acls ?? []
-      const problems = await syncAcls(job.source.client, target.client, job.settings.selection, own, remember)
-      this.#session.report('ACLs', 'security-not-copied', problems)
-    }
+    await this.#syncAcls()
     this.#durationMs = this.#clock.now() - this.#startedAt
   }
+}
+
+/** Calls must not overlap. */
+export async function followAcls(session: MirrorSession): Promise<void> {
+  const { job, target } = session
+  if (!job.settings.copiesAcls) return
+  const remember = (acls: string[]) => session.endOnFailure(target.update(() => ({ acls })))
+  const own = target.state.values.acls ?? []
+  const problems = await syncAcls(job.source.client, target.client, job.settings.selection, own, remember)
+  session.report('ACLs', 'security-not-copied', problems)
 }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { ErrorCode } from '#protocol/errors.js'
+import { ErrorCode, errorName } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { mapConcurrently } from '../../base/concurrency.js'
 import { groupBy } from '../../base/lists.js'
@@ -28,8 +28,8 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 
 /** How long a topic that could not be created waits for the next attempt. */
 const REFUSAL_MS = 2000
-/** How long checkpoints wait for partitions for which the target lacks nodes, as during a restart. */
-const NODES_WAIT_MS = 5 * 60_000
+/** How long checkpoints wait for a topic that cannot be copied during an outage, such as a restart of the target. */
+const OUTAGE_WAIT_MS = 5 * 60_000
 /** How often the mirror asks whether the source hides something, and how often while it does. */
 const HIDDEN_CHECK_MS = 60_000
 const HIDDEN_RECHECK_MS = 10_000
@@ -39,7 +39,8 @@ interface Refusal {
   /** The monotonic times of the first refusal and of the last one. */
   readonly since: number
   readonly at: number
-  readonly lacksNodes: boolean
+  /** Whether the cause is an outage, so that the topic may soon be there. */
+  readonly mayEndSoon: boolean
 }
 
 /** Keeps the copies in step with the topics, partitions, leaders and topic options of the source. */
@@ -53,12 +54,14 @@ export class TopicFollower {
   hasSynced = false
   readonly #session: MirrorSession
   readonly #clock: JobClock
+  readonly #syncAcls: () => Promise<void>
   readonly #options = new Map<string, SavedOptions>()
   #listedAt = -Infinity
   #hiddenDueAt = -Infinity
   #cluster: TargetCluster | null = null
 
-  constructor(session: MirrorSession) {
+  constructor(session: MirrorSession, syncAcls: () => Promise<void>) {
+    this.#syncAcls = syncAcls
     this.#session = session
     this.#clock = session.job.clock
   }
@@ -92,8 +95,8 @@ export class TopicFollower {
 
   /** The topics that a checkpoint must do without. Throws if one may soon be there, so as not to split transactions. */
   listAbsent(): string[] {
-    for (const [name, { lacksNodes, since, at }] of this.#refused) {
-      if (lacksNodes && at - since < NODES_WAIT_MS) throw new Failure(`the target lacks nodes for topic '${name}'`)
+    for (const [name, { reason, mayEndSoon, since, at }] of this.#refused) {
+      if (mayEndSoon && at - since < OUTAGE_WAIT_MS) throw new Failure(`topic '${name}' has no copy yet: ${reason}`)
     }
     return [...this.#refused.keys()]
   }
@@ -142,7 +145,14 @@ export class TopicFollower {
     await this.#learnTopicIds()
     this.#setLeaders()
     const lacking = names.filter(name => this.#lacksPartitions(name))
-    for (const name of this.#refused.keys()) if (!lacking.includes(name)) this.#refused.delete(name)
+    // A source may list a topic with an error, and without its partitions.
+    const failed = new Map(
+      wanted.filter(([name, { partitions }]) => partitions.length === 0 && !session.topics.has(name)),
+    )
+    for (const name of this.#refused.keys())
+      if (!lacking.includes(name) && !failed.has(name)) this.#refused.delete(name)
+    for (const [name, { errorCode }] of failed)
+      this.#refuse(name, `the source lists it with ${errorName(errorCode)}.`, true)
     const due = lacking.filter(name => this.#clock.now() - (this.#refused.get(name)?.at ?? -Infinity) > REFUSAL_MS)
     if (due.length > 0) await this.#create(due)
     await this.#checkHiddenIfDue()
@@ -158,6 +168,11 @@ export class TopicFollower {
     for (const pattern of unmatched)
       report.problem('topic-not-copied', `The source shows no topic that matches '${pattern}'.`)
     session.problems.set('topics', report.details)
+  }
+
+  #refuse(name: string, reason: string, mayEndSoon: boolean): void {
+    const at = this.#clock.now()
+    this.#refused.set(name, { reason, since: this.#refused.get(name)?.since ?? at, at, mayEndSoon })
   }
 
   async #checkHiddenIfDue(): Promise<void> {
@@ -264,6 +279,8 @@ export class TopicFollower {
   async #create(names: readonly string[]): Promise<void> {
     const session = this.#session
     const fresh = names.filter(name => !session.topics.has(name))
+    // A DENY for a new topic must be in the target before its records are.
+    if (fresh.length > 0) await this.#syncAcls()
     const { found, refusals, writers } = await this.#readOptions(fresh)
     for (const [name, { kind }] of writers) {
       if (kind === 'restore') refusals.set(name, 'its restore at the source has not finished.')
@@ -285,9 +302,7 @@ export class TopicFollower {
         if (!(error instanceof Failure) || isOutage(error) || hasCode(error, ErrorCode.PRODUCER_FENCED))
           session.end(error)
         session.signal.throwIfAborted()
-        const lacksNodes = hasCode(error, ErrorCode.INVALID_REPLICATION_FACTOR)
-        const since = this.#refused.get(name)?.since ?? this.#clock.now()
-        this.#refused.set(name, { reason: (error as Failure).message, since, at: this.#clock.now(), lacksNodes })
+        this.#refuse(name, (error as Failure).message, hasCode(error, ErrorCode.INVALID_REPLICATION_FACTOR))
       }
     })
     this.#setLeaders()

@@ -33,6 +33,10 @@ export async function readCluster(job: VerifyJob, side: 'the source' | 'the targ
   const listed = (await findTopics(client, null)).filter(({ name, isInternal }) => !isInternal && isWanted(name))
   const topics = new Map(listed.map(topic => [topic.name, topic]))
   const absent = new Set<string>()
+  for (const { name, errorCode } of (await client.metadata(null)).topics) {
+    if (errorCode !== ErrorCode.NONE && isWanted(name!))
+      findings.unreadable('Records', refusal({ errorCode }, `topic '${name}'`))
+  }
   for (const topic of (await client.metadata(expected.filter(name => isWanted(name) && !topics.has(name)))).topics) {
     if (topic.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) absent.add(topic.name!)
     else findings.unreadable('Records', refusal(topic, `topic '${topic.name}'`))
@@ -124,14 +128,20 @@ export async function noteSource(job: VerifyJob, { reading: { client, findings }
   return async (differences: Findings) => {
     if (!source || !reader) return
     await reader.read()
-    for (const version of listVersionsIn(source, null)) {
+    const isStage = job.selection.topics.length + job.selection.exclude.length > 0
+    const versions = listVersionsIn(source, null)
+    const copied = versions.filter(one => isSameSchema(one, reader.log.state.version(one.subject, one.version)))
+    const copiedIdMax = copied.reduce((most, { id }) => Math.max(most, id), 0)
+    for (const version of versions) {
       const own = reader.log.state.version(version.subject, version.version)
       const [wanted, served] = [source, reader.log.state].map(one =>
         one.schemaOfId(version.id, contextOf(version.subject)),
       )
       if (isSameSchema(version, own) && isSameSchema(wanted!, served) && (version.deleted || !own!.deleted)) continue
+      // In a move in stages, the clients of later stages go on registering schemas in the source.
+      const isLater = job.promotedEnds !== null && isStage && (own ?? served) === undefined && version.id > copiedIdMax
       differences.add(
-        'wrong',
+        isLater ? 'changed' : 'wrong',
         `The target ${(own ?? served) ? 'has a different' : 'lacks'} ${describeVersion(version)}.`,
       )
     }

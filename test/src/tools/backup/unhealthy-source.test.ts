@@ -149,6 +149,14 @@ test('deleted records of a partition that is newer than the previous backup are 
   assert.deepEqual([brief(await cluster.backUp(store)), brief(await cluster.backUp(store, { isFull: true }))], [[], []])
 })
 
+test('a broker that cannot list its ACLs is a problem, and one that cannot list its quotas is not', async () => {
+  const { cluster, store } = setUp('a')
+  delete cluster.handlers.DescribeClientQuotas
+  assert.deepEqual(brief(await cluster.backUp(store)), [])
+  delete cluster.handlers.DescribeAcls
+  assert.deepEqual(brief(await cluster.backUp(store)), ['security-not-copied'])
+})
+
 test('a gap before each transaction needs no further attempt, and no backup copies the log again', async () => {
   const { cluster, log, store } = setUp('')
   const producer = { producerId: 7, producerEpoch: 0 }

@@ -1,3 +1,4 @@
+import { ErrorCode } from '#protocol/errors.js'
 import type { FetchRequest, FetchResponse } from '#protocol/messages/fetch.js'
 import type { ListOffsets, ListOffsetsRequest } from '#protocol/messages/list-offsets.js'
 import type { MetadataResponse } from '#protocol/messages/metadata.js'
@@ -20,6 +21,8 @@ export class Relay {
   isOld = false
   /** Plays a broker before Kafka 4 that is otherwise modern. */
   hasOldCleaner = false
+  /** The topic that is listed with an error instead of its partitions. */
+  failedTopic: string | null = null
   emptyResponses = 0
   readonly configRequests: number[] = []
 
@@ -32,7 +35,7 @@ export class Relay {
         const send = (changed: unknown = request) => toAddress(address, api, changed as never) as Promise<never>
         if (api.name.includes('Fetch') && api.name !== 'OffsetFetch') return this.#fetch(request, send)
         if (api.name === 'ListOffsets') return this.#list(request, await send())
-        if (api.name === 'Metadata' && this.isOld) return withoutIds(await send())
+        if (api.name === 'Metadata') return this.#describe(await send())
         const { resources = [] } = request as { resources?: { resourceType: number }[] }
         if (api.name === 'DescribeConfigs') this.configRequests.push(...resources.map(one => one.resourceType))
         return send()
@@ -66,6 +69,12 @@ export class Relay {
       }
     }
     return response
+  }
+
+  #describe(metadata: MetadataResponse) {
+    const failure = { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, partitions: [] }
+    const topics = metadata.topics.map(topic => (topic.name === this.failedTopic ? { ...topic, ...failure } : topic))
+    return this.isOld ? withoutIds(metadata) : { ...metadata, topics }
   }
 
   #list({ topics }: ListOffsetsRequest, response: ResponseOutputOf<typeof ListOffsets>) {

@@ -6,6 +6,7 @@ import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartb
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { buildFiller } from '#protocol/records/foreign-producers.js'
 import type { StartBrokerOptions } from '#src/index.js'
+import { findAcls } from '#src/kafka-client/admin/acls.js'
 import type { Client } from '#src/kafka-client/client.js'
 import { CopyAppender } from '#src/kafka-client/copies/copy-appender.js'
 import { readCopyWriters } from '#src/kafka-client/copies/copy-topics.js'
@@ -363,6 +364,38 @@ describe('a promotion', { concurrency: 4 }, () => {
       assert.equal((await commandsFor(target).run('mirror verify')).status, isLost ? 4 : 0)
     })
   }
+
+  test('waits for a topic that the source lists with an error', async context => {
+    const { target, relay, start, promote } = await startWith(context, 'a', {
+      topics: ['t'],
+      records: { other: ['x'] },
+    })
+    relay.failedTopic = 'other'
+    await (await start()).reaches(has('topic-not-copied'))
+    await assert.rejects(
+      promote({ waitMs: 1500 }),
+      /'other' is not mirrored: the source lists it with LEADER_NOT_AVAILABLE/,
+    )
+    relay.failedTopic = null
+    assert.deepEqual([(await promote()).missing, await readRecords(target, 'other')], [[], ['0:x']])
+  })
+
+  test('has the DENY of a new topic in the target before the topic', async context => {
+    const secured = { superUsers: ['ANONYMOUS'] }
+    const { source, target, connect, start } = await startPair(context, secured, secured)
+    const [from, to] = [await connect(source.bootstrapServers), await connect(target.bootstrapServers)]
+    await (await start({ copiesAcls: true })).settled()
+    for (const topic of ['a', 'b', 'c']) {
+      await commandsFor(source).ok(`acls create --principal bob --deny --operation read --topic ${topic}`)
+      await source.createTopics([topic])
+      await until(
+        () => to.topics([topic]),
+        found => found.length > 0,
+        { pause: 5 },
+      )
+      assert.deepEqual(await findAcls(to, {}), await findAcls(from, {}))
+    }
+  })
 
   test('names a topic that a DENY hides, if the user may describe the cluster', async context => {
     const user = 'ANONYMOUS'

@@ -82,6 +82,7 @@ test('a stopped mirror and a promoted one are compared with what the source has 
   })
   assert.match(await differs(' --no-configs'), /The target lacks schema 2 \(version 1 of subject 'late'\)/)
   await ok('mirror verify --no-configs --without schemas')
+  assert.match(await ok('mirror verify --no-configs --topics b'), /Note: The target lacks schema 2/)
 
   await source.produce('b', 'forgotten')
   const { status, stdout } = await run('mirror verify --no-configs --without schemas --json')
