@@ -64,6 +64,8 @@ export class Drills {
 
     const sinceMs = world.nowMs + this.#random.pick(HOLD_UP_MS)
     const isNamed = () => {
+      // The end of an earlier outage may bring the partition back.
+      if (isOffline && log.isOnline) return true
       const { reportedMs, waitsFor, problemDetails } = this.#mirrors.status!
       const named = [...waitsFor, ...problemDetails].filter(
         one => one.topic === log.topic && one.partition === log.partition,

@@ -134,8 +134,9 @@ export class SourceFaults {
   takeOffline(log: SourceLog, forMs: number): string {
     log.elect(-1)
     log.noteTrouble(forMs)
+    const { leaderEpoch } = log
     this.#cluster.world.scheduler.after(forMs, null, 'source', () => {
-      if (!log.isOnline) log.elect(this.#random.pick(BROKERS))
+      if (log.leaderEpoch === leaderEpoch) log.elect(this.#random.pick(BROKERS))
     })
     return `${log.name} for ${forMs} ms`
   }
