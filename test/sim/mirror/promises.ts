@@ -85,7 +85,10 @@ export class Promises {
     const isLate = (world.lostAtMs.get(nameOf(one)) ?? 0) > world.confirmedMs
     const isCleaned = listLogs(this.#source.cluster, one).some(({ cleanedMs }) => cleanedMs >= this.timeMs)
     const isTold = this.#says('records-lost-in-target', one) || this.isStateDamaged
-    return this.#excuse('excused: a disaster has hit a copy', world.isDamaged(nameOf(one)) && (isLate || isTold || isCleaned))
+    return this.#excuse(
+      'excused: a disaster has hit a copy',
+      world.isDamaged(nameOf(one)) && (isLate || isTold || isCleaned),
+    )
   }
 
   isStopped(one: TopicPartition): boolean {

@@ -7,7 +7,8 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import { nullIfFailure } from '../../../kafka-client/failure.js'
-import { fetchFromLeader } from '../../../kafka-client/leader-requests.js'
+import { EARLIEST, fetchFromLeader } from '../../../kafka-client/leader-requests.js'
+import { trim } from '../../transfer/source/losses.js'
 import type { SavedLog } from '../../transfer/source/saved-log.js'
 import type { Partitions } from './partitions.js'
 
@@ -39,7 +40,9 @@ export async function skipUnreadable(partitions: Partitions, log: SavedLog): Pro
 /** Restarts the logs that lack records which the source can send by now. */
 export async function restartRepaired(partitions: Partitions): Promise<void> {
   for (const log of partitions.logs) {
-    const offset = (log.unread ?? log.missing)?.startOffset
+    const range = log.unread ?? log.missing
+    const start = range && (await partitions.offsets([log], EARLIEST)).get(log)
+    const offset = trim(range, start ?? 0)?.startOffset
     const found = offset === undefined ? null : await findBatch(partitions, log, offset)
     // An unread range may begin with a gap, so any batch shows that it can be read.
     if (found !== null && (log.unread !== null || found <= offset!)) log.restart()
