@@ -31,7 +31,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'nodes ignore the fence of other requests',
     breaks: 'nothing is written after a promotion',
     episode: 'failover',
-    seed: 13,
+    seed: 24,
     edits: [{ file: 'src/request/copy-fence.js', find: 'requireCopyWriter(topic,', put: 'void (topic,' }],
   },
   {
@@ -148,7 +148,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
       {
         file: 'src/tools/mirror/promote.js',
         find: "await new GroupWriter(target, groupOffsets === 'source').write()",
-        put: '{ active: [], problems: [] }',
+        put: '[]',
       },
     ],
   },
@@ -156,7 +156,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'a promotion does not wait for the lag',
     breaks: 'a promotion misses nothing',
     episode: 'move',
-    seed: 5,
+    seed: 8,
     edits: [
       {
         file: 'src/tools/mirror/catch-up.js',
@@ -180,7 +180,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror ends at an outage of the target',
     breaks: 'mirrors make progress',
     episode: 'power',
-    seed: 4,
+    seed: 5,
     edits: [{ file: 'src/tools/mirror/mirror.js', find: ' && !isOutage(error)', put: '' }],
   },
   {
@@ -233,7 +233,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror ignores how long the source keeps markers',
     breaks: 'only divergence stops a copy',
     episode: 'no-habits',
-    seed: 6470,
+    seed: 6471,
     edits: [{ file: 'src/tools/mirror/topic-follower.js', find: 'tombstoneMsOf(options)', put: '0' }],
   },
   {
