@@ -31,34 +31,44 @@ export function isThinned(bytes: Uint8Array, at: number): boolean {
 export class GapFinder {
   /** Whether a batch has shown that the log was compacted at some time, whatever the topic's configs say now. */
   #wasCompacted = false
+  #endsWithTransaction = false
   #producers: Set<number> | null = null
 
   /** Lists the gaps in intact batches that were fetched from `offset`. A thinned batch counts as a gap. */
   find(bytes: Uint8Array, offset: number): Gap[] {
-    const found: (OffsetRange & { readonly isThinned?: true })[] = []
+    const found: (OffsetRange & { readonly isThinned?: true; readonly isBesideTransaction?: boolean })[] = []
     let next = offset
-    const see = (startOffset: number, endOffset: number) => {
-      if (startOffset > next) found.push({ startOffset: next, endOffset: startOffset })
+    const see = (startOffset: number, endOffset: number, isTransactional: boolean) => {
+      const isBesideTransaction = isTransactional || this.#endsWithTransaction
+      if (startOffset > next) found.push({ startOffset: next, endOffset: startOffset, isBesideTransaction })
       next = Math.max(next, endOffset)
+      this.#endsWithTransaction = isTransactional
     }
     for (const at of batch.batchPositions(bytes)) {
       if (batch.magic(bytes, at) < batch.CURRENT_MAGIC) {
-        for (const record of readLegacyRecords(bytes, at, INFLATED_BYTES_MAX)) see(record.offset, record.offset + 1)
+        for (const { offset } of readLegacyRecords(bytes, at, INFLATED_BYTES_MAX)) see(offset, offset + 1, false)
         continue
       }
       const [startOffset, endOffset] = [Math.max(offset, batch.baseOffset(bytes, at)), batch.lastOffset(bytes, at) + 1]
-      see(startOffset, endOffset)
+      const isTransactional = batch.isTransactional(bytes, at) && !isFiller(bytes, at)
+      see(startOffset, endOffset, isTransactional)
       if (isThinned(bytes, at) && endOffset > offset) found.push({ startOffset, endOffset, isThinned: true })
       this.#wasCompacted ||= isThinned(bytes, at) || batch.hasDeleteHorizon(bytes, at)
-      if (!batch.isTransactional(bytes, at) || isFiller(bytes, at) || this.#producers?.size === PRODUCERS_MAX) continue
+      if (!isTransactional || this.#producers?.size === PRODUCERS_MAX) continue
       this.#producers = (this.#producers ?? new Set<number>()).add(batch.producerId(bytes, at))
     }
-    return found.map(({ isThinned, ...range }) => (isThinned ? { ...range, cause: 'compaction' } : this.explain(range)))
+    return found.map(({ isThinned, isBesideTransaction, ...range }) =>
+      isThinned ? { ...range, cause: 'compaction' } : this.explain(range, isBesideTransaction),
+    )
   }
 
-  /** Each transactional producer may have begun one transaction in a gap. */
-  explain(range: OffsetRange): Gap {
-    if (range.endOffset - range.startOffset <= (this.#producers?.size ?? 0)) return { ...range, cause: 'transactions' }
+  /**
+   * Each transactional producer may have begun one transaction in a gap. Between two plain batches, that explains only
+   * one offset. By default, the gap is the one after the last batch.
+   */
+  explain(range: OffsetRange, isBesideTransaction = this.#endsWithTransaction): Gap {
+    const offsetsMax = Math.min(this.#producers?.size ?? 0, isBesideTransaction ? Infinity : 1)
+    if (range.endOffset - range.startOffset <= offsetsMax) return { ...range, cause: 'transactions' }
     return { ...range, cause: this.#wasCompacted ? 'compaction' : 'unknown' }
   }
 }

@@ -149,7 +149,9 @@ async function appendStaged(name: string, target: MirrorTarget, quietEnds: Reado
 async function settle({ groupOffsets }: PromotionJob, target: MirrorTarget): Promise<void> {
   await target.abortOpenTransactions()
   await target.followStartOffsets()
-  const refusals = await new GroupWriter(target, groupOffsets === 'source').write()
+  const writer = new GroupWriter(target, groupOffsets === 'source')
+  const refusals = await writer.write()
+  if (groupOffsets === 'source') await writer.removeSurplus()
   const groups = await compareGroups(target.client, async () => target.state)
   const problems = [...refusals, ...describeGroups(groups, groupOffsets).map(withoutRemedy)]
   const result = withProblems({ ...target.state.values.promotion!.result, groupsAhead: groups.ahead }, problems)

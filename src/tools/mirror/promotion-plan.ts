@@ -96,10 +96,11 @@ export function withProblems<T extends PromotionPlan>(plan: T, problems: readonl
 export function describeGroups({ ahead, active }: GroupDifferences, choice: PromotionJob['groupOffsets']): Problem[] {
   const keep = 'To keep its offsets in the target, add --group-offsets target.'
   const ofAhead = ahead.map(({ offset, sourceOffset, ...subject }): Problem => {
-    const places = `offset ${offset} of ${nameOf(subject)} in the target, but at ${sourceOffset} in the source`
+    const inSource = sourceOffset === null ? 'has no offset' : `at ${sourceOffset}`
+    const places = `offset ${offset} of ${nameOf(subject)} in the target, but ${inSource} in the source`
     const text = `Group '${subject.group}' is at ${places}. Consumers from the source would skip records.`
     const remedy = `To move it back, add --group-offsets source. ${keep}`
-    return { kind: 'group-ahead', ...subject, startOffset: sourceOffset, endOffset: offset, text, remedy }
+    return { kind: 'group-ahead', ...subject, startOffset: sourceOffset ?? 0, endOffset: offset, text, remedy }
   })
   const ofActive = active.map((group): Problem => {
     const text = `Group '${group}' has members in the target, so it does not get the offsets of the source.`

@@ -10,8 +10,9 @@ import type { ClusterMetadata } from '../../kafka-client/client.js'
 import { createCopy } from '../../kafka-client/copies/copy-topics.js'
 import { upgradeLegacyBatches } from '../../kafka-client/copies/legacy-batches.js'
 import { Failure, fallback, hasCode, isOutage, refusal, Status } from '../../kafka-client/failure.js'
+import { nameOf } from '../../kafka-client/partitions.js'
 import type { JobClock } from '../transfer/clock.js'
-import { allowsGaps, Report } from '../transfer/report.js'
+import { allowsGaps, partitionOf, Report } from '../transfer/report.js'
 import { findHiddenGroups, findHiddenTopics } from '../transfer/source/hidden.js'
 import { mayBeCompacted, readOptions, type SavedOptions, tombstoneMsOf } from '../transfer/source/options.js'
 import { isSelected, matches } from '../transfer/source/selection.js'
@@ -85,6 +86,16 @@ export class TopicFollower {
       log.sourceEndOffset = Math.max(log.endOffset, target.state.progress.get(log.name)?.sourceEndOffset ?? 0)
       if (allowsGaps(job.settings, log.topic)) log.remember({ missing: null, deleted: null })
     }
+
+    // If the target has lost records of the last checkpoint, compaction may have removed them from the source since.
+    const { cuts, values } = target.state
+    const shortened = this.#session.logs.filter(
+      log => log.history.wasCompacted && log.endOffset < (cuts.get(log.name)?.endOffset ?? 0),
+    )
+    const known = values.checkpoint?.unprovenTables ?? []
+    const added = shortened.filter(log => !known.some(one => nameOf(one) === log.name)).map(partitionOf)
+    if (added.length > 0)
+      await target.update(() => ({ checkpoint: { ...values.checkpoint!, unprovenTables: [...known, ...added] } }))
   }
 
   /** Syncs every second, and more often while a partition may have another leader. */

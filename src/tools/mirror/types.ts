@@ -100,7 +100,8 @@ export interface PromotionJob {
 export interface GroupAhead extends TopicPartition {
   readonly group: string
   readonly offset: number
-  readonly sourceOffset: number
+  /** Null if the source has no offset of this group for the partition. */
+  readonly sourceOffset: number | null
 }
 
 export interface PromotionPlan {

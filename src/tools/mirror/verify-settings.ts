@@ -94,6 +94,11 @@ function compareConfigs(findings: Findings, subject: string, source: LiveConfigs
 function compareGroup(job: VerifyJob, findings: Findings, id: string, views: readonly ClusterView[]): void {
   const [first, own, last] = views.map(({ groups }) => new Map(groups.get(id)?.map(one => [nameOf(one), one])))
   const target = views[1]!
+  for (const [name, { topic, offset }] of own!) {
+    if (first!.has(name) || last!.has(name) || !target.topics.has(topic)) continue
+    const text = `Group '${id}' has offset ${offset} in ${name} in the target, and none in the source.`
+    findings.add(job.promotedEnds === null && views[0]!.reading.findings.isComplete ? 'wrong' : 'changed', text)
+  }
   for (const [name, { topic, offset: before }] of first!) {
     const [range, offset, after] = [target.ranges.get(name), own!.get(name)?.offset, last!.get(name)]
     if (range === undefined || after === undefined) continue

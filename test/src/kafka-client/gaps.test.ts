@@ -64,6 +64,12 @@ test('each transactional producer explains one offset of a gap, up to a limit', 
   assert.deepEqual(causes, ['transactions', 'unknown'])
 })
 
+test('between two plain batches, transactions explain only one offset', () => {
+  const opened = [1, 2].map(id => data(id - 1, ['a'], { producer: [id, 0] }))
+  const plain = [4, 6, 9].map(offset => data(offset, ['b']))
+  assert.equal(find(0, [...opened, ...plain]), '2..4 transactions, 5..6 transactions, 7..9 unknown')
+})
+
 test('the filler of a copy explains no gap', () => {
   assert.equal(find(0, [data(0, ['a']), buildFiller(2)]), '1..2 unknown')
 })

@@ -80,6 +80,7 @@ export async function verify(session: AdminSession, options: Options, addresses:
     const compared = `${counted(records, 'equal record')} in ${counted(partitions, 'partition')}`
     await session.show({ name, state: status.state, ...comparison, unchecked, isComplete, problems }, [
       `Compared mirror '${name}' (${status.state}) with its source at ${source.client.address}: ${compared}.`,
+      ...(scope.without.length > 0 ? [`Left out: ${[...new Set(scope.without)].join(', ')}.`] : []),
       ...problems.map(text => `Reported by the mirror: ${text}`),
       ...describeComparison({ ...comparison, unchecked }, 'Note', Infinity),
     ])

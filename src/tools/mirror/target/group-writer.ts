@@ -1,8 +1,9 @@
 import { mapConcurrently } from '../../../base/concurrency.js'
 import { groupBy, unique } from '../../../base/lists.js'
+import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
 import { findGroup } from '../../../kafka-client/admin/groups.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { nameOf } from '../../../kafka-client/partitions.js'
+import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { readTargetOffsets, writeTargetOffsets } from '../../transfer/group-offsets.js'
 import type { Problem } from '../../transfer/report.js'
 import { explainRefusal } from '../refusals.js'
@@ -46,6 +47,15 @@ export class GroupWriter {
     return problems
   }
 
+  /** Deletes the offsets that only the target has. Those that it refuses to delete stay among the groups' differences. */
+  async removeSurplus(): Promise<void> {
+    const { client, state } = this.#target
+    const surplus = (await compareGroups(client, async () => state)).ahead.filter(one => one.sourceOffset === null)
+    for (const [group, partitions] of groupBy(surplus, one => one.group)) {
+      await groupOffsets(client, group).remove(partitions).catch(explainRefusal)
+    }
+  }
+
   async #writeGroup(rows: readonly OffsetRow[]): Promise<void> {
     const { client, copies } = this.#target
     const group = { id: rows[0]!.group, type: rows[0]!.type }
@@ -68,20 +78,29 @@ export interface GroupDifferences {
 }
 
 export async function compareGroups(client: Client, readState: () => Promise<MirrorState>): Promise<GroupDifferences> {
-  const listRows = async () => [...(await readState()).offsets.values()].filter(row => row.goneSinceMs === null)
-  const present = new Map<string, number>()
-  await mapConcurrently([...groupBy(await listRows(), ({ group }) => group)], async ([group, rows]) => {
-    // `GroupWriter` reports the groups that the target refuses.
-    const offsets = await readTargetOffsets(client, { id: group, type: rows[0]!.type }).catch(explainRefusal)
-    for (const one of typeof offsets === 'string' ? [] : offsets) present.set(offsetKey({ ...one, group }), one.offset)
-  })
+  const present = new Map<string, TopicPartition & { readonly group: string; readonly offset: number }>()
+  await mapConcurrently(
+    [...groupBy((await readState()).offsets.values(), ({ group }) => group)],
+    async ([group, rows]) => {
+      // `GroupWriter` reports the groups that the target refuses.
+      const offsets = await readTargetOffsets(client, { id: group, type: rows[0]!.type }).catch(explainRefusal)
+      for (const { topic, partition, offset } of typeof offsets === 'string' ? [] : offsets) {
+        present.set(offsetKey({ group, topic, partition }), { group, topic, partition, offset })
+      }
+    },
+  )
 
   // Read the state again, because a running mirror may have committed newer offsets meanwhile.
-  const others = (await listRows()).filter(row => present.get(offsetKey(row)) !== row.offset)
-  const ahead = others.flatMap(({ group, topic, partition, offset: sourceOffset, highest }) => {
-    const offset = present.get(offsetKey({ group, topic, partition })) ?? -1
-    return offset > highest ? { group, topic, partition, offset, sourceOffset } : []
+  const { offsets, cuts } = await readState()
+  const ahead = [...present].flatMap(([key, one]): GroupAhead | [] => {
+    const row = offsets.get(key)
+    // Without an offset in the source, the group would follow its auto.offset.reset there.
+    if (row?.goneSinceMs !== null) return cuts.has(nameOf(one)) ? { ...one, sourceOffset: null } : []
+    return one.offset > row.highest ? { ...one, sourceOffset: row.offset } : []
   })
+  const isSame = ([key, row]: [string, OffsetRow]) =>
+    row.goneSinceMs !== null || present.get(key)?.offset === row.offset
+  const others = [...ahead, ...[...offsets].filter(entry => !isSame(entry)).map(([, row]) => row)]
   const active = await mapConcurrently(unique(others.map(({ group }) => group)), async group => {
     const found = await findGroup(client, group).catch(explainRefusal)
     return typeof found !== 'string' && found?.members.length ? group : []

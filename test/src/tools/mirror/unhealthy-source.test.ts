@@ -365,6 +365,30 @@ describe('a promotion', { concurrency: 4 }, () => {
     })
   }
 
+  test('lists an offset that only the target has, and deletes it on request', async context => {
+    const { target, start, promote, from, to } = await startWith(context, 'ab', {
+      topics: ['t'],
+      records: { u: ['x'] },
+    })
+    const other = { topic: 'u', partition: 0, offset: 1, leaderEpoch: -1, metadata: '' }
+    await commit(from, 1)
+    await (await start()).settled()
+    await writeTargetOffsets(to, GROUP, [other])
+    await writeTargetOffsets(to, { ...GROUP, id: 'trial' }, [other])
+    await target.produce('own', 'x')
+    await writeTargetOffsets(to, GROUP, [{ ...other, topic: 'own' }])
+    assert.match(
+      (await commandsFor(target).fails('mirror verify --wait 1s', 4, /differs/)).stdout,
+      /u-0 in the target, and none/,
+    )
+    assert.deepEqual(brief((await promote({ isDryRun: true })).missingDetails).slice(1), ['group-ahead u 0 0 1'])
+    assert.deepEqual((await promote({ isStrict: true, groupOffsets: 'source' })).missing, [])
+    assert.deepEqual(
+      (await readTargetOffsets(to, GROUP)).map(({ topic }) => topic),
+      ['own', 't'],
+    )
+  })
+
   test('waits for a topic that the source lists with an error', async context => {
     const { target, relay, start, promote } = await startWith(context, 'a', {
       topics: ['t'],

@@ -154,13 +154,7 @@ test('what the source hides from the user is not checked', async context => {
   await mirror.settled()
   await mirror.stop()
   await ok('mirror verify')
-  for (const resource of [
-    '--topic secret',
-    '--topic ottla- --prefixed',
-    '--topic _schemas',
-    '--group *',
-    '--cluster',
-  ]) {
+  for (const resource of ['--topic secret', '--topic 0- --prefixed', '--topic _schemas', '--group *', '--cluster']) {
     await commandsFor(source).ok(
       `acls create --principal other ${resource} --operation ${resource === '--cluster' ? 'describe' : 'read'}`,
     )
