@@ -8,7 +8,7 @@
 import type { Problem } from '#src/tools/transfer/report.js'
 import { isViolation } from '../checkers/history.js'
 import { type Batch, findBatch, findMarkers, hasOffsetsOf, isEmpty, isMarker, type Row, rowsFrom } from './batches.js'
-import { isReported, listRowsWithin } from './problems.js'
+import { isMissingReported, isReported, listRowsWithin } from './problems.js'
 import type { Restored, RestoredLog, RestoredTopic } from './restored.js'
 import { KAFKA_DEFAULTS, type SourceCluster, type SourceTopic } from './source/cluster.js'
 import type { SourceBatch, SourceLog, Transaction } from './source/log.js'
@@ -138,7 +138,7 @@ export class TopicComparison {
   #isExcused(log: SourceLog, offset: number): boolean {
     if (isReported(this.#problems, 'records-unread', log, offset)) return true
     if (!log.isMissing(offset)) return false
-    if (!this.#request.allowsGaps && !isReported(this.#problems, 'records-missing', log, offset))
+    if (!this.#request.allowsGaps && !isMissingReported(this.#problems, log, offset))
       throw new Violation('reported', `nothing tells that ${log.name} lacks the missing offset ${offset}`)
     this.#cluster.world.count('check: missing record reported')
     return true

@@ -3,7 +3,7 @@
  * subject. It must have a cause in the model, and only then it excuses anything.
  */
 import type { Problem, ProblemKind } from '#src/tools/transfer/report.js'
-import { type Batch, findMarkers, type Row, rowsFrom } from './batches.js'
+import { type Batch, findBatch, findMarkers, type Row, rowsFrom } from './batches.js'
 import type { SourceCluster } from './source/cluster.js'
 import type { SourceBatch, SourceLog } from './source/log.js'
 
@@ -27,6 +27,12 @@ export function isReported(problems: readonly Problem[], kind: ProblemKind, subj
       one.producerId === subject.producerId &&
       (offset === undefined || (offset >= one.startOffset! && offset < one.endOffset!)),
   )
+}
+
+/** A copy may have a transactional record from before its segment vanished. Then only the marker is missing. */
+export function isMissingReported(problems: readonly Problem[], log: SourceLog, offset: number): boolean {
+  const marker = findMarkers(log.branch.value).get(findBatch(log.branch.value, offset)!)
+  return [offset, marker?.baseOffset ?? offset].some(one => isReported(problems, 'records-missing', log, one))
 }
 
 /** A kind that `causes` lacks never has a cause. */

@@ -2,7 +2,7 @@ import { mirrorTopicOf } from '#src/kafka-client/admin/mirror-marks.js'
 import { nameOf, type TopicPartition } from '#src/kafka-client/partitions.js'
 import type { Promotion } from '#src/tools/mirror/types.js'
 import type { ProblemKind } from '#src/tools/transfer/report.js'
-import { findSilentlyHidden, isReported, listLogs } from '../backup/problems.js'
+import { findSilentlyHidden, isMissingReported, isReported, listLogs } from '../backup/problems.js'
 import { OFFSETS_TOPIC, SHARE_TOPIC } from '../backup/source/cluster.js'
 import type { SourceLog, Transaction } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
@@ -59,7 +59,9 @@ export class Promises {
   /** The copy lacks a record that the source has lost or deleted. */
   expectReported(kind: 'records-missing' | 'records-deleted', log: SourceLog, offset: number): void {
     this.#world.count(kind === 'records-missing' ? 'check: missing record reported' : 'check: deleted record reported')
-    if (isReported(this.#told.missingDetails, kind, log, offset)) return
+    const problems = this.#told.missingDetails
+    if (kind === 'records-missing' ? isMissingReported(problems, log, offset) : isReported(problems, kind, log, offset))
+      return
     throw new Violation(
       `what a copy lacks is reported: offset ${offset} of ${log.name} is no problem of the kind ${kind}`,
     )
