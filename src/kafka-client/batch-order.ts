@@ -16,7 +16,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { isIntactAt, lastOffsetAt } from '#storage/segment/any-batch.js'
-import { Failure } from './failure.js'
+import { Failure, refusal } from './failure.js'
 import { type FetchPosition, fetchFromLeader, type LeaderFetch, type LeaderTransport } from './leader-requests.js'
 import { nameOf } from './partitions.js'
 
@@ -25,6 +25,7 @@ const OFFSET_BYTES = 8
 const SUCCESSOR_BYTES = 1024
 /** A broker may need this time to read from a cold disk or an object store. It does not wait if it has the batch. */
 const PROBE_WAIT_MS = 500
+const LOG_CHANGES: readonly number[] = [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
 const WRONG_OFFSET = 'has a wrong base offset'
 
 export interface TrustedBatches {
@@ -45,8 +46,8 @@ interface PlacedBatch {
 }
 
 /**
- * Checks the response to a fetch at `position`. Rejects only if a further fetch gets no response. The result can lack
- * batches without naming a damage, if the source could not confirm them: fetch those again.
+ * Checks the response to a fetch at `position`. Rejects only if a further fetch cannot reach the log. The result can
+ * lack batches without naming a damage, if the source could not confirm them: fetch those again.
  */
 export async function trustBatches(
   transport: LeaderTransport,
@@ -121,6 +122,8 @@ async function probe(
   const fetch = async (offset: number) => {
     const limits = { isCommitted: false, waitMs: PROBE_WAIT_MS, partitionBytes: claimed.bytes.length + SUCCESSOR_BYTES }
     const [fetched] = await fetchFromLeader(transport, [{ ...position, offset, lastFetchedEpoch: -1 }], limits)
+    // Without leader epochs, only such an error tells the reader that another log may answer next.
+    if (LOG_CHANGES.includes(fetched!.errorCode)) throw refusal(fetched!, nameOf(position))
     const { first } = scan(fetched!.records, offset)
     return { ...fetched!, first, isSame: first !== null && Buffer.compare(first.bytes, claimed.bytes) === 0 }
   }

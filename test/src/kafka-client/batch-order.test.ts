@@ -137,8 +137,16 @@ test('a moved batch is found by its successor, or by further fetches', async () 
   await expectDamage(3, 1054, 20, 1e6, '20|30 *|2')
 })
 
+test('a probe passes on an error after which another log may answer', async () => {
+  for (const code of [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]) {
+    const leader = leaderOf(0, 20)
+    leader.onFetch = count => (count === 2 ? code : undefined)
+    await assert.rejects(leader.summarize(0), { code })
+  }
+})
+
 test('a probe without an answer, or a log that has changed, is no damage', async () => {
-  for (const errorCode of [ErrorCode.NONE, ErrorCode.NOT_LEADER_OR_FOLLOWER]) {
+  for (const errorCode of [ErrorCode.NONE, ErrorCode.FENCED_LEADER_EPOCH]) {
     const leader = leaderOf(0, 20)
     leader.onFetch = count => (count === 2 ? errorCode : undefined)
     assert.equal(await leader.summarize(0), '0||1')
