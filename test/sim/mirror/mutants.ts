@@ -147,7 +147,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     edits: [
       {
         file: 'src/tools/mirror/promote.js',
-        find: "await new GroupWriter(target, groupOffsets === 'source').write()",
+        find: 'await writer.write()',
         put: '[]',
       },
     ],
@@ -301,7 +301,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     breaks: 'each problem has a cause',
     episode: 'transaction-gaps',
     seed: 1,
-    edits: [{ file: 'src/kafka-client/gaps.js', find: '<= (this.#producers?.size ?? 0)', put: '<= 0' }],
+    edits: [{ file: 'src/kafka-client/gaps.js', find: '<= offsetsMax', put: '<= 0' }],
   },
   {
     name: 'each gap of a transaction ends a checkpoint',
@@ -364,7 +364,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     breaks: 'groups that are ahead are listed',
     episode: 'trial',
     seed: 1,
-    edits: [{ file: 'src/tools/mirror/target/group-writer.js', find: 'offset > highest', put: 'false' }],
+    edits: [{ file: 'src/tools/mirror/target/group-writer.js', find: 'one.offset > row.highest', put: 'false' }],
   },
   {
     name: 'a promotion keeps quiet about records that the target has lost',

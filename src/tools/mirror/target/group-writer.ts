@@ -47,7 +47,7 @@ export class GroupWriter {
     return problems
   }
 
-  /** Deletes the offsets that only the target has. Those that it refuses to delete stay among the groups' differences. */
+  /** Deletes the offsets that only the target has. `compareGroups` still lists those that the target refuses. */
   async removeSurplus(): Promise<void> {
     const { client, state } = this.#target
     const surplus = (await compareGroups(client, async () => state)).ahead.filter(one => one.sourceOffset === null)
