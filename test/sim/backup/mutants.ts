@@ -262,7 +262,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     breaks: 'false alarms',
     episode: 'transaction-gaps',
     seed: 1,
-    edits: [{ file: 'src/kafka-client/gaps.js', find: '<= (this.#producers?.size ?? 0)', put: '<= 0' }],
+    edits: [{ file: 'src/kafka-client/gaps.js', find: '<= offsetsMax', put: '<= 0' }],
   },
   {
     name: 'believes a damaged base offset',
