@@ -2,7 +2,7 @@ import { mirrorTopicOf } from '#src/kafka-client/admin/mirror-marks.js'
 import { nameOf, type TopicPartition } from '#src/kafka-client/partitions.js'
 import type { Promotion } from '#src/tools/mirror/types.js'
 import type { ProblemKind } from '#src/tools/transfer/report.js'
-import { findSilentlyHidden, isMissingReported, isReported, listLogs } from '../backup/problems.js'
+import { findSilentlyHidden, isMissingReported, isReported } from '../backup/problems.js'
 import { OFFSETS_TOPIC, SHARE_TOPIC } from '../backup/source/cluster.js'
 import type { SourceLog, Transaction } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
@@ -78,19 +78,12 @@ export class Promises {
     return !this.#excuse('excused: a disaster has hit the groups', [OFFSETS_TOPIC, SHARE_TOPIC].some(isLost))
   }
 
-  /**
-   * A promotion must notice what the target has lost before it began. But a mirror may have copied those offsets again,
-   * from a source that has compacted them since the checkpoint. Only the next checkpoint makes up for that.
-   */
+  /** A promotion must notice what the target has lost before it began. */
   isDamaged(one: TopicPartition): boolean {
     const world = this.#world
     const isLate = (world.lostAtMs.get(nameOf(one)) ?? 0) > world.confirmedMs
-    const isCleaned = listLogs(this.#source.cluster, one).some(({ cleanedMs }) => cleanedMs >= this.timeMs)
     const isTold = this.#says('records-lost-in-target', one) || this.isStateDamaged
-    return this.#excuse(
-      'excused: a disaster has hit a copy',
-      world.isDamaged(nameOf(one)) && (isLate || isTold || isCleaned),
-    )
+    return this.#excuse('excused: a disaster has hit a copy', world.isDamaged(nameOf(one)) && (isLate || isTold))
   }
 
   isStopped(one: TopicPartition): boolean {
