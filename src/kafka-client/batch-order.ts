@@ -15,8 +15,10 @@
  */
 import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
+import { readLegacyRecords } from '#protocol/records/legacy.js'
 import { isIntactAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import { Failure, refusal } from './failure.js'
+import { INFLATED_BYTES_MAX } from './gaps.js'
 import { type FetchPosition, fetchFromLeader, type LeaderFetch, type LeaderTransport } from './leader-requests.js'
 import { nameOf } from './partitions.js'
 
@@ -35,7 +37,7 @@ export interface TrustedBatches {
   readonly damage: Failure | null
 }
 
-/** A batch in a response. For a compressed message of an old format, `baseOffset` is its last offset. */
+/** A batch in a response, with the offsets that it claims. */
 interface PlacedBatch {
   readonly at: number
   readonly bytes: Uint8Array
@@ -87,7 +89,7 @@ function scan(records: Uint8Array, offset: number) {
     if (size === null) return stop('has a wrong size or format')
     if (size === 0) return stop(null)
     if (!isIntactAt(records, at)) return stop('has a wrong checksum')
-    const [baseOffset, endOffset] = [batch.baseOffset(records, at), lastOffsetAt(records, at) + 1]
+    const [baseOffset, endOffset] = [claimedOffset(records, at), lastOffsetAt(records, at) + 1]
     const isPossible = baseOffset >= 0 && endOffset > baseOffset && Number.isSafeInteger(endOffset)
     if (!isPossible || (last !== null && baseOffset < expectedOffset)) return stop(WRONG_OFFSET)
     rest.at += size
@@ -109,7 +111,20 @@ function sizeAt(records: Uint8Array, at: number): number | null {
 
 /** The base offset of the batch at `at`, if any. It is known even if the broker has cut that batch short. */
 function offsetAfter(records: Uint8Array, at: number): number | null {
-  return records.length >= at + OFFSET_BYTES ? batch.baseOffset(records, at) : null
+  return records.length >= at + OFFSET_BYTES ? claimedOffset(records, at) : null
+}
+
+/** The first offset of a batch. The header of a compressed message of an old format has only the last one. */
+function claimedOffset(records: Uint8Array, at: number): number {
+  const offset = batch.baseOffset(records, at)
+  if (!sizeAt(records, at) || batch.magic(records, at) >= batch.CURRENT_MAGIC) return offset
+  try {
+    const offsets = Array.from(readLegacyRecords(records, at, INFLATED_BYTES_MAX), record => record.offset)
+    return offset - (offsets.at(-1)! - offsets[0]!)
+  } catch {
+    // Whoever reads the records reports what is wrong with them.
+    return offset
+  }
 }
 
 /** Asks the source whether it has the `claimed` batch at `offset`, which is one of the offsets that it claims. */

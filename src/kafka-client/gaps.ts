@@ -10,7 +10,7 @@ import { readLegacyRecords } from '#protocol/records/legacy.js'
 
 /** The most producers to remember, and so the longest gap that transactions can explain. */
 const PRODUCERS_MAX = 64
-const INFLATED_BYTES_MAX = 256 * 1024 * 1024
+export const INFLATED_BYTES_MAX = 256 * 1024 * 1024
 
 export interface OffsetRange {
   readonly startOffset: number

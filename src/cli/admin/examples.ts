@@ -115,6 +115,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     '--source-profile prod --profile standby --throttle 50MiB',
   ],
   'mirror status': ['-b localhost:9092', '--profile standby --verbose'],
+  'mirror verify': ['kafka-1:9092 -b localhost:9092', '--source-profile prod --profile standby'],
   'mirror promote': ['-b localhost:9092', '--profile standby --no-wait --dry-run'],
   'set-aside list': ['server.properties', '/var/lib/kafka/data --kind loss'],
   'set-aside export': ['server.properties --topic orders'],

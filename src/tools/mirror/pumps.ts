@@ -221,7 +221,7 @@ export class Pumps {
     const start = (await listAll(client, [log], EARLIEST))[0]!
     const idleTimes = log.transactions.open.size > 1 ? await findIdleTimes(client, log) : new Map()
     if (start <= fetchOffset || log.generation !== generation) return false
-    log.skipTo(start, idleTimes)
+    log.skipTo(start, idleTimes, this.#session.target.state.cuts.get(log.name)?.endOffset)
     return true
   }
 

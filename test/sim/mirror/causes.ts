@@ -1,6 +1,7 @@
 /** For each kind of problem, what must have happened in the model before a mirror or a promotion may report it. */
 import type { Problem } from '#src/tools/transfer/report.js'
 import { type Causes, findFalseAlarm, listLogs, listSourceCauses } from '../backup/problems.js'
+import type { SourceCluster } from '../backup/source/cluster.js'
 import type { SourceLog } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
 import type { Source } from './source.js'
@@ -10,6 +11,13 @@ import type { MirrorWorld } from './world.js'
 export function expectCauses(world: MirrorWorld, source: Source, problems: readonly Problem[]): void {
   const wrong = problems.length === 0 ? undefined : findFalseAlarm(problems, listCauses(world, source))
   if (wrong !== undefined) throw new Violation(`each problem has a cause: ${wrong}`)
+}
+
+/** A mirror deletes no offsets, so the target keeps those that the source has deleted. */
+function hasLostOffset(cluster: SourceCluster, { group = '', topic, partition }: Problem): boolean {
+  return [...(cluster.groups.get(group)?.commits ?? [])].some(
+    ([log, timeline]) => log.topic === topic && log.partition === partition && timeline.since(0).includes(null, 1),
+  )
 }
 
 function listCauses(world: MirrorWorld, source: Source): Causes {
@@ -26,8 +34,11 @@ function listCauses(world: MirrorWorld, source: Source): Causes {
     source.listVersions(topic).some(one => source.listValues(one, 'cleanup.policy').join().includes('compact'))
   const hasGaps = anyLog(log => log.cleanedMs > 0 || (log.skippedMs > 0 && wasCompacted(log)) || log.gaps.length > 0)
   const mayBeBehind = () => world.mirrorPlan.ending !== 'planned'
+  const ofSource = listSourceCauses(cluster, 0)
+  const isPurged = (problem: Problem) => anyLog(({ start }) => start.value >= problem.endOffset!)(problem)
   return {
-    ...listSourceCauses(cluster, 0),
+    ...ofSource,
+    'records-deleted': problem => ofSource['records-deleted']!(problem) || (wasLost(problem) && isPurged(problem)),
     'source-unreachable': isAway,
     'task-failing': isAnythingWrong,
     'partition-unreadable': problem => isAway() || anyLog(isTroubled)(problem),
@@ -42,7 +53,9 @@ function listCauses(world: MirrorWorld, source: Source): Causes {
       world.mayHaveTargetFaults || mayStop(problem) || wasDeleted(problem) || !cluster.showsTopic(problem.topic ?? ''),
     // Without topic ids, a compacted topic may have been created again.
     'unproven-tombstones': problem => hasGaps(problem) || (cluster.isOld && mayStop(problem)),
-    'unproven-values': problem => mayBeBehind() && hasGaps(problem),
-    'group-ahead': ({ group }) => group === TRIAL_GROUP,
+    // A mirror that copies lost offsets again cannot know whether compaction has run meanwhile.
+    'unproven-values': problem =>
+      mayBeBehind() && (hasGaps(problem) || (wasLost(problem) && anyLog(wasCompacted)(problem))),
+    'group-ahead': problem => problem.group === TRIAL_GROUP || hasLostOffset(cluster, problem),
   }
 }

@@ -82,7 +82,9 @@ export class Promises {
   isDamaged(one: TopicPartition): boolean {
     const world = this.#world
     const isLate = (world.lostAtMs.get(nameOf(one)) ?? 0) > world.confirmedMs
-    const isTold = this.#says('records-lost-in-target', one) || this.isStateDamaged
+    // Only a loss in the target makes the purged records of a repartition topic a problem.
+    const isPurged = one.topic.endsWith('-repartition') && this.#says('records-deleted', one)
+    const isTold = this.#says('records-lost-in-target', one) || isPurged || this.isStateDamaged
     return this.#excuse('excused: a disaster has hit a copy', world.isDamaged(nameOf(one)) && (isLate || isTold))
   }
 

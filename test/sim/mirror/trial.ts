@@ -38,9 +38,10 @@ export function expectGroupsAheadListed(world: MirrorWorld, told: Promotion, off
   const choice = world.mirrorPlan.trial?.groupOffsets
   const offset = [...offsets].find(([{ id }]) => id === TRIAL_GROUP)?.[1][0]?.offset ?? 0
   const expected = offset === 0 ? [] : [`${TRIAL_GROUP} events-0 ${offset} 0`]
-  const listed = told.groupsAhead.map(
-    one => `${one.group} ${one.topic}-${one.partition} ${one.offset} ${one.sourceOffset}`,
-  )
+  // `expectCauses` checks the offsets that the source has deleted.
+  const listed = told.groupsAhead
+    .filter(one => one.group === TRIAL_GROUP || one.sourceOffset !== null)
+    .map(one => `${one.group} ${one.topic}-${one.partition} ${one.offset} ${one.sourceOffset}`)
   const fail = (text: string): never => {
     throw new Violation(`groups that are ahead are listed: ${text}`)
   }

@@ -224,14 +224,19 @@ export class SourceLog implements TopicPartition {
     this.remember({ mayLackTombstones: true })
   }
 
-  /** Continues at the source's start offset. `idleSinceMs` has the time of each producer's last write there. */
-  skipTo(offset: number, idleSinceMs: ReadonlyMap<number, number>): void {
+  /**
+   * Continues at the source's start offset. `idleSinceMs` has the time of each producer's last write there. `cutOffset`
+   * is the end of this partition in the last checkpoint.
+   */
+  skipTo(offset: number, idleSinceMs: ReadonlyMap<number, number>, cutOffset = 0): void {
     assert(offset > this.fetchOffset)
     const startOffset = Math.max(this.fetchOffset, this.reachedOffset)
     // A first copy begins at the start offset. The records before it were gone before the mirror began.
-    const isLoss = (this.#endOffset > 0 || this.#wasComplete || this.hasCaughtUp) && offset > startOffset
-    if (isLoss && !REPARTITION_TOPIC.test(this.topic)) {
-      this.remember({ deleted: widen(this.#history.deleted, { startOffset, endOffset: offset }) })
+    const isLoss = this.#endOffset > 0 || this.#wasComplete || this.hasCaughtUp
+    // Kafka Streams purges what it has read. But the groups of a checkpoint need what the target has lost of it.
+    const endOffset = REPARTITION_TOPIC.test(this.topic) ? Math.min(offset, cutOffset) : offset
+    if (isLoss && endOffset > startOffset) {
+      this.remember({ deleted: widen(this.#history.deleted, { startOffset, endOffset }) })
     }
     this.#start = { offset, idleSinceMs }
     this.#generation++

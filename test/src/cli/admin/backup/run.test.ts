@@ -215,7 +215,9 @@ test('what the user may not read is named, and schemas then come from their regi
   }
   await schemas.ok(`schemas delete a-value -y ${registry}`)
   await schemas.ok(`schemas level b-value --set FULL ${registry}`)
-  const line = `backup ${folder} --topics open --without acls,quotas,users --no-group ${registry}`
+  const strict = `backup ${folder} --topics open --without acls,quotas,users --no-group ${registry}`
+  await alice.fails(strict, 4, /Consumer groups may be missing.*--without hidden/)
+  const line = strict.replace('users --', 'users,hidden --')
   await alice.fails(line, 0, /Note: .*REST API.*subjects without versions/)
   await using restored = await startBroker({ restore: folder, registry: true })
   for (const words of ['list', 'list --deleted', 'get --id 1', 'get --id 2', 'get :.other:c-value', 'level b-value']) {
