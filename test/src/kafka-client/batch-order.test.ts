@@ -4,7 +4,8 @@ import { ErrorCode } from '#protocol/errors.js'
 import { baseOffset, batchPositions, lastOffset } from '#protocol/records/batch.js'
 import { trustBatches } from '#src/kafka-client/batch-order.js'
 import { GapFinder } from '#src/kafka-client/gaps.js'
-import { fetchFromLeader, type LeaderTransport } from '#src/kafka-client/leader-requests.js'
+import { fetchFromLeader, type LeaderFetch, type LeaderTransport } from '#src/kafka-client/leader-requests.js'
+import { message, wrapper } from '../../protocol/records/legacy-messages.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { data } from '../tools/backup/restore/saved.js'
 
@@ -200,5 +201,24 @@ test(`no flipped bit in a base offset passes as a complete log (seed ${seed})`, 
     if (!isFlipped) assert.deepEqual([outcome, batches], ['complete', 12], `round ${round}`)
     else if (!isLowered || outcome !== 'skipped')
       assert.deepEqual([outcome, batches], ['damage', index], `round ${round}`)
+  }
+})
+
+test('a moved compressed message of an old format is found, although its header has only its last offset', async () => {
+  for (const magic of [0, 1] as const) {
+    const wrapperAt = (first: number) => {
+      const inner = [0, 1, 2].map(delta => message({ offset: magic === 0 ? first + delta : delta, magic }))
+      return wrapper(Buffer.concat(inner), 'gzip', { offset: first + 2, magic })
+    }
+    const trust = async (...batches: Buffer[]) => {
+      const fetched = { records: Buffer.concat(batches) } as unknown as LeaderFetch
+      const { records, damage } = await trustBatches(leaderOf(0).transport, { ...PLACE, offset: 0 }, fetched)
+      return [offsetsIn(records), damage?.message]
+    }
+    assert.deepEqual(await trust(wrapperAt(0), wrapperAt(3), wrapperAt(6)), [[2, 5, 8], undefined])
+    for (const offset of [4, 6]) {
+      const found = await trust(wrapperAt(0), moved(wrapperAt(3), offset), wrapperAt(6))
+      assert.deepEqual(found, [[2], 't-0: the batch at offset 3 has a wrong base offset'])
+    }
   }
 })
