@@ -17,6 +17,9 @@ export const OPTIONS: Readonly<Record<ScriptName, readonly string[]>> = {
   secured: Object.entries(securedOptions()).map(option => option.join('=')),
 }
 
+/** Some records have the timestamp 0. The first run of retention, after 30 s, would delete them in a slow run. */
+const NO_RETENTION = 'log.initial.task.delay.ms=3600000'
+
 /** Returns the address of a broker for a script. Unless one is `running`, it starts one that ends with the part. */
 export async function brokerFor(
   context: SuiteContext,
@@ -26,7 +29,7 @@ export async function brokerFor(
 ): Promise<string> {
   if (running !== undefined) return (await attachToBroker(running)).bootstrap
   if (name === 'secured' && kind === 'ottla') return startSecuredOttla(context)
-  const broker = await (kind === 'kafka' ? startKafka : startOttla)({ overrides: OPTIONS[name] })
+  const broker = await (kind === 'kafka' ? startKafka : startOttla)({ overrides: [...OPTIONS[name], NO_RETENTION] })
   context.defer(() => broker.stop())
   return broker.bootstrap
 }
