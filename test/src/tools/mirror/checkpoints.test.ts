@@ -1,0 +1,255 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import { Checkpointer } from '#src/tools/mirror/checkpoints.js'
+import type { SettingsFollower } from '#src/tools/mirror/settings-follower.js'
+import { COMPACTED, edits, fails, failure, Models, outage } from './models.js'
+import { at } from './verifying.js'
+
+async function setUp(models = new Models()) {
+  const opened = await models.open()
+  const { session, topics, clock, state, source } = opened
+  const others = { hasSchemas: true, hasSettings: true, syncSchemas: async () => {} }
+  const settings = { syncWhileQuiet: async () => others.hasSettings } as SettingsFollower
+  const schemas = { sync: () => others.syncSchemas(), catchUp: () => others.hasSchemas }
+  const checkpointer = new Checkpointer(session, topics, settings, schemas)
+  await opened.pump()
+  const take = () => clock.run(checkpointer.step()).then(() => state.values.checkpoint!)
+  const waits = () => checkpointer.listWaits().map(({ kind, topic = '' }) => `${kind} ${topic}`.trim())
+  /** Runs `change` once, after the last sample of the next checkpoint. */
+  const afterCut = (change: () => unknown) => {
+    source.on.Metadata = async (send, { topics }) => {
+      if (topics !== null) return send()
+      source.on.Metadata = undefined
+      await change()
+      return send()
+    }
+  }
+  return { ...opened, checkpointer, others, take, waits, afterCut }
+}
+
+test('the first checkpoint waits for the first copy, and then finishes the topic', async () => {
+  const models = new Models('a b c')
+  models.source.log('t').isSilent = () => true
+  const { source, session, state, clock, take, waits } = await setUp(models)
+  assert.deepEqual([await take(), session.hasCheckpoint, waits()], [undefined, false, ['partition-behind t']])
+  source.log('t').isSilent = () => false
+  await clock.advance(200)
+  assert.deepEqual(waits(), [])
+  source.log('t').start = 1
+  assert.deepEqual([(await take()).number, session.hasCheckpoint, waits()], [1, true, ['partition-receiving t']])
+  assert.deepEqual(state.cuts.get('t-0'), { topic: 't', partition: 0, startOffset: 1, endOffset: 3, lateCommits: [] })
+  assert.deepEqual([state.topics.get('t')!.isUnfinished, state.topics.get('t')!.leftOutSinceMs], [false, null])
+  assert.deepEqual([(await take()).number, waits()], [2, []])
+})
+
+test('later checkpoints go on without an unfinished topic, but are not quiet', async () => {
+  const models = new Models()
+  for (const cluster of [models.source, models.target]) cluster.create('u')
+  const { source, target, topics, state, clock, take, waits } = await setUp(models)
+  assert.deepEqual((await take()).absentTopics, ['u'])
+  target.topics.delete('u')
+  source.write('u', 'x')
+  source.log('u').isSilent = () => true
+  clock.jump(3000)
+  await topics.sync()
+  await take()
+  clock.jump(1000)
+  const { number, isQuiet, absentTopics } = await take()
+  assert.deepEqual([number, isQuiet, absentTopics, state.topics.get('u')!.isUnfinished], [3, false, [], true])
+  assert.deepEqual(waits(), ['partition-behind u'])
+})
+
+test('a stopped partition keeps its cut and its offsets, and its topic is left out since the last checkpoint', async () => {
+  const models = new Models()
+  models.source.create('u', 2)
+  models.source.write('u', 'x y', 1)
+  models.source.log('u', 1).start = 1
+  models.source.groups.set('g', [{ ...at(1)[0]!, topic: 'u', partition: 1 }])
+  const { source, state, clock, logOf, take, waits } = await setUp(models)
+  await clock.advance(100)
+  const { timeMs } = await take()
+  const before = structuredClone([state.cuts.get('u-1'), ...state.offsets])
+  logOf('u', 1).stop('why')
+  source.groups.set('g', [{ ...at(2)[0]!, topic: 'u', partition: 1 }])
+  for (const _ of [1, 2]) {
+    clock.jump(3000)
+    assert.deepEqual([(await take()).isQuiet, state.topics.get('u')!.leftOutSinceMs], [true, timeMs])
+  }
+  clock.jump(3000)
+  assert.deepEqual([[state.cuts.get('u-1'), ...state.offsets], waits()], [before, []])
+})
+
+test('a checkpoint is quiet after 750 ms without records, if schemas and settings were read again', async () => {
+  const { source, session, clock, others, logOf, take, waits } = await setUp()
+  const isQuietAfter = async (ms: number) => {
+    clock.jump(ms)
+    return (await take()).isQuiet
+  }
+  assert.deepEqual([await isQuietAfter(1000), await isQuietAfter(749), await isQuietAfter(1)], [false, false, true])
+  for (const part of ['hasSchemas', 'hasSettings'] as const) {
+    others[part] = false
+    assert.equal(await isQuietAfter(0), false, part)
+    others[part] = true
+  }
+  logOf().suspectTombstones()
+  assert.deepEqual([await isQuietAfter(1000), waits()], [false, ['unproven-tombstones t']])
+  session.withDeletedKeys.add(logOf())
+  assert.deepEqual([await isQuietAfter(1000), waits()], [true, []])
+  session.withDeletedKeys.clear()
+  source.write('t', '+b')
+  assert.deepEqual([await isQuietAfter(0), await isQuietAfter(1000)], [false, true], 'a transaction delays the check')
+})
+
+test('offsets of groups end at the cut, remember their highest value, and are forgotten after 8 days', async () => {
+  const { source, state, clock, take } = await setUp(new Models('a b c'))
+  const rowsAfter = async (offset: number | null, ms = 0) => {
+    source.groups.set('g', offset === null ? [] : at(offset))
+    clock.jump(ms)
+    await take()
+    return [...state.offsets.values()].map(row => `${row.offset} ${row.highest} ${row.goneSinceMs !== null}`).join()
+  }
+  const steps = [
+    [-1, 0, ''],
+    [0, 0, '0 0 false'],
+    [9, 0, '3 3 false'],
+    [1, 0, '1 3 false'],
+    [null, 0, '1 3 true'],
+    [null, 8 * 86_400_000, '1 3 true'],
+    [null, 1, ''],
+  ] as const
+  for (const [offset, ms, expected] of steps) assert.equal(await rowsAfter(offset, ms), expected, `${offset} ${ms}`)
+})
+
+test('offsets are exact only if all groups were read, and their commits are readable or the source is still', async () => {
+  const { source, session, state, clock, take } = await setUp()
+  const isExact = async () => (await take()).hasExactOffsets
+  assert.equal(await isExact(), true)
+  source.groups.set('g', at(1))
+  assert.equal(await isExact(), false)
+  clock.jump(750)
+  assert.equal(await isExact(), true)
+  source.on.OffsetFetch = edits(({ groups }) => (groups[0].errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED))
+  assert.deepEqual([await isExact(), state.problems.map(({ kind }) => kind)], [false, ['group-not-copied']])
+  source.on = {}
+  session.problems.set('hidden', [{ kind: 'source-hides-groups', text: 'Hidden.' }])
+  assert.equal(await isExact(), false)
+
+  const without = await setUp(new Models('a', {}, { copiesGroups: false }))
+  without.source.groups.set('g', at(1))
+  assert.deepEqual([(await without.take()).hasExactOffsets, without.state.offsets.size], [false, 0])
+})
+
+test('what changes after the cut abandons the checkpoint, and the status tells why once it is overdue', async () => {
+  const { source, state, clock, checkpointer, take, waits, afterCut } = await setUp()
+  const changes = [
+    [() => source.create('u'), /partitions were added/],
+    [() => source.create('__consumer_offsets'), /partitions were added/],
+    [() => source.log('t').epoch++, /t-0 has a new leader/],
+  ] as const
+  const { Metadata } = source.handlers
+  source.handlers.Metadata = request => {
+    const { topics, ...rest } = Metadata!(request) as { topics: { name: string }[] }
+    return { ...rest, topics: topics.map(one => ({ ...one, isInternal: one.name.startsWith('__') })) }
+  }
+  for (const [change, reason] of changes) {
+    await clock.advance(200)
+    await take()
+    const { number } = await take()
+    afterCut(change)
+    await assert.rejects(take(), reason)
+    assert.deepEqual([state.values.checkpoint!.number, waits()], [number, []])
+  }
+  clock.jump(2000)
+  assert.deepEqual(waits(), [])
+  clock.jump(1)
+  assert.deepEqual(waits(), ['task-failing', 'partition-behind t'])
+  assert.match(checkpointer.listWaits()[0]!.text, /has failed: t-0 has a new leader/)
+  await take()
+  clock.jump(2001)
+  assert.deepEqual(waits(), [])
+})
+
+test('an overdue checkpoint names the partition whose records it waits for', async () => {
+  const { source, clock, checkpointer, take, waits } = await setUp()
+  await take()
+  await take()
+  source.write('t', 'b')
+  source.log('t').isSilent = () => true
+  void checkpointer.step()
+  await clock.advance(10)
+  assert.deepEqual(waits(), [])
+  clock.jump(2000)
+  assert.deepEqual(waits(), ['partition-behind t'])
+})
+
+test('a checkpoint needs the schemas, releases its commits, and ends the session if the target fails', async () => {
+  for (const failingWrite of [null, 1, 2]) {
+    const { source, target, session, state, clock, others, logOf, take } = await setUp()
+    await take()
+    source.write('t', '+b COMMIT')
+    await clock.advance(200)
+    others.syncSchemas = fails(outage())
+    await assert.rejects(take(), /no answer/)
+    assert.deepEqual([target.read('t'), logOf().transactions.windowOffset], ['a', Infinity])
+    others.syncSchemas = async () => {}
+    let writes = 0
+    const refuse = fails(failure(ErrorCode.POLICY_VIOLATION))
+    target.on.WriteCopies = send => (++writes === failingWrite ? refuse() : send())
+    if (failingWrite !== null) await assert.rejects(take(), /error 44/)
+    else {
+      logOf().remember({ skippedBefore: 1 })
+      await take()
+      assert.deepEqual([target.read('t'), state.histories.get('t-0')!.skippedBefore], ['a b COMMIT', 1])
+    }
+    assert.equal(session.signal.aborted, failingWrite !== null)
+  }
+})
+
+test('gaps beside transactions abandon three checkpoints of a table in a row, and none of a stream', async () => {
+  for (const [options, expected] of [
+    [COMPACTED, 'failed 0 failed failed failed 1 0'],
+    [{}, '0 0 0 0 0 0 0'],
+  ] as const) {
+    const { source, clock, take, afterCut } = await setUp(new Models('+a COMMIT', options))
+    const results = []
+    for (const hasGap of [true, false, true, true, true, true, false]) {
+      if (hasGap) afterCut(() => Promise.all([source.write('t', '_ +b COMMIT'), clock.pause(200)]))
+      results.push(await take().then(({ unprovenTables }) => unprovenTables!.length, failedForGap))
+    }
+    assert.equal(results.join(' '), expected)
+  }
+})
+
+function failedForGap({ message }: Error): string {
+  assert.equal(message, 'records were removed from t-0')
+  return 'failed'
+}
+
+test('an empty tail becomes padding, unless records turn up that are not stored yet', async () => {
+  const { source, target, state, clock, logOf, take, afterCut } = await setUp(new Models('+a COMMIT _'))
+  logOf().seeEmptyTail(3, clock.wallTime())
+  await clock.advance(250)
+  await take()
+  assert.deepEqual([state.cuts.get('t-0')!.endOffset, state.cuts.get('t-0')!.paddedEndOffset], [2, 3])
+  target.on.WriteCopies = send => clock.pause(1000).then(send)
+  afterCut(() => Promise.all([source.write('t', '+b'), clock.pause(200)]))
+  await assert.rejects(take(), /t-0 has new records after a gap/)
+})
+
+test('the pause between checkpoints is short while batches are staged, and grows with the source', async () => {
+  const { source, session, state, clock, checkpointer, take } = await setUp()
+  const restAfter = async (change: () => unknown) => {
+    await take()
+    const startedAt = clock.now()
+    change()
+    return (await clock.run(checkpointer.rest().then(() => clock.now()))) - startedAt
+  }
+  assert.equal(await restAfter(() => {}), 800)
+  assert.equal(await restAfter(() => source.write('t', '+b COMMIT')), 100)
+  const row = { ...at(0)[0]!, group: 'g', type: 'classic', highest: 0, goneSinceMs: null }
+  const addOffsets = () => Array.from({ length: 9999 }, (_, key) => state.offsets.set(`${key}`, row))
+  assert.equal(await restAfter(addOffsets), 1000)
+  state.offsets.clear()
+  assert.equal(await restAfter(() => session.end(null)), 0)
+})

@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import type { VerifyJob } from '#src/tools/mirror/verify.js'
+import type { ModelCluster } from '../backup/model-cluster.js'
+import { writeSchemas } from './schema-words.js'
+import { at, promotedAt, setUp } from './verifying.js'
+
+type Pair = ReturnType<typeof setUp>
+type Case = [RegExp, (pair: Pair) => unknown, Partial<VerifyJob>?]
+
+/** Compares two equal clusters after each change. '~' marks a harmless difference, and '?' an unchecked part. */
+async function expectFindings(cases: readonly Case[], common: Partial<VerifyJob> = {}): Promise<void> {
+  for (const [index, [expected, change, job]] of cases.entries()) {
+    const pair = setUp('delete', 'a b')
+    change(pair)
+    const { wrong, changed, unchecked } = await pair.compare({ ...common, ...job })
+    const texts = [...wrong, ...changed.map(text => `~ ${text}`), ...unchecked.map(text => `? ${text}`)]
+    assert.match(texts.join('\n'), expected, `case ${index}: ${texts}`)
+  }
+}
+
+/** Changes what the metadata says about a topic. */
+function showAs(cluster: ModelCluster, name: string, change: object): void {
+  const { Metadata } = cluster.handlers
+  cluster.handlers.Metadata = request => {
+    const response = Metadata!(request) as { topics: { name: string }[] }
+    return { ...response, topics: response.topics.map(one => (one.name === name ? { ...one, ...change } : one)) }
+  }
+}
+
+const HIDDEN = { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }
+const WITH_SCHEMAS = { without: ['hidden'] }
+const schemas = (ofSource: string, ofTarget: string) => (pair: Pair) => {
+  writeSchemas(pair.source, ofSource)
+  writeSchemas(pair.target, ofTarget)
+}
+
+test('each schema of the source must be in the target, unless a later stage of a move has registered it', async () => {
+  const stage = { ...promotedAt(2), selection: { topics: ['t'], exclude: [] } }
+  await expectFindings(
+    [
+      [/^$/, () => {}],
+      [/^$/, schemas('a/1=1:x', 'a/1=1:x b/1=2:y')],
+      [/^$/, schemas('a/1=1:x-', 'a/1=1:x-')],
+      [/^$/, schemas('a/1=1:x-', 'a/1=1:x')],
+      [/^$/, schemas('a/1=1:x', ''), { without: ['hidden', 'schemas'] }],
+      [/^The target has a different schema 1/, schemas('a/1=1:x', 'a/1=1:x-')],
+      [/^The target has a different schema 1/, schemas('a/1=1:x', 'b/1=1:x')],
+      [/^The target has a different schema 1/, schemas('a/1=1:x', 'b/1=1:y a/1=1:x')],
+      [/^The target lacks schema 1/, schemas('a/1=1:x', '')],
+      [/^~ The target lacks schema 1/, schemas('a/1=1:x', ''), stage],
+      [/^The target lacks schema 1/, schemas('a/1=1:x', ''), promotedAt(2)],
+      [/^The target lacks schema 1/, schemas('a/1=1:x', ''), { selection: stage.selection }],
+      [/^The target lacks schema 1/, schemas('a/1=1:x b/1=2:y', 'b/1=2:y'), stage],
+      [/^The target has a different schema 1/, schemas('a/1=1:x', 'a/1=2:y'), stage],
+    ],
+    WITH_SCHEMAS,
+  )
+})
+
+test('schemas that cannot be read are unchecked, unless they are hidden and the user accepts that', async () => {
+  const hide = ({ source }: Pair) => showAs(source, '_schemas', HIDDEN)
+  const refuse = (code: number) => (pair: Pair) => {
+    schemas('a/1=1:x', 'a/1=1:x')(pair)
+    pair.source.errorOf = (api, topic) => (topic === '_schemas' && api === 'Fetch' ? code : 0)
+  }
+  const unread = /^\? In the source: The schemas cannot be read/
+  await expectFindings(
+    [
+      [/^$/, hide],
+      [unread, hide, { without: [] }],
+      [unread, refuse(ErrorCode.TOPIC_AUTHORIZATION_FAILED)],
+      [unread, ({ source }) => showAs(source, '_schemas', { errorCode: ErrorCode.POLICY_VIOLATION })],
+    ],
+    WITH_SCHEMAS,
+  )
+  const { source, verify } = setUp('delete', 'a')
+  hide({ source } as Pair)
+  const registry = { request: async () => ({ status: 500, body: { message: 'down' } }) }
+  assert.match(await verify({ without: [], source: { client: source.client, registry } }), /cannot be read: down/)
+})
+
+test('internal topics are left out, and hidden or failing ones are unchecked', async () => {
+  const hideGroups = ({ source }: Pair) => {
+    const group = { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, groupId: '', groupState: '', members: [] }
+    source.handlers.DescribeGroups = () => ({ groups: [{ ...group, protocolType: '', protocolData: '' }] })
+  }
+  const add = (change: object) => (pair: Pair) => [pair.source.create('u'), showAs(pair.source, 'u', change)]
+  const withoutU = { selection: { topics: [], exclude: ['u'] }, mirroredTopics: ['u'] }
+  await expectFindings([
+    [/^$/, add({ isInternal: true })],
+    [
+      /^\? .*topic 'u': UNKNOWN_TOPIC_OR_PARTITION\.$/,
+      add({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, partitions: [] }),
+    ],
+    [/^$/, add({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, partitions: [] }), withoutU],
+    [/^\? .*topic 'u': TOPIC_AUTH[^\n]*$/, ({ source }) => showAs(source, 'u', HIDDEN), { mirroredTopics: ['u'] }],
+    [/^$/, ({ source }) => showAs(source, 'u', HIDDEN), withoutU],
+    [/^$/, () => {}, { mirroredTopics: ['deleted in both'] }],
+    [/^\? .*Consumer groups may be missing/, hideGroups, { without: ['schemas'] }],
+    [/^$/, hideGroups, { without: ['schemas', 'groups'] }],
+    [/^$/, hideGroups],
+  ])
+})
+
+test('offsets that only the target has are wrong, unless it is promoted or the source was not read whole', async () => {
+  const surplus = ({ source, target }: Pair) => {
+    for (const cluster of [source, target]) cluster.create('u')
+    source.groups.set('g', at(1))
+    target.groups.set('g', [...at(1), { ...at(0)[0]!, topic: 'u' }])
+  }
+  const inSource = (offset: number | null, later: number | null) => (pair: Pair) => {
+    const set = (value: number | null) =>
+      pair.source.groups.set('g', [...at(1), ...(value === null ? [] : [{ ...at(value)[0]!, topic: 'u' }])])
+    surplus(pair)
+    set(offset)
+    pair.target.before = () => set(later)
+  }
+  await expectFindings([
+    [/^Group 'g' has offset 0 in u-0 in the target, and none in the source\.$/, surplus],
+    [/^~ Group 'g' has offset 0 in u-0/, surplus, promotedAt(2)],
+    [/^~ Group 'g' has offset 0 in u-0/, surplus, { selection: { topics: ['*', 'x*'], exclude: [] } }],
+    [/^$/, surplus, { selection: { topics: ['t'], exclude: [] } }],
+    [/^$/, inSource(null, 0)],
+    [/^$/, inSource(0, null)],
+    [/^$/, inSource(0, 0), { selection: { topics: ['t'], exclude: [] } }],
+    [/^$/, ({ source }) => source.groups.set('g', [{ ...at(0)[0]!, topic: 'unselected' }])],
+  ])
+})
