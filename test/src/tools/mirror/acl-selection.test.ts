@@ -39,6 +39,10 @@ test('the last ACL is selected only if it can concern the selected topics or the
     [['a'], [], ['ALLOW ann READ TOPIC ab+'], false],
     [['a*z'], [], ['ALLOW ann READ TOPIC ab+'], true],
     [['ab'], [], ['ALLOW ann READ TOPIC a'], false],
+    [['ab'], ['b*'], ['ALLOW ann READ TOPIC a+'], true],
+    [['b*'], [], ['ALLOW ann READ TOPIC a+'], false],
+    [['a'], [], ['ALLOW ann READ TOPIC a', 'ALLOW ann READ GROUP g'], true],
+    [['a'], [], ['ALLOW ann READ TOPIC *', 'DENY ann READ TOPIC b'], true],
     [['a'], [], ['ALLOW ann READ TOPIC a', 'DENY ann READ TOPIC b'], false],
   ] as const) {
     const acls = texts.map(aclOf)

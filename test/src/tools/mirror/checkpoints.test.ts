@@ -253,3 +253,14 @@ test('the pause between checkpoints is short while batches are staged, and grows
   state.offsets.clear()
   assert.equal(await restAfter(() => session.end(null)), 0)
 })
+
+test('commits that come too late for the cut are listed, and stay out of the copy', async () => {
+  const { source, target, state, take } = await setUp()
+  await take()
+  // After the start offsets and each sample. The search ends with the fifth sample.
+  const writes = ['', '+b COMMIT', '', '', '+c COMMIT']
+  source.on.ListOffsets = edits(() => source.write('t', writes.shift() ?? ''))
+  await take()
+  const { lateCommits, endOffset } = state.cuts.get('t-0')!
+  assert.deepEqual([lateCommits, endOffset, target.read('t')], [[4], 5, 'a b COMMIT c'])
+})

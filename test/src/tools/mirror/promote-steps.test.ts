@@ -193,3 +193,16 @@ test('a name that is invalid, unknown or without a state is explained', async ()
   target.topics.delete(STATE_TOPIC)
   await assert.rejects(promote(), /the state topic of mirror 'm' was deleted/)
 })
+
+test('a promotion waits again if a checkpoint has found records while it compared the groups', async () => {
+  const { source, target, clock, models, promote } = await setUp()
+  await models.start()
+  target.on.OffsetFetch = async send => {
+    target.on = {}
+    source.write('t', 'c')
+    await clock.pause(1000)
+    source.write('t', 'd')
+    return send()
+  }
+  assert.deepEqual([(await promote({ waitMs: 9000 })).isCaughtUp, target.read('t')], [true, 'a b c d'])
+})

@@ -393,3 +393,11 @@ test('a failed write ends the session and its fetches', async () => {
   await clock.advance(200)
   assert.deepEqual(source.calls, [])
 })
+
+test('a response for a partition that is gone by now does not raise its lag', async () => {
+  const { source, clock, logOf } = await setUp()
+  source.write('t', 'b')
+  inFlight(source, 'MirrorFetch', () => logOf().setAbsent('gone'))
+  await clock.advance(50)
+  assert.deepEqual([logOf().stopped, logOf().sourceEndOffset], ['gone', 1])
+})

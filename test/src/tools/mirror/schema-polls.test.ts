@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import type { RegistryAccess } from '#src/serde/registry/registry-calls.js'
+import { encodeRecord } from '#src/serde/registry/stored/encode.js'
 import { SchemaFollower } from '#src/tools/mirror/schema-follower.js'
 import { edits, fails, failure, Models } from './models.js'
 import { writeSchemas } from './schema-words.js'
@@ -102,4 +103,13 @@ test('a mirror copies schemas only if they are wanted and selected', async () =>
     await models.start(0)
     assert.equal(hasCopy('x'), expected)
   }
+})
+
+test('the user is told once that a config gets a setting of the target', async () => {
+  const { source, target, follower, notes } = setUp()
+  const { key, value } = encodeRecord({ type: 'CONFIG', subject: null, value: { normalize: true } })
+  target.log('_schemas').write([`${key}=${value}`])
+  writeSchemas(source, 'a=FULL')
+  await follower.sync()
+  assert.deepEqual([notes.length, /normalize/.test(notes[0]!)], [1, true])
 })

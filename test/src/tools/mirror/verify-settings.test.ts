@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import type { VerifyJob } from '#src/tools/mirror/verify.js'
+import { CLOCK_MARGIN_MS } from '#src/tools/transfer/compare/log-comparison.js'
 import type { ModelCluster } from '../backup/model-cluster.js'
 import { writeSchemas } from './schema-words.js'
 import { at, promotedAt, setUp } from './verifying.js'
@@ -127,4 +128,28 @@ test('offsets that only the target has are wrong, unless it is promoted or the s
     [/^$/, inSource(0, 0), { selection: { topics: ['t'], exclude: [] } }],
     [/^$/, ({ source }) => source.groups.set('g', [{ ...at(0)[0]!, topic: 'unselected' }])],
   ])
+})
+
+test('the target may lack early records only if its retention by time or by size explains that', async () => {
+  const { source, original, copy, target, verify } = setUp('delete', 'a b c')
+  copy.start = 1
+  const bytes = copy.batches[1]!.bytes.length * 2
+  const ageMs = source.nowMs - original.timestamp + CLOCK_MARGIN_MS
+  for (const [policy, name, value, end, isExplained] of [
+    ['delete', 'retention.ms', ageMs, 3, true],
+    ['delete', 'retention.ms', ageMs + 1, 3, false],
+    ['delete', 'retention.ms', 0, 3, true],
+    ['delete', 'retention.ms', -1, 3, false],
+    ['delete', 'retention.bytes', 0, 3, true],
+    ['delete', 'retention.bytes', -1, 3, false],
+    ['delete', 'retention.bytes', bytes, 3, true],
+    ['delete', 'retention.bytes', bytes + 1, 3, false],
+    ['delete', 'retention.bytes', bytes + 1, 2, true],
+    ['compact,delete', 'retention.bytes', bytes + 1, 3, true],
+    ['compact', 'retention.bytes', 0, 3, false],
+  ] as const) {
+    target.topics.get('t')!.options = { 'cleanup.policy': policy, [name]: String(value) }
+    const findings = await verify({ ...promotedAt(end), without: ['schemas', 'hidden', 'configs'] })
+    assert.equal(/lacks 1 record \(offset 0\)/.test(findings), !isExplained, `${policy} ${name} ${value} ${end}`)
+  }
 })
