@@ -13,6 +13,7 @@ import { MirrorSession } from '#src/tools/mirror/session.js'
 import { MirrorTarget } from '#src/tools/mirror/target/mirror-target.js'
 import { TopicFollower } from '#src/tools/mirror/topic-follower.js'
 import type { MirrorJob, MirrorSettings, MirrorStatus, PromotionJob } from '#src/tools/mirror/types.js'
+import type { JobClock } from '#src/tools/transfer/clock.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { ModelCluster, ModelLog } from '../backup/model-cluster.js'
 import { write } from './verifying.js'
@@ -37,108 +38,119 @@ export const edits =
     return response
   }
 
-export class ModelClock extends VirtualClock {
-  pause(ms: number, signal?: AbortSignal): Promise<void> {
-    return new Promise(resolve => {
-      const end = () => {
-        timer.cancel()
-        signal?.removeEventListener('abort', end)
-        resolve()
-      }
-      const timer = this.at(this.now() + ms, end)
-      if (signal?.aborted) end()
-      else signal?.addEventListener('abort', end)
-    })
-  }
+function modelClock() {
+  const clock = new VirtualClock()
+  return Object.assign(clock, {
+    pause(ms: number, signal?: AbortSignal): Promise<void> {
+      return new Promise(resolve => {
+        const end = () => {
+          timer.cancel()
+          signal?.removeEventListener('abort', end)
+          resolve()
+        }
+        const timer = clock.at(clock.now() + ms, end)
+        if (signal?.aborted) end()
+        else signal?.addEventListener('abort', end)
+      })
+    },
 
-  /** Lets time pass in steps until `work` has ended. */
-  async run<T>(work: Promise<T>, stepMs = 50): Promise<T> {
-    let isDone = false
-    void work.catch(() => {}).then(() => (isDone = true))
-    await this.settle()
-    for (let steps = 0; !isDone; steps++) {
-      if (steps === 400) throw new Error('the work does not end')
-      await this.advance(stepMs)
-    }
-    return work
-  }
+    /** Lets time pass in steps until `work` has ended. */
+    async run<T>(work: Promise<T>, stepMs = 50): Promise<T> {
+      let isDone = false
+      void work.catch(() => {}).then(() => (isDone = true))
+      await clock.settle()
+      for (let steps = 0; !isDone; steps++) {
+        if (steps === 400) throw new Error('the work does not end')
+        await clock.advance(stepMs)
+      }
+      return work
+    },
+  })
+}
+
+export type Model = ReturnType<typeof withHelpers>
+
+function withHelpers(cluster: ModelCluster) {
+  const calls: string[] = []
+  const logOf = (topic: string, partition = 0) => cluster.topics.get(topic)!.logs[partition]!
+  return Object.assign(cluster, {
+    on: {} as Record<string, Hook | undefined>,
+    calls,
+    brokerCount: 2,
+    log: logOf,
+
+    /** Appends to a partition, with the words of `write`. */
+    write(topic: string, words: string, partition = 0): void {
+      write(logOf(topic, partition), words)
+    },
+
+    /** The values, markers and gaps of a partition. */
+    read(topic: string, partition = 0): string {
+      const words: string[] = Array(logOf(topic, partition).end).fill('_')
+      for (const { bytes } of logOf(topic, partition).batches) {
+        const marker = isFiller(bytes, 0) ? 'FILLER' : readControlMarker(bytes, 0)?.type
+        for (const { offset, value } of readRecords(bytes, 0))
+          words[offset] = marker ?? String(value && Buffer.from(value))
+      }
+      return words.join(' ')
+    },
+
+    count(api: string): number {
+      return calls.filter(name => name === api).length
+    },
+
+    setWriter(topic: string, writer: string): void {
+      cluster.topics.get(topic)!.options[COPY_WRITER_OPTION] = writer
+    },
+
+    writerOf(topic: string): string {
+      return cluster.topics.get(topic)!.options[COPY_WRITER_OPTION] ?? ''
+    },
+  })
 }
 
 /** A `ModelCluster` that also takes copies. */
-export class Model extends ModelCluster {
-  on: Record<string, Hook | undefined> = {}
-  readonly calls: string[] = []
-  brokerCount = 2
-
-  constructor(clock: ModelClock) {
-    super()
-    const plain = this.client.toAny.bind(this.client)
-    const answer = async (api: Api, request: Message) => {
-      // A search for a cut ends only if time passes.
-      if (api.name === 'ListTransactions') await clock.pause(10)
-      if (!api.name.startsWith('MirrorFetch')) return this.#own[api.name]?.(request) ?? plain(api, request)
-      const response: Message = await plain({ ...api, name: 'Fetch' }, request)
-      const parts = response.responses.flatMap((one: Message) => one.partitions)
-      if (parts.every((one: Message) => !one.errorCode && !one.records?.length)) await clock.pause(request.maxWaitMs)
-      return response
-    }
-    const send = async (api: Api, request: Message) => {
-      const name = api.name.replace('ByName', '')
-      this.calls.push(name)
-      const hook = this.on[name] ?? this.on.all
-      return hook === undefined ? answer(api, request) : hook(() => answer(api, request), request)
-    }
-    const to = (_: unknown, api: Api, request: Message) => send(api, request)
-    const routes = { toAny: send, toBroker: to, toAddress: to, toCoordinator: to, toController: to }
-    Object.assign(this.client, routes, { withTag: () => this.client })
+function modelOn(clock: JobClock): Model {
+  const model = withHelpers(new ModelCluster())
+  const own = handlersOf(model)
+  const plain = model.client.toAny.bind(model.client)
+  const answer = async (api: Api, request: Message) => {
+    // A search for a cut ends only if time passes.
+    if (api.name === 'ListTransactions') await clock.pause(10)
+    if (!api.name.startsWith('MirrorFetch')) return own[api.name]?.(request) ?? plain(api, request)
+    const response: Message = await plain({ ...api, name: 'Fetch' }, request)
+    const parts = response.responses.flatMap((one: Message) => one.partitions)
+    if (parts.every((one: Message) => !one.errorCode && !one.records?.length)) await clock.pause(request.maxWaitMs)
+    return response
   }
-
-  log(topic: string, partition = 0): ModelLog {
-    return this.topics.get(topic)!.logs[partition]!
+  const send = async (api: Api, request: Message) => {
+    const name = api.name.replace('ByName', '')
+    model.calls.push(name)
+    const hook = model.on[name] ?? model.on.all
+    return hook === undefined ? answer(api, request) : hook(() => answer(api, request), request)
   }
+  const to = (_: unknown, api: Api, request: Message) => send(api, request)
+  const routes = { toAny: send, toBroker: to, toAddress: to, toCoordinator: to, toController: to }
+  Object.assign(model.client, routes, { withTag: () => model.client })
 
-  /** Appends to a partition, with the words of `write`. */
-  write(topic: string, words: string, partition = 0): void {
-    write(this.log(topic, partition), words)
-  }
+  return model
+}
 
-  /** The values, markers and gaps of a partition. */
-  read(topic: string, partition = 0): string {
-    const words: string[] = Array(this.log(topic, partition).end).fill('_')
-    for (const { bytes } of this.log(topic, partition).batches) {
-      const marker = isFiller(bytes, 0) ? 'FILLER' : readControlMarker(bytes, 0)?.type
-      for (const { offset, value } of readRecords(bytes, 0))
-        words[offset] = marker ?? String(value && Buffer.from(value))
-    }
-    return words.join(' ')
-  }
-
-  count(api: string): number {
-    return this.calls.filter(name => name === api).length
-  }
-
-  setWriter(topic: string, writer: string): void {
-    this.topics.get(topic)!.options[COPY_WRITER_OPTION] = writer
-  }
-
-  writerOf(topic: string): string {
-    return this.topics.get(topic)!.options[COPY_WRITER_OPTION] ?? ''
-  }
-
-  readonly #own: Record<string, (request: Message) => object> = {
-    DescribeCluster: () => ({ errorCode: 0, brokers: Array(this.brokerCount).fill({}) }),
+function handlersOf(model: Model): Record<string, (request: Message) => object> {
+  return {
+    DescribeCluster: () => ({ errorCode: 0, brokers: Array(model.brokerCount).fill({}) }),
     CreateTopics: ({ topics: [{ name, numPartitions, configs }] }) => {
-      if (this.topics.has(name)) return { topics: [{ errorCode: ErrorCode.TOPIC_ALREADY_EXISTS }] }
-      this.create(name, numPartitions, Object.fromEntries(configs.map((one: Message) => [one.name, one.value])))
-      return { topics: [{ errorCode: 0, topicId: this.topics.get(name)!.id }] }
+      if (model.topics.has(name)) return { topics: [{ errorCode: ErrorCode.TOPIC_ALREADY_EXISTS }] }
+      model.create(name, numPartitions, Object.fromEntries(configs.map((one: Message) => [one.name, one.value])))
+      return { topics: [{ errorCode: 0, topicId: model.topics.get(name)!.id }] }
     },
     CreatePartitions: ({ topics: [{ name, count }] }) => {
-      for (const { logs } = this.topics.get(name)!; logs.length < count; ) logs.push(new ModelLog())
+      for (const { logs } = model.topics.get(name)!; logs.length < count; ) logs.push(new ModelLog())
       return {}
     },
     IncrementalAlterConfigs: ({ resources }) => {
       for (const { resourceName, configs } of resources) {
-        const { options } = this.topics.get(resourceName)!
+        const { options } = model.topics.get(resourceName)!
         for (const { name, value } of configs) {
           if (value) options[name] = value
           else delete options[name]
@@ -151,7 +163,7 @@ export class Model extends ModelCluster {
       const groups = asked.map(({ groupId }: Message) => ({
         groupId,
         errorCode: 0,
-        topics: (this.groups.get(groupId) ?? []).map(({ topic, partition, offset, metadata }) => ({
+        topics: (model.groups.get(groupId) ?? []).map(({ topic, partition, offset, metadata }) => ({
           name: topic,
           partitions: [{ partitionIndex: partition, committedOffset: offset, metadata, errorCode: 0 }],
         })),
@@ -162,42 +174,46 @@ export class Model extends ModelCluster {
       const offsets = partitions.map((one: Message) => {
         return { topic, partition: one.partitionIndex, offset: one.committedOffset, metadata: one.committedMetadata }
       })
-      return this.groups.set(groupId, offsets)
+      return model.groups.set(groupId, offsets)
     },
     DescribeGroups: () => ({ groups: [{ errorCode: 0, groupState: 'Dead', members: [] }] }),
-    DeleteGroups: ({ groupsNames: [name] }) => ({ isDeleted: this.groups.delete(name) }),
+    DeleteGroups: ({ groupsNames: [name] }) => ({ isDeleted: model.groups.delete(name) }),
     WriteCopies: ({ copies: { writer, writes } }) => ({
-      copies: { errorCode: 0, results: writes.map((one: Message) => this.#writeCopy(writer, one)) },
+      copies: { errorCode: 0, results: writes.map((one: Message) => writeCopy(model, writer, one)) },
     }),
   }
+}
 
-  #writeCopy(writer: string, { topicId, partition, afterOffset, startOffset, abortsOpen, records }: Message) {
-    const topic = [...this.topics.values()].find(({ id }) => id === topicId)
-    if (topic === undefined) return { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, leaderEpoch: 0 }
-    if (topic.options[COPY_WRITER_OPTION] !== writer) return { errorCode: ErrorCode.PRODUCER_FENCED, leaderEpoch: 0 }
-    const log = topic.logs[partition]!
-    if (afterOffset > log.end) return { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, leaderEpoch: 0 }
-    for (const at of batch.batchPositions(records)) {
-      const bytes = Buffer.from(records.subarray(at, at + batch.sizeInBytes(records, at)))
-      if (batch.baseOffset(bytes, 0) < log.end) continue
-      log.end = batch.baseOffset(bytes, 0)
-      stampForeignProducer(bytes, 0)
-      log.append(bytes)
-    }
-    const marker = { type: 'ABORT', producerEpoch: 0, coordinatorEpoch: 0, timestamp: 1 } as const
-    for (const producerId of abortsOpen ? log.open.keys() : [])
-      log.append(buildEndTransactionMarker({ ...marker, producerId }))
-    log.start = Math.max(log.start, Math.min(startOffset, log.end))
-    const open = [...log.open].map(([producerId, firstOffset]) => ({ producerId, producerEpoch: 0, firstOffset }))
-    return { errorCode: 0, leaderEpoch: 0, startOffset: log.start, endOffset: log.end, open }
+function writeCopy(
+  model: ModelCluster,
+  writer: string,
+  { topicId, partition, afterOffset, startOffset, abortsOpen, records }: Message,
+) {
+  const topic = [...model.topics.values()].find(({ id }) => id === topicId)
+  if (topic === undefined) return { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, leaderEpoch: 0 }
+  if (topic.options[COPY_WRITER_OPTION] !== writer) return { errorCode: ErrorCode.PRODUCER_FENCED, leaderEpoch: 0 }
+  const log = topic.logs[partition]!
+  if (afterOffset > log.end) return { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, leaderEpoch: 0 }
+  for (const at of batch.batchPositions(records)) {
+    const bytes = Buffer.from(records.subarray(at, at + batch.sizeInBytes(records, at)))
+    if (batch.baseOffset(bytes, 0) < log.end) continue
+    log.end = batch.baseOffset(bytes, 0)
+    stampForeignProducer(bytes, 0)
+    log.append(bytes)
   }
+  const marker = { type: 'ABORT', producerEpoch: 0, coordinatorEpoch: 0, timestamp: 1 } as const
+  for (const producerId of abortsOpen ? log.open.keys() : [])
+    log.append(buildEndTransactionMarker({ ...marker, producerId }))
+  log.start = Math.max(log.start, Math.min(startOffset, log.end))
+  const open = [...log.open].map(([producerId, firstOffset]) => ({ producerId, producerEpoch: 0, firstOffset }))
+  return { errorCode: 0, leaderEpoch: 0, startOffset: log.start, endOffset: log.end, open }
 }
 
 /** Two clusters. The source has the topic 't' with these words. */
 export class Models {
-  readonly clock = new ModelClock()
-  readonly source = new Model(this.clock)
-  readonly target = Object.assign(new Model(this.clock), { clusterId: 'target' })
+  readonly clock = modelClock()
+  readonly source = modelOn(this.clock)
+  readonly target = Object.assign(modelOn(this.clock), { clusterId: 'target' })
   readonly said: string[] = []
   readonly job: { -readonly [Key in keyof MirrorJob]: MirrorJob[Key] }
   status: MirrorStatus | null = null

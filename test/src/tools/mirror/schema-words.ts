@@ -6,7 +6,7 @@ import type { ModelCluster } from '../backup/model-cluster.js'
  * `a/1=5:x` is version 1 of subject a, with id 5 and text x. A final `-` marks it as deleted, and `+` gives it encoding
  * rules. `a=FULL` is a config, and `?a=x` is a record of an unknown type.
  */
-export function recordOf(word: string): RegistryRecord {
+function recordOf(word: string): RegistryRecord {
   const [, isUnknown, subject, version, value] = /^(\?)?([^/=]*)(?:\/(\d+))?=(.*)$/.exec(word)! as string[]
   if (isUnknown) return { type: 'UNKNOWN', key: subject!, subject: subject!, value: value! }
   if (!version)
