@@ -1,0 +1,59 @@
+/** Logs and sessions for tests of the reading side of a mirror. */
+import { lastOffset } from '#protocol/records/batch.js'
+import { foreignProducerIdAt } from '#protocol/records/foreign-producers.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import type { MirrorSession } from '#src/tools/mirror/session.js'
+import { SourceLog } from '#src/tools/mirror/source/source-log.js'
+import type { HistoryRow } from '#src/tools/mirror/target/state.js'
+import { ModelCluster, type ModelLog } from '../../backup/model-cluster.js'
+import { batchesOf, batchList } from '../../transfer/batches.js'
+
+export interface Start {
+  readonly history?: Partial<HistoryRow>
+  readonly isCompacted?: boolean
+  readonly wasComplete?: boolean
+  /** The producers with open transactions. */
+  readonly open?: readonly number[]
+}
+
+/** Partition t-0, ready to be fetched from broker 1 at time 0. Its tombstones last for 1000 ms. */
+export function logAt(endOffset: number, start: Start = {}): SourceLog {
+  const open = (start.open ?? []).map(id => {
+    return { producerId: foreignProducerIdAt(batchesOf(`0p${id}`), 0), producerEpoch: 0, firstOffset: 0 }
+  })
+  const id = { topic: 't', partition: 0 }
+  const copy = { ...id, topicId: 'id', name: 't-0', startOffset: 0, endOffset, open }
+  const history = { ...id, epochs: [], firstLeader: 1, stopped: null, mayLackTombstones: false, ...start.history }
+  const log = new SourceLog(copy, ZERO_UUID, history, 0, start.wasComplete ?? false)
+  log.compaction = { isOn: start.isCompacted ?? false, tombstoneMs: 1000 }
+  log.setLeader(1, 0, 0)
+  log.passCheck(false)
+  return log
+}
+
+export function take(log: SourceLog, words: string, nowMs = 0) {
+  const records = batchesOf(words)
+  return log.take({ records, gaps: log.gaps.find(records, log.fetchOffset) }, nowMs, nowMs)
+}
+
+export function fill(model: ModelLog, words: string): ModelLog {
+  model.batches = batchList(words).map(bytes => ({ bytes, end: lastOffset(bytes, 0) + 1 }))
+  model.end = model.batches.at(-1)?.end ?? 0
+  return model
+}
+
+/** A session whose clusters have an empty topic t. Its time passes only in pauses. */
+export function modelSession() {
+  const [source, target] = [new ModelCluster(), new ModelCluster()]
+  const world = { source, model: source.create('t')[0]!, copy: target.create('t')[0]!, now: 0, wakes: 0 }
+  const settings = { allowGaps: [] as string[] }
+  const session = {
+    job: { source, settings, clock: { now: () => world.now, wallTime: () => world.now } },
+    target,
+    wake: () => world.wakes++,
+    async pause(delayMs: number) {
+      world.now += delayMs + 1
+    },
+  } as unknown as MirrorSession
+  return Object.assign(world, { settings, session })
+}

@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { MirrorState, type StateChange } from '#src/tools/mirror/target/state.js'
+
+function stateOf(change: StateChange): MirrorState {
+  const state = new MirrorState()
+  state.replay(state.encodeChange(change)!)
+  return state
+}
+
+test('a change stores only the values and rows that differ', () => {
+  const state = stateOf({ acls: ['a'], groupOptions: [['g', { a: '1' }]] })
+  const same: StateChange[] = [{ acls: ['a'] }, { groupOptions: [['g', { a: '1' }]] }, { groupOptions: [['h', null]] }]
+  for (const change of same) assert.equal(state.encodeChange(change), null)
+  const rows = [null, {}, { a: '2' }, { a: null }, { a: '1', b: '1' }]
+  const others = rows.map((row): StateChange => ({ groupOptions: [['g', row]] }))
+  for (const change of [...others, { acls: [] }, { problems: [] }, { groupOptions: [['h', {}] as const] }]) {
+    const stored = JSON.parse(String(state.encodeChange({ acls: ['a'], topics: [], ...change })))
+    assert.deepEqual(stored, { version: 1, isSnapshot: false, change })
+  }
+})
+
+test('a change keeps the rest of the state, and a snapshot replaces all of it', () => {
+  const state = stateOf({ acls: ['a'], groupOptions: ['g', 'h'].map(group => [group, {}]) })
+  state.replay(state.encodeChange({ problems: [], groupOptions: [['g', null]] })!)
+  assert.deepEqual([state.values, [...state.groupOptions.keys()]], [{ acls: ['a'], problems: [] }, ['h']])
+  const other = stateOf({ acls: ['b'], groupOptions: [['i', {}]] })
+  state.replay(other.encodeSnapshot())
+  assert.deepEqual(state, other)
+})
+
+test('a record of a newer version is told from one that no mirror has written', () => {
+  const replay = (text: string) => () => new MirrorState().replay(Buffer.from(text))
+  for (const text of ['', 'null', '{"version":1}', '{"version":0,"change":{}}', '{"version":"2","change":{}}']) {
+    assert.throws(replay(text), /no mirror has written/, text)
+  }
+  assert.throws(replay('{"version":2,"change":{}}'), /has version 2, and needs a newer Ottla/)
+})
+
+test('the sentences of earlier versions become problems, with their advice as the remedy', () => {
+  const known = { kind: 'group-ahead', text: 'Known.', remedy: 'Wait.' } as const
+  const remedy = 'To give the copy up and start again, delete it.'
+  const problems = ['Known. Wait.', 'Plain.', `Stopped. ${remedy}`]
+  assert.deepEqual(stateOf({ problems, problemDetails: [known, { ...known, text: 'Outdated.' }] }).problems, [
+    known,
+    { kind: 'other', text: 'Plain.' },
+    { kind: 'other', text: 'Stopped.', remedy },
+  ])
+})
