@@ -1,0 +1,56 @@
+/** Which transactions `findCut` keeps, by example. cut.test.ts shows only that it keeps no wrong ones. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { findCut, type TxnPart } from '#src/tools/transfer/source/cut.js'
+
+/**
+ * A word such as `a12C3/1@7` is a part in partition a, with batches in slots 1 and 2, and a COMMIT marker in slot 3.
+ * Its epoch is 1, and the marker's timestamp 7. Without a marker, the part is open.
+ */
+function partOf(word: string, producerId = 1, firstOffset = 0): TxnPart {
+  const [, partition, slots, type, slot, epoch = 0, time = 0] = /^(\w)(\d+)(?:([AC])(\d))?(?:\/(\d))?(?:@(\d+))?$/.exec(
+    word,
+  )!
+  const marker = type ? { isCommit: type === 'C', offset: 0, slot: Number(slot), timestamp: Number(time) } : null
+  const place = { partition: partition!, producerId, firstOffset, slots: [...slots!].map(Number) }
+  return { ...place, epoch: Number(epoch), marker, consumed: [] }
+}
+
+test('a cut keeps the fewest transactions that it can prove, or else guesses by the pauses between markers', () => {
+  // Each case has the parts, the last slot, the slots before which the coordinator was idle, and what is late.
+  const cases: [string, number, number[], string][] = [
+    ['a0', 1, [], 'assumed'],
+    ['a0', 1, [1], ''],
+    ['a0', 1, [0], 'assumed'],
+    ['a0A1', 1, [], ''],
+    ['a02', 2, [], ''],
+    ['a0 b2', 2, [], 'assumed'],
+    ['a0 b2', 3, [], ''],
+    ['a0C1', 2, [], ''],
+    ['a0C1', 1, [1], 'guessed a0C1'],
+    ['a0C2', 2, [1], 'a0C2'],
+    ['a0C1 a3C3', 3, [], 'a3C3'],
+    ['a0C1 a12C2/1 b2C3/2 a3C3/2', 3, [], 'b2C3/2 a3C3/2'],
+    ['a0C1 a12C2/1 b2C3/1 a3C3/2', 3, [], 'guessed'],
+    ['a0C1 a1C2/1 b1C2/2', 2, [], 'guessed'],
+    ['a0C1@1 b0C1@2 a1C2@9 b1C2@20', 2, [], 'guessed a1C2@9 b1C2@20'],
+    ['a0C1@10 a1C1@40 a1C1@60 a1C2@70', 2, [], 'guessed a1C1@60 a1C2@70'],
+    ['a0C1@10 a1C1@20 a1C2@40', 2, [], 'guessed a1C2@40'],
+  ]
+  for (const [words, lastSlot, idle, expected] of cases) {
+    const parts = new Map(words.split(' ').map(word => [partOf(word), word]))
+    const samples = idle.map(slot => ({ producerId: 1, slot }))
+    const { late, guessed, assumed } = findCut([...parts.keys()], samples, lastSlot)
+    const doubts = [...guessed.map(() => 'guessed'), ...assumed.map(() => 'assumed')]
+    assert.equal([...doubts, ...[...late].map(part => parts.get(part))].join(' '), expected, words)
+  }
+})
+
+test('a cut also keeps the transactions whose records a kept one has consumed, if it can', () => {
+  const after = (offset: number) => {
+    const consumer = { ...partOf('c0C1', 2), consumed: [{ partition: 'a', offset }] }
+    const { late, isCausal } = findCut([consumer, partOf('a2C2', 1, 5), partOf('a4C4', 1, 8)], [], 4)
+    return `${late.size} ${isCausal}`
+  }
+  assert.deepEqual([5, 6, 9].map(after), ['2 true', '1 true', '1 false'])
+})
