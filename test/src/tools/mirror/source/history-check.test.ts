@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { type BatchOptions, buildBatch } from '#protocol/records/build.js'
-import { identifyBatch } from '#src/tools/mirror/source/batch-identity.js'
+import { identifyBatch, isAdded } from '#src/tools/mirror/source/batch-identity.js'
 import { checkHistory } from '#src/tools/mirror/source/history-check.js'
 import { fill, logAt, modelSession } from './sources.js'
 
@@ -110,4 +110,8 @@ test('only a batch without a leader epoch that ends with a record is known by th
   assert.deepEqual([isKnown(-1), isKnown(0), isKnown(-1, { lastOffset: 1 })], [true, false, false])
   // The bits of the codec say zstd, which the old formats do not have.
   assert.equal(identifyBatch(buildBatch({ records }).fill(4, 22, 23), 0, -1).lastRecord, null)
+})
+
+test('a record without a timestamp is not taken for a batch that the mirror has added', () => {
+  assert.equal(isAdded(buildBatch({ records: [{ timestamp: -1, key: null, value: null }] }), 0), false)
 })

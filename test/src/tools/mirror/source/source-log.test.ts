@@ -162,6 +162,11 @@ test('each change of the leader or its epoch needs a check, and only a missing l
   }
 })
 
+test('fetched batches are passed on without a copy', () => {
+  const records = Buffer.from(new Uint8Array(batchesOf('0')).buffer)
+  assert.equal(logAt(0).take({ records, gaps: [] }, 0, 0)!.records.buffer, records.buffer)
+})
+
 test('a batch at the end of an empty tail voids no checkpoint by itself', () => {
   const log = logAt(10)
   log.seeEmptyTail(12, 0)

@@ -55,6 +55,13 @@ test('the batches that have not fitted into memory are fetched, until released o
   assert.equal(requests.filter(api => api === 'Fetch').length, 1)
 })
 
+test('a journal keeps no further batch in memory once it has 8 MiB', async () => {
+  const { staging, requests, read } = await opened()
+  for (const bytes of [8 << 20, 1]) await staging.append([entry(bytes)])
+  staging.neededOffset = 1
+  assert.deepEqual([await read(), requests.includes('Fetch')], [['1'], true])
+})
+
 test('a journal is trimmed only when its needed offset has risen', async () => {
   const { staging, writes, cluster } = await opened()
   await staging.append([entry(), entry()])

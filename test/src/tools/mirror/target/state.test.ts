@@ -20,6 +20,12 @@ test('a change stores only the values and rows that differ', () => {
   }
 })
 
+test('an object differs from null in both directions', () => {
+  const withRange = (missing: object | null) => ({ histories: [['t-0', { missing }]] }) as never as StateChange
+  const [none, some] = [withRange(null), withRange({ startOffset: 1, endOffset: 2 })]
+  assert.ok(stateOf(none).encodeChange(some) && stateOf(some).encodeChange(none))
+})
+
 test('a change keeps the rest of the state, and a snapshot replaces all of it', () => {
   const state = stateOf({ acls: ['a'], groupOptions: ['g', 'h'].map(group => [group, {}]) })
   state.replay(state.encodeChange({ problems: [], groupOptions: [['g', null]] })!)

@@ -9,7 +9,7 @@ import { commitBatch } from '../commits.js'
 test('plain commits count up to the first sample, and those of transactions if the cut keeps them', () => {
   const model = new ModelLog()
   const inTransaction = (producerId: number) => ({ producerId, producerEpoch: 0, isTransactional: true })
-  for (const group of ['plain', 'deleted']) model.append(commitBatch(group, 2))
+  for (const group of ['plain', 'deleted', 'ottla-mirror.m']) model.append(commitBatch(group, 2))
   for (const group of ['deleted', 'unknown']) model.append(commitBatch(group, null))
   model.write(['no key', '\0\x02=the members of a group'])
   const firstSample = model.end

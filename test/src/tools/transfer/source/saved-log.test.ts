@@ -4,6 +4,7 @@ import { baseOffset } from '#protocol/records/batch.js'
 import { stampForeignProducer } from '#protocol/records/foreign-producers.js'
 import type { SavedPartition } from '#src/tools/transfer/saved.js'
 import { SavedLog } from '#src/tools/transfer/source/saved-log.js'
+import { legacyMessage } from '../../../../storage/log/support.js'
 import { listBatches } from '../../../../support/copied-batches.js'
 import { batchesOf } from '../batches.js'
 
@@ -196,4 +197,11 @@ test('the ids of producers from another cluster do not count as used', () => {
   stampForeignProducer(bytes, 0)
   log.take(bytes, 0, 0)
   assert.equal(log.producerIdMax, -1)
+})
+
+test('messages of an old format are saved with their gaps, and belong to no producer', () => {
+  const log = logTo([3])
+  log.onBatch = () => assert.fail('a message is no batch')
+  log.take(Buffer.concat([0, 2, 3].map(offset => legacyMessage(offset))), 0, 0)
+  assert.deepEqual([log.offset, log.missing, log.producerIdMax], [3, range(1, 2), -1])
 })
