@@ -32,7 +32,7 @@ function follow(words: string, isCopyCompacted = true, budget = { left: 9 }, key
 
 test('a key differs until a committed record of both sides, or a later one of the side that lacks it', () => {
   const cases = {
-    extra: ['c0=', 'c0+ b1COMMIT', 'c0= C1=', 'c0= b1+ b2ABORT', 'c0= a0='],
+    extra: ['c0=', 'c0+ b1COMMIT b2+ b3ABORT', 'c0+ b1COMMIT', 'c0= C1=', 'c0= b1+ b2ABORT', 'c0= a0='],
     lacking: ['o0=', 'o0= O1=', 'o0= o1+ |', 'c0= o1=', 'o1= a0='],
     deleted: ['o1-', 'o1- a1=', 'o2- a0= a1-', 'o1- a0+ |'],
     undeleted: ['o1- a0=', 'o2- a0+ a1COMMIT'],
