@@ -84,6 +84,7 @@ test('compacted logs may differ in their records, but not in their tables', asyn
     ['+a=1 ABORT a= z=1', '+a=1 ABORT _ z=1', /^$/],
     ['a=1 a= a= z=1', 'a=1 a= _ z=1', /^$/],
     ['keyless z=1', '_ z=1', /^$/],
+    ['b=1 +a=1 COMMIT b=2', '_ +a=1 _ b=2', /^t-0: the target lacks 1 record \(offset 2\)/],
     ['a=1 +a=2', '_ +a=2', /^$/],
     ['_ z=1 a=2', 'a=1 z=1 a=2', /^$/],
     ['a=1 b=1', '_ FILLER', /^t-0: the target lacks the last value of 2 keys \(offsets 0 to 1\)/],
