@@ -21,7 +21,7 @@ async function backupsOf(texts: readonly string[]) {
       .filter(word => /^\w\d?'?$/.test(word))
       .map(id => [id.replace("'", ''), { id, partitions: [partition] }] as const)
     const { id, timeMs } = await backups.save(Object.fromEntries(topics), {
-      selection: { topics: /only:(\S+)/.exec(text)?.[1]!.split(',') ?? [], exclude: [], without: [] },
+      selection: { topics: /only:(\S+)/.exec(text)?.[1]?.split(',') ?? [], exclude: [], without: [] },
       ...(words.includes('foreign') && { clusterId: 'other' }),
       ...(words.includes('short') ? { problems: ['unreadable'] } : { groups: [group('g', 'classic', [])] }),
     })

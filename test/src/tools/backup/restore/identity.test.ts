@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { storeOptionsOf } from '#src/config/tiering/tiering-settings.js'
@@ -59,4 +59,19 @@ test('a restore is refused if tiered storage has objects with its topic ids', as
   assert.match(production.text, /never use this --label again/)
   assert.match(staging.text, /already has objects of topic 't'.*new --label/)
   assert.equal((await into('staging', 'other')).status, 0)
+})
+
+test('without tiered storage, the controllers may be spelled differently and no label is checked', async () => {
+  const prepare = (host: string) =>
+    prepared(store, { sharesLabel: true, nodes: [nodeWith({ 'controller.quorum.voters': `1@${host}:9093` })] })
+  const [one, other] = [await prepare('a'), await prepare('b')]
+  assert.equal(one.plan.clusterId, other.plan.clusterId)
+  assert.doesNotMatch(String(one.notes), /label/)
+})
+
+test('tiered storage that cannot be read is only a note, and is asked only for a shared label', async () => {
+  symlinkSync('loop', join(path, 'loop'))
+  const nodes = [nodeWith(storeOptionsOf(join(path, 'loop')))]
+  assert.match(String((await prepared(store, { nodes, sharesLabel: true })).notes), /cannot be checked for an earlier/)
+  assert.doesNotMatch(String((await prepared(store, { nodes })).notes), /label/)
 })

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batchPositions, isControl, recordsCount } from '#protocol/records/batch.js'
+import { batchPositions, isControl, maxTimestamp, recordsCount } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { topicConfigOf } from '#src/config/topic-config.js'
+import { configForRestoring, RestoredLogWriter } from '#src/tools/backup/restore/log-writer.js'
 import { runToEnd } from '#storage/control-flow.js'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
+import { defaultLogConfig } from '#storage/log/log-config.js'
+import { listBatches } from '../../../../support/copied-batches.js'
 import { SimDisk } from '../../../../support/disks/sim-disk.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
 import { nodeWith, prepared } from './restoring.js'
@@ -98,4 +101,54 @@ test('a fetch at any offset gets a record or a marker, because KafkaJS never pas
     const found = [...batchPositions(buffer)].map(at => [recordsCount(buffer, at), isControl(buffer, at)])
     assert.deepEqual(found, [...Array(records).fill([1, false]), [1, true]])
   }
+})
+
+test('the marker that pads a log has the time of the last batch, or else that of the backup', async () => {
+  for (const timestamp of [0, 5, -1]) {
+    const { log } = await restoredLog({ batches: [data(0, ['a'], { timestamp })], endOffset: 9 })
+    assert.equal(maxTimestamp(log.read(8, 1000, 9, true)!.buffer, 0), timestamp < 0 ? THEN + 1_000_000 : timestamp)
+  }
+})
+
+test('segments roll by age only if records expire, at most a hundred times in their retention', () => {
+  const segmentMsOf = (retentionMs: number) =>
+    configForRestoring({ ...defaultLogConfig, segmentMs: 5, retentionMs }).segmentMs
+  assert.deepEqual([-1, 0, 1000].map(segmentMsOf), [Infinity, 5, 10])
+})
+
+/** A writer on a log that only lists its calls. An append is listed by the offsets of its batches. */
+function listingWriter(endOffset: number, config: object) {
+  const calls: string[] = []
+  const log = {
+    config: { segmentBytes: Infinity, segmentMs: Infinity, ...config },
+    append: (bytes: Buffer, start: number, end: number) => calls.push(listBatches(bytes.subarray(start, end)).join()),
+    syncInBackground: () => calls.push('sync'),
+  }
+  const planned = { startOffset: 0, endOffset, leaderEpoch: 0, bytes: 0, batches: null }
+  return { calls, writer: new RestoredLogWriter(() => [log as never], planned, {} as never) }
+}
+
+test('an append takes a quarter of a segment at most, by size and by age, and nothing beyond the end', () => {
+  const batches = [0, 1, 2, 3, 4].map(offset => data(offset, ['a'], { timestamp: THEN + offset }))
+  for (const [endOffset, config, expected] of [
+    [5, {}, '0,1,2,3,4'],
+    [4, {}, '0,1,2,3'],
+    [5, { segmentBytes: 8 * batches[0]!.length }, '0,1 2,3 4'],
+    [2, { segmentBytes: 1 }, '0 1'],
+    [5, { segmentMs: 8 }, '0,1,2 3,4'],
+  ] as const) {
+    const { calls, writer } = listingWriter(endOffset, config)
+    writer.write(Buffer.concat(batches))
+    assert.equal(calls.join(' '), expected)
+  }
+  assert.throws(() => listingWriter(5, {}).writer.write(Buffer.concat(batches).subarray(0, -1)), /is incomplete/)
+})
+
+test('a log is synced in the background after each 16 MiB', () => {
+  const { calls, writer } = listingWriter(1, {})
+  writer.write(data(0, ['a']))
+  const beyond = Buffer.alloc(16 * 1024 * 1024)
+  data(1, ['a']).copy(beyond)
+  for (const size of [beyond.length - data(0, ['a']).length, 100]) writer.write(beyond.subarray(0, size))
+  assert.deepEqual(calls, ['0', 'sync'])
 })

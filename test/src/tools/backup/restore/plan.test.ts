@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { batchPositions } from '#protocol/records/batch.js'
+import { readRecords } from '#protocol/records/reader.js'
+import { decodeShareRecord } from '#src/coordinator/share/records.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
@@ -227,4 +230,49 @@ test('each restored cluster has its own range of producer ids, above those in it
     assert.equal(one, again)
     assert.ok(Math.abs(one - other) > 1e6 && one > Math.max(2 ** 40, highest + 1e8) && one < 2 ** 44, `${one} ${other}`)
   }
+})
+
+test('the huge random producer ids of a hosted source do not move the range', async () => {
+  const { image } = await planned({ t: ONE }, {}, { producerIdMax: 2 ** 52 })
+  assert.ok(image.producerIds.nextProducerId < 2 ** 44)
+})
+
+test('a plan that changes nothing has no notes, and its markers use a producer id that nobody gets', async () => {
+  const acl = { resourceType: 2, resourceName: 't', patternType: 3, host: '*', operation: 3, permissionType: 3 }
+  const acls = [1, 2].map(() => ({ ...acl, principal: 'User:a' }))
+  const nodes = [nodeWith({ 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' })]
+  const topics = { t: { ...ONE, replicationFactor: 3, options: { 'min.insync.replicas': '2' } } }
+  const { restore, image, notes } = await planned(topics, { nodes, brokers: three }, { acls })
+  assert.deepEqual(
+    [notes, image.acls.entries.size, image.producerIds.nextProducerId],
+    ['', 1, restore.plan.producerId + 1],
+  )
+  assert.equal(image.topics.byName('t')!.partitions[0]!.elr.length, 3)
+  const bytes = data(0, ['a']).length
+  assert.deepEqual([restore.bytesOf([1, 2], 'replicas'), restore.bytesOf([1, 2], 'partitions')], [2 * bytes, bytes])
+  const scramUsers = [{ user: 'ann', mechanism: 'SCRAM-SHA-256' }]
+  const other = await planned({}, {}, { scramUsers, acls: [{ ...acls[0]!, resourceType: 100 }] })
+  assert.match(other.notes, /ACL that allows User:a 't': left out.*\[name=ann,/s)
+})
+
+test('the internal topics have the offsets of all groups, in batches of about 64 KiB', async () => {
+  const nodes = [nodeWith({ 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' })]
+  const internal = async (...groups: ReturnType<typeof group>[]) => {
+    const { restore, notes } = await planned({ t: ONE }, { nodes }, { groups })
+    const batches = restore.plan.topics.slice(1).map(({ partitions }) => partitions[0]!.batches!)
+    const records = batches.map(some =>
+      some.map(bytes => [...batchPositions(bytes)].flatMap(at => [...readRecords(bytes, at)])),
+    )
+    return { records, notes, counts: records.map(some => some.map(({ length }) => length)) }
+  }
+  const offsets = [['t', 0, 1]] as const
+  assert.deepEqual((await internal(group('none', 'share', []))).counts, [])
+  const large = [...'abc'].map(letter => group(letter.repeat(32_760), 'classic', offsets))
+  assert.deepEqual((await internal(...large)).counts, [[2, 1]])
+  const { counts, records, notes } = await internal(group('queue', 'share', offsets), group('g', 'classic', offsets))
+  assert.deepEqual(counts, [[3], [1]])
+  const { key, value } = records[1]![0]![0]!
+  const state = decodeShareRecord(key, value)
+  assert.deepEqual([state?.shareKey.groupId, state?.type === 'snapshot' && state.snapshot?.startOffset], ['queue', 1])
+  assert.match(notes, /^share group queue: records that were acknowledged/)
 })

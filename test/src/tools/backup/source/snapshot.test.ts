@@ -1,0 +1,147 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import { SourceSnapshotter } from '#src/tools/backup/source/snapshot.js'
+import { ModelCluster, type ModelLog } from '../model-cluster.js'
+import { fill, partsOf } from './parts.js'
+
+const OFFSETS = '__consumer_offsets'
+const PRODUCER = { producerId: 7, producerEpoch: 0 }
+const begin = (log: ModelLog) => log.write(['x'], { ...PRODUCER, isTransactional: true })
+const commit = (log: ModelLog) =>
+  log.append(buildEndTransactionMarker({ ...PRODUCER, type: 'COMMIT', coordinatorEpoch: 0, timestamp: 1 }))
+const consume = (cluster: ModelCluster, topic: string) =>
+  cluster.groups.set('g', [{ topic, partition: 0, offset: 0, leaderEpoch: -1, metadata: '' }])
+
+/** Takes a snapshot. `during` runs before each request, and gets the attempt once that has listed the groups. */
+async function take(cluster: ModelCluster, during: (api: string, attempt: number) => unknown = () => {}) {
+  const parts = await partsOf(cluster)
+  let lists = 0
+  cluster.before = api => {
+    // Each attempt lists the groups of two brokers.
+    if (api === 'ListGroups' && ++lists % 2 === 1) return
+    return during(api, Math.floor(lists / 2))
+  }
+  const snapshot = await new SourceSnapshotter(parts, true).take()
+  const ends = snapshot.topics.flatMap(({ logs }) => logs.map(({ name, offset }) => `${name}:${offset}`)).join(' ')
+  const problems = parts.report.details.map(({ kind, topic, producerId }) => `${kind} ${topic ?? producerId}`)
+  return { ...snapshot, ...parts, attempts: lists / 2, ends, problems }
+}
+
+test('offsets of groups are exact only if __consumer_offsets can be read, or there are no groups', async () => {
+  const cases: [exact: boolean, prepare: (cluster: ModelCluster, offsets: ModelLog) => unknown][] = [
+    [true, () => {}],
+    [false, cluster => cluster.topics.delete(OFFSETS)],
+    [true, cluster => cluster.topics.delete(OFFSETS) && cluster.groups.clear()],
+    [false, (_, offsets) => Object.assign(offsets, { leader: -1 })],
+    [false, cluster => (cluster.errorOf = (_, topic) => (topic === OFFSETS ? ErrorCode.UNKNOWN_SERVER_ERROR : 0))],
+    [false, cluster => (cluster.errorOf = api => (api === 'ListGroups' ? ErrorCode.UNKNOWN_SERVER_ERROR : 0))],
+    // Neither committed records nor a hanging transaction with a long tail are read.
+    [true, (_, offsets) => Object.assign(offsets, { end: 600_000 })],
+    [false, (_, offsets) => Object.assign(offsets, { end: 500_001 }).open.set(7, 0)],
+    [false, (_, offsets) => offsets.write(['\0\x01=cut off'], { ...PRODUCER, isTransactional: true })],
+  ]
+  for (const [at, [isExact, prepare]] of cases.entries()) {
+    const cluster = new ModelCluster()
+    fill(cluster.create('t')[0], 'a')
+    consume(cluster, 't')
+    prepare(cluster, cluster.create(OFFSETS)[0]!)
+    const { hasExactOffsets, written } = await take(cluster, () => (cluster.nowMs += 5000))
+    assert.deepEqual([hasExactOffsets, written], [isExact, ['t-0 0..1']], `case ${at}`)
+    if (at < 8) assert.equal(cluster.fetchedBytes, cluster.topics.get('t')!.logs[0]!.batches[0]!.bytes.length)
+  }
+})
+
+test('a snapshot without groups asks for neither groups nor their topic, and takes two samples', async () => {
+  const cluster = new ModelCluster()
+  cluster.create('t')
+  begin(cluster.create(OFFSETS)[0]!)
+  const parts = await partsOf(cluster)
+  cluster.before = api => assert.doesNotMatch(api, /Fetch|Groups|Transactions/)
+  const { groups, hasExactOffsets } = await new SourceSnapshotter(parts, false).take()
+  assert.deepEqual([groups, hasExactOffsets, parts.partitions.logs[0]!.sampleCount], [[], false, 2])
+})
+
+test('a topic that appears during an attempt is saved with it, unless it has transactions or deleted records', async () => {
+  const cases: [ends: string, attempts: number, write: (log: ModelLog) => unknown][] = [
+    ['new-0:1', 1, log => fill(log, 'a')],
+    ['new-0:2', 2, log => Object.assign(fill(log, 'a', 'b'), { start: 1 })],
+    ['new-0:2', 2, log => [begin(log), commit(log)]],
+    ['new-0:0', 1, log => Object.assign(log, { leader: -1 })],
+  ]
+  for (const [expected, count, write] of cases) {
+    const cluster = new ModelCluster()
+    const create = (api: string, attempt: number) =>
+      api === 'ListGroups' && attempt === 1 && write(cluster.create('new')[0]!)
+    const { ends, attempts, problems } = await take(cluster, create)
+    assert.deepEqual([ends, attempts, problems], [expected, count, []])
+  }
+})
+
+test('the schemas are sampled after all other topics, so each saved record has its schema', async () => {
+  for (const isNew of [false, true]) {
+    const cluster = new ModelCluster()
+    const create = () => cluster.create('_schemas')[0]!
+    let schemas = isNew ? undefined : create()
+    let log: ModelLog | undefined
+    const { topics } = await take(cluster, api => {
+      if (api === 'ListGroups') [schemas, log] = [schemas ?? create(), cluster.create('t')[0]]
+      if (api === 'partition' && log) for (const one of [schemas, log]) fill(one, 'x')
+    })
+    const [ofSchemas, ofRecords] = topics.map(({ logs }) => logs[0]!.offset)
+    assert.ok(ofSchemas! > ofRecords! && ofRecords! > 0, `${ofSchemas} schemas for ${ofRecords} records`)
+  }
+})
+
+test('the twelfth attempt is the last: it reports what was removed, and fails if a log was truncated', async () => {
+  for (const isConsumed of [true, false]) {
+    const cluster = new ModelCluster()
+    const create = () => fill(cluster.create('t')[0], 'a')
+    create()
+    if (isConsumed) consume(cluster, 't')
+    const { attempts, problems } = await take(cluster, api => api === 'Fetch' && create())
+    assert.deepEqual([attempts, problems], [12, isConsumed ? ['topic-not-copied t'] : []])
+  }
+  const cluster = new ModelCluster()
+  const log = fill(cluster.create('t')[0], ...'x'.repeat(20))
+  cluster.errorOf = api => (api === 'Fetch' && log.end-- ? ErrorCode.OFFSET_OUT_OF_RANGE : 0)
+  await assert.rejects(take(cluster), /truncated during each of 12 attempts/)
+})
+
+test('a topic that becomes forbidden does not cause another attempt', async () => {
+  const cluster = new ModelCluster()
+  fill(cluster.create('t')[0], 'a')
+  consume(cluster, 't')
+  cluster.errorOf = api => (api === 'Fetch' ? ErrorCode.TOPIC_AUTHORIZATION_FAILED : 0)
+  const { attempts, problems, ends } = await take(cluster)
+  assert.deepEqual([attempts, problems, ends], [1, [], ''])
+})
+
+test('a topic that compaction overtakes twice is copied before the groups are read', async () => {
+  for (const trigger of ['ListGroups', 'Fetch']) {
+    const cluster = new ModelCluster()
+    const log = fill(cluster.create('t', 1, { 'cleanup.policy': 'compact' })[0], 'a=1')
+    fill(cluster.create('calm')[0], 'a')
+    const { attempts, problems, written } = await take(cluster, (api, attempt) => {
+      if (api === trigger && (trigger === 'Fetch' || attempt < 3)) fill(log, 'a=2', 'a=3').compact()
+    })
+    assert.deepEqual([attempts, problems], trigger === 'Fetch' ? [12, ['unproven-values t']] : [3, []])
+    assert.ok(written.includes('calm-0 0..1'))
+  }
+})
+
+test('an open transaction gets longer series of samples, within a time limit, until its coordinator tells', async () => {
+  for (const [state, stepMs, expected] of [
+    ['Ongoing', 0, [2, 12, [], 0]],
+    [null, 20_000, [5, 4, [], 1]],
+    ['PrepareCommit', 1000, [5, 10, ['unproven-transaction 7'], 0]],
+  ] as const) {
+    const cluster = new ModelCluster()
+    begin(cluster.create('t')[0]!)
+    if (state !== null) cluster.transactions.set(7, state)
+    const found = await take(cluster, api => api === 'ListOffsets' && (cluster.nowMs += stepMs))
+    const actual = [found.attempts, found.partitions.logs[0]!.sampleCount, found.problems, found.report.notes.length]
+    assert.deepEqual(actual, expected)
+  }
+})
