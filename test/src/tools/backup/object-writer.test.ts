@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ObjectWriter } from '#src/tools/backup/object-writer.js'
-import { HeldChunks } from '#src/tools/backup/object-writer.js'
+import { setImmediate } from 'node:timers/promises'
+import { gunzipSync } from 'node:zlib'
+import type { Lease } from '#src/tools/backup/lease.js'
+import { HeldChunks, ObjectWriter } from '#src/tools/backup/object-writer.js'
 import { SavedLog, type TakenBatches } from '#src/tools/transfer/source/saved-log.js'
+import { until } from '../../../support/wait.js'
 
 test('at most 32 MiB are held, as copies, and the chunks of a log reach the writer in their order', async () => {
   const written: number[] = []
@@ -15,4 +18,68 @@ test('at most 32 MiB are held, as copies, and the chunks of a log reach the writ
   assert.deepEqual([written, chunks.hasOverflowed], [[0, 2], true])
   await chunks.flush()
   assert.deepEqual([written, chunks.hasOverflowed], [[0, 2, 1, 3], false])
+})
+
+/** A writer of objects with 32 bytes. `puts` has the started uploads, and `gate` decides how each one ends. */
+function writerWith(gate: (name: string) => unknown = () => {}) {
+  const puts = new Map<string, Buffer>()
+  const put = async (key: string, bytes: Buffer) => {
+    const name = key.replace(/\/id-(\d+).*/, ' $1')
+    puts.set(name, Buffer.from(bytes))
+    await gate(name)
+  }
+  const writer = new ObjectWriter({ id: 'id', put } as Lease, {} as never, 32)
+  const add = (size: number, lifetime = '', origin?: SavedLog) => {
+    const bytes: Uint8Array = Buffer.alloc(size)
+    return writer.add(lifetime, { bytes, after: { endOffset: size } } as TakenBatches, origin)
+  }
+  return { writer, puts, add, names: () => [...puts.keys()].sort().join() }
+}
+
+test('objects are filled exactly, kept apart by lifetime, and get receipts unless the run is tiny', async () => {
+  for (const [sizes, objects, names] of [
+    [[1], [1], 'data 0'],
+    [[2], [2], 'data 0,progress 0'],
+    [[30, 2, 33, -1, 1], [32, 33, 1, 1], 'data 0,data 1,data 2,data 3,progress 0,progress 1,progress 2,progress 3'],
+  ] as const) {
+    const found = writerWith()
+    for (const size of sizes) await found.add(Math.abs(size), String(size < 0))
+    await found.writer.finish()
+    assert.deepEqual([found.writer.objects.map(({ size }) => size), found.names()], [objects, names])
+  }
+})
+
+test('a receipt has the last state of each partition, and tells whether any has commits', async () => {
+  const { writer, puts, add } = writerWith()
+  const [plain, committing] = [0, 1].map(partition => new SavedLog({ topic: 't', partition }, null))
+  committing!.hasCommits = true
+  for (const [at, origin] of [plain, committing, undefined, plain].entries()) await add(at + 1, '', origin)
+  await writer.finish()
+  const { topics, hasCommits } = JSON.parse(String(gunzipSync(puts.get('progress 0')!)))
+  const logs = [4, 2].map((endOffset, partition) => ({ partition, after: { endOffset } }))
+  assert.deepEqual([topics.length, topics[0].logs, hasCommits], [1, logs, true])
+})
+
+test('four uploads run at once, none of data before the first receipt, and `settle` waits for them', async () => {
+  let open = () => {}
+  const opened = new Promise<void>(resolve => (open = resolve))
+  let ended = 0
+  const { writer, puts, add, names } = writerWith(() => opened.then(() => setImmediate()).then(() => ended++))
+  for (let count = 0; count < 5; count++) await add(32)
+  const waiting = add(32)
+  await until(() => puts.size >= 4)
+  assert.deepEqual([names(), writer.objects.length], ['progress 0,progress 1,progress 2,progress 3', 4])
+  open()
+  await writer.settle()
+  assert.equal(ended, 10)
+  await waiting
+})
+
+test('after a failed upload, nothing more is taken and the run cannot finish', async () => {
+  const { writer, add } = writerWith(name => assert.notEqual(name, 'data 0', 'refused'))
+  for (const size of [32, 1]) await add(size)
+  await writer.settle()
+  await assert.rejects(add(1), /refused/)
+  await assert.rejects(writer.finish(), /refused/)
+  assert.equal(writer.objects.length, 1)
 })

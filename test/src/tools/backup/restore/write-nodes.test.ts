@@ -54,7 +54,7 @@ test('a broker reads and writes only its own partitions, and only a voter gets t
   const joining = { ...nodeWith({ ...role, ...servers }), quorum: { kind: 'noInitialControllers' } as const }
   const files = (await restored({ nodes: [joining] })).disk.list(`/data/${METADATA}`)
   assert.doesNotMatch(files.map(({ name }) => name).join(), /100000000|history/)
-  await assert.rejects(prepared(store, { nodes: [{ ...joining, quorum: { kind: 'static' } }] }), /controller/)
+  await assert.rejects(prepared(store, { clusterId: 'no id' }), /cannot be a cluster id/)
 })
 
 test('the offsets of groups are written, although no object of the backup has them', async () => {
