@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { Chain, OtherClusterError } from '#src/tools/backup/chain.js'
 import { manifestKey } from '#src/tools/backup/format/keys.js'
 import { encodeManifest } from '#src/tools/backup/format/manifest.js'
 import { allBackups, type PruneOptions, planPrune, prune } from '#src/tools/backup/prune.js'
@@ -9,6 +10,7 @@ import type { BackupChoices } from '#src/tools/backup/restore/choice.js'
 import { readSource } from '#src/tools/backup/restore/source.js'
 import { MemoryStore, type StoreCall } from '../../../support/stores/memory-store.js'
 import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
+import { saveBackup, THEN } from './restore/saved.js'
 import { savedRecords } from './saved-records.js'
 
 const { signal } = DEFAULTS
@@ -246,4 +248,75 @@ test('the last backup of a replaced cluster stays while its successor has fewer 
   log.write(['0'])
   await cluster.backUp(store)
   assert.equal((await pruneAll()).length, 1)
+})
+
+/** Each text is a backup: its sequence, its `fullSequence`, and optionally 'part', 'foreign' or 'damaged'. */
+async function chainOf(texts: readonly string[], takesOver = false) {
+  const store = new MemoryStore()
+  for (const [at, text] of texts.entries()) {
+    const [sequence, full, kind] = text.split(' ')
+    const { id, timeMs } = await saveBackup(
+      store,
+      {},
+      {
+        ...{ id: `${sequence}-${String(at).repeat(12)}`, timeMs: THEN + at, fullSequence: Number(full) },
+        ...(kind === 'part' && { selection: { topics: ['t'], exclude: [], without: [] } }),
+        ...(kind === 'foreign' && { clusterId: 'other' }),
+      },
+    )
+    if (kind === 'damaged') await store.put(manifestKey(id, timeMs), Buffer.from('x'))
+  }
+  return { store, chain: new Chain(store, 'old', takesOver, signal) }
+}
+
+test('a backup builds on the newest that covers it, but never across damage or another cluster', async () => {
+  // The results are the sequence, the position of the base, its generation, the repairs, and the number of notes.
+  for (const [texts, expected] of [
+    [[], '0 none null [] 0'],
+    [['1 1', '2 1'], '2 1 1 [] 0'],
+    [['2 2', '2 1'], '2 0 2 [] 0'],
+    [['1 1', '2 1 part', '3 3 part'], '3 0 1 [3] 0'],
+    [['1 1 part', '2 0 part'], '2 1 null [1] 0'],
+    [['1 1', '2 1 damaged'], '2 none null [] 1'],
+    [['1 1', '2 1 damaged', '3 1 part'], '3 2 null [] 1'],
+    [['1 1', '2 1 foreign', '3 1 part'], '3 2 null [] 0'],
+  ] as const) {
+    const { sequence, base, fullSequence, repairs, notes } = await (await chainOf(texts)).chain.findHead(DEFAULTS)
+    const generations = repairs.map(one => one.fullSequence)
+    assert.equal(`${sequence} ${base?.id.at(-1) ?? 'none'} ${fullSequence} [${generations}] ${notes.length}`, expected)
+  }
+})
+
+test('a head that is pruned during the search is passed over, or replaced by its successor', async () => {
+  for (const hasSuccessor of [true, false]) {
+    const { store, chain } = await chainOf(['1 1', '2 1'])
+    store.bucket.before = async ({ name, key }) => {
+      if (name !== 'get') return
+      store.bucket.before = () => {}
+      await store.delete([key])
+      if (hasSuccessor) await saveBackup(store, {}, { id: '3-333333333333' })
+    }
+    const { sequence, base, notes } = await chain.findHead(DEFAULTS)
+    assert.deepEqual([sequence, base?.id[0], notes], hasSuccessor ? [3, '3', []] : [2, '1', []])
+  }
+})
+
+test('concurrent backups have no generation if they are damaged or foreign, and the newest must be our own', async () => {
+  const texts = ['1 1', '2 2 damaged', '3 3 foreign', '4 4']
+  const generations = async (own?: string, takesOver?: boolean) =>
+    (await (await chainOf(texts, takesOver)).chain.findConcurrent(1, own)).map(one => one.fullSequence)
+  assert.deepEqual(
+    [await generations(), await generations('4-333333333333', true)],
+    [
+      [4, -1, -1],
+      [-1, -1],
+    ],
+  )
+  await assert.rejects(generations('4-333333333333'), OtherClusterError)
+  const { chain } = await chainOf(['1 1', '2 2 damaged'])
+  assert.equal((await chain.findConcurrent(1)).length, 1)
+  assert.deepEqual(
+    [await chain.hasGrown(1), await chain.hasGrown(2), await (await chainOf([])).chain.hasGrown(0)],
+    [true, false, false],
+  )
 })

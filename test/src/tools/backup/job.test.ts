@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseKeep } from '#src/cli/flag-values.js'
 import { StoreFailure } from '#src/object-store/object-store.js'
-import { BackupJob } from '#src/tools/backup/job.js'
+import { BackupJob, PruneError } from '#src/tools/backup/job.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
@@ -95,4 +95,50 @@ test('a job prunes nothing if an object was lost since its last check, and its n
   cluster.nowMs += 1000
   await job.next()
   assert.deepEqual([count('manifests'), await savedRecords(store)], [1, { 't-0': ['0:a'] }])
+})
+
+test('a job is full only at first, prunes twenty times in a --keep, and checks its objects once an hour', async () => {
+  const { cluster, log, store } = setUp()
+  const events: string[] = []
+  const options = { ...DEFAULTS, wallTime: () => cluster.nowMs, isFull: true, keep: parseKeep('40h') }
+  const onBackup = async ({ addedBytes }: { addedBytes: number }) => {
+    await new Promise(setImmediate)
+    events.push(addedBytes > 0 ? 'copy' : 'backup')
+  }
+  const job = new BackupJob(cluster.client, store, options, { onBackup, onPruned: () => events.push('prune') })
+  log.write(['a'])
+  for (const ms of [0, HOUR_MS - 1, 1, HOUR_MS - 1, 1, -3 * HOUR_MS]) {
+    cluster.nowMs += ms
+    store.bucket.before = ({ name, key }) => name === 'list' && key === 'data/' && events.push('list')
+    await job.next()
+  }
+  assert.equal(
+    events.join(' '),
+    'copy list prune backup list backup backup list backup list prune list backup list prune',
+  )
+})
+
+test('only the first backup of a job may take over the destination of another cluster', async () => {
+  const { cluster, store, run } = setUp()
+  await run(0)
+  const job = new BackupJob(cluster.client, store, { ...DEFAULTS, takesOver: true })
+  cluster.clusterId = 'second'
+  await job.next()
+  cluster.clusterId = 'third'
+  await assert.rejects(job.next(), /add --take-over/)
+})
+
+test('a failed prune is told apart from a failed backup, and only a full store is pruned for room', async () => {
+  const { store, run } = setUp()
+  const failing = (call: string, error: Error) => {
+    store.bucket.before = ({ name }) => name === call && assert.fail(error)
+    return run(1, '1d')
+  }
+  const outage = new StoreFailure('unavailable', 'outage')
+  await assert.rejects(failing('listUnfinished', outage), PruneError)
+  await assert.rejects(failing('listUnfinished', new TypeError('bug')), TypeError)
+  store.bucket.calls.length = 0
+  for (const error of [outage, Object.assign(new Error('odd'), { kind: 'full' })])
+    await assert.rejects(failing('put', error), error)
+  assert.ok(!store.bucket.calls.some(({ name }) => name === 'listUnfinished'))
 })

@@ -5,10 +5,12 @@ import { StoreFailure } from '#src/object-store/object-store.js'
 import { encodeDocument } from '#src/tools/backup/format/document.js'
 import { manifestKey } from '#src/tools/backup/format/keys.js'
 import { readManifest } from '#src/tools/backup/format/manifest.js'
-import { allBackups, planPrune, prune } from '#src/tools/backup/prune.js'
+import { LEASE_MS } from '#src/tools/backup/lease.js'
+import { allBackups, isEmptyPlan, planPrune, prune } from '#src/tools/backup/prune.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
+import { data, saveBackup, THEN } from './restore/saved.js'
 import { savedRecords } from './saved-records.js'
 
 const { signal } = DEFAULTS
@@ -237,3 +239,76 @@ for (const harm of ['missing', 'damaged']) {
     assert.equal(await expectUsable(store), 1)
   })
 }
+
+const DAY_MS = 24 * HOUR_MS
+const NOW = THEN + 100 * DAY_MS
+
+/**
+ * Plans a prune of backups 1 and 2, which are long past. `others` has further keys with their ages and contents. In a
+ * key, `#` stands for the random part of an id.
+ */
+async function planWith(others: Record<string, readonly [ageMs: number, content?: string]>, isStoreFull = false) {
+  const store = new MemoryStore()
+  const expand = (text: string) => text.replaceAll('#', '-ba9876543210')
+  store.bucket.wallTime = () => THEN
+  const topics = { t: { partitions: [{ batches: [data(0, ['a'])] }] } }
+  for (const id of ['1-0123456789ab', '2-0123456789ac']) await saveBackup(store, topics, { id, timeMs: THEN })
+  for (const [name, [ageMs, content = '']] of Object.entries(others)) {
+    const key = expand(name.replace('upload ', ''))
+    if (name.startsWith('upload')) store.bucket.unfinished.set(key, { key, id: key, startedMs: NOW - ageMs })
+    else store.bucket.objects.set(key, { bytes: Buffer.from(expand(content)), modifiedMs: NOW - ageMs })
+  }
+  const plan = await planPrune(store, 0, NOW, signal, { isStoreFull })
+  const keys = [...plan.expired, ...plan.objects, ...plan.uploads].map(({ key }) => key.replace(/(s\/9|-).*/, ''))
+  return { store, plan, deleted: keys.join(' ').replace('manifest data/1 index/1', 'first') }
+}
+
+test('a prune spares what a live lease, a receipt or a recent upload may need, and nothing else', async () => {
+  const [lease, object, receipt] = ['running/3#.lease', 'data/3#-0.batches', 'progress/3#-0.json.gz']
+  // The newest object shows the time of the store.
+  const now = { 'data/9#-0.batches': [0] } as const
+  const first = manifestKey('1-0123456789ab', THEN)
+  const cases: [others: Parameters<typeof planWith>[0], deleted: string, isStoreFull?: boolean][] = [
+    [{}, 'first'],
+    [{ ...now, [lease]: [LEASE_MS - 1], [object]: [DAY_MS] }, 'first'],
+    [{ ...now, [lease]: [LEASE_MS], [object]: [DAY_MS] }, 'manifest data/1 data/3 index/1 running/3'],
+    [{ [lease]: [2 * DAY_MS] }, 'first'],
+    [{ [lease]: [DAY_MS - 1] }, 'first', true],
+    [{ [lease]: [DAY_MS] }, 'first running/3', true],
+    [{ 'running/2#.lease': [0] }, ''],
+    [{ [lease]: [0, first] }, ''],
+    [{ [lease]: [0, 'manifests/'] }, 'manifest'],
+    [{ 'running/4#.lease': [0, '3#'], [object]: [DAY_MS] }, 'first'],
+    [{ ...now, [object]: [LEASE_MS - 1] }, 'first'],
+    [{ ...now, [object]: [LEASE_MS] }, 'manifest data/1 data/3 index/1'],
+    [{ [object]: [0] }, 'manifest data/1 data/3 index/1', true],
+    [{ 'data/2#-0.batches': [0] }, 'manifest data/1 data/2 index/1'],
+    [{ ...now, [object]: [DAY_MS], [receipt]: [14 * DAY_MS + LEASE_MS] }, 'first'],
+    [{ ...now, [object]: [DAY_MS], [receipt]: [14 * DAY_MS + LEASE_MS + 1] }, 'first progress/3'],
+    [{ 'progress/2-0123456789ac-0.json.gz': [0] }, 'first progress/2'],
+    [{ ...now, [`upload ${object}`]: [LEASE_MS] }, 'first'],
+    [{ ...now, [`upload ${object}`]: [LEASE_MS + 1] }, 'first data/3'],
+    [{ [lease]: [0], [`upload ${object}`]: [DAY_MS] }, 'first'],
+  ]
+  for (const [others, expected, isStoreFull] of cases) {
+    const { store, plan, deleted } = await planWith(others, isStoreFull)
+    assert.deepEqual([deleted, isEmptyPlan(plan)], [expected, expected === ''], JSON.stringify(others))
+    const count = () => store.bucket.objects.size + store.bucket.unfinished.size
+    const before = count()
+    await prune(store, plan, signal)
+    assert.equal(before - count(), plan.expired.length + plan.objects.length + plan.uploads.length)
+  }
+})
+
+test('a backup expires only after --keep, and a stale listing of a needed object does not stop the prune', async () => {
+  const { store } = await planWith({})
+  const expired = async (keepMs: number) => (await planPrune(store, keepMs, NOW, signal)).expired.length
+  assert.deepEqual([await expired(NOW - THEN), await expired(NOW - THEN - 1)], [0, 1])
+  assert.equal(store.bucket.calls.filter(({ name }) => name === 'read').length, 0)
+  const key = 'data/2-0123456789ac-0.batches'
+  const object = store.bucket.objects.get(key)!
+  store.bucket.objects.set(key, { ...object, bytes: object.bytes.subarray(1) })
+  await assert.rejects(expired(0), /it is too short/)
+  store.bucket.before = ({ name }) => name === 'read' && store.bucket.objects.set(key, object)
+  assert.equal(await expired(0), 1)
+})

@@ -7,7 +7,8 @@ import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { SavedPartition } from '#src/tools/transfer/saved.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
-import { HOUR_MS, ModelCluster } from '../model-cluster.js'
+import { HOUR_MS, ModelCluster, ModelLog } from '../model-cluster.js'
+import { answer, editMetadata, refused } from '../source/parts.js'
 
 function setUp(policy = 'compact', topic = 't') {
   const [cluster, store] = [new ModelCluster(), new MemoryStore()]
@@ -231,4 +232,147 @@ test('writes, compaction and retention during the comparison are never called wr
     }
     assert.equal(await wrong(manifest), '', `SEED=${random.seed}`)
   }
+})
+
+type Scene = ReturnType<typeof setUp> & { manifest: BackupManifest }
+type Change = (scene: Scene) => unknown
+
+/** Each case changes a cluster with one saved record, or its manifest, and expects one finding or none. */
+async function expectFindings(cases: readonly (readonly [RegExp, ...Change[]])[]) {
+  for (const [expected, ...changes] of cases) {
+    const parts = setUp('delete')
+    parts.write('a')
+    const scene = { ...parts, manifest: await parts.backUp() }
+    for (const change of changes) await change(scene)
+    const { isComplete, ...found } = await scene.compare(scene.manifest)
+    const lines = (['wrong', 'changed', 'unchecked'] as const).flatMap(kind =>
+      found[kind].map(text => `${kind}: ${text}`),
+    )
+    assert.match(`${isComplete ? '' : 'incomplete, '}${lines.join('\n')}`, new RegExp(`^${expected.source}.*$`))
+  }
+}
+
+const saving =
+  (fields: object): Change =>
+  ({ manifest }) =>
+    Object.assign(manifest, fields)
+const savingTopic =
+  (fields: object): Change =>
+  ({ manifest }) =>
+    Object.assign(manifest.topics[0]!, fields)
+const failing =
+  (api: string, code: number): Change =>
+  ({ cluster }) =>
+    answer(cluster, api, () => assert.fail(refused(code)))
+const elsewhere = saving({ clusterId: 'other' })
+const suspect = saving({ selection: undefined })
+const selecting = (fields: object) => saving({ selection: { topics: [], exclude: [], without: [], ...fields } })
+const DENIED = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+
+test('a difference in topics is wrong only if time cannot explain it', () => {
+  const remove: Change = ({ cluster }) => cluster.topics.delete('t')
+  const create: Change = ({ cluster }) => cluster.create('u')
+  const deny: Change = ({ cluster }) =>
+    editMetadata(cluster, topic => Object.assign(topic, { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }))
+  const widen: Change = ({ manifest: { topics } }) =>
+    Object.assign(topics[0]!, {
+      partitions: [...topics[0]!.partitions, { ...topics[0]!.partitions[0], log: 'x', endOffset: 0, lastBatch: null }],
+    })
+  return expectFindings([
+    [/$/],
+    [/$/, elsewhere, savingTopic({ id: 'other' })],
+    [/wrong: The backup has a problem: loss/, saving({ problems: ['loss'] })],
+    [/unchecked: The backup has a problem: loss/, saving({ problems: ['loss'] }), elsewhere],
+    [/changed: Topic 't' was deleted\./, remove],
+    [/wrong: The cluster lacks topic 't'/, remove, elsewhere],
+    [/incomplete, unchecked: Records cannot be read/, remove, deny],
+    [/changed: Topic 'u' is only in the cluster/, create],
+    [/unchecked: --topics or --exclude of the backup leave out 1 of 2/, create, selecting({ topics: ['x'] })],
+    [/changed: Topic 't': the number of replicas is 3 in the backup, and 2/, savingTopic({ replicationFactor: 3 })],
+    [
+      /changed: Topic 't': retention.ms is 5 in the backup, and -1/,
+      savingTopic({ inherited: { 'retention.ms': '5' } }),
+    ],
+    [/wrong: Topic 't': the number of partitions is 2 in the backup/, widen],
+    [/changed: Topic 't': the number of partitions is 2.*\nchanged: .* created again/, widen, savingTopic({ id: 'x' })],
+    [
+      /changed: Topic 't': the number of partitions is 1/,
+      ({ cluster }) => cluster.topics.get('t')!.logs.push(new ModelLog()),
+    ],
+    [
+      /unchecked: The schemas were saved from a registry/,
+      remove,
+      ({ cluster }) => cluster.create('_schemas'),
+      savingTopic({ name: '_schemas', id: null }),
+    ],
+    [
+      /changed: t-0: the cluster has deleted offset 0, and added offset 1/,
+      ({ log, write }) => [write('b'), (log.start = 1)],
+      saving({ timeMs: 0 }),
+    ],
+  ])
+})
+
+test('ACLs, quotas and users are compared in both directions, and need not be readable if none are saved', () => {
+  const quotas = saving({ quotas: [{ entity: { user: null, 'client-id': 'c' }, values: { rate: 1, none: Infinity } }] })
+  const acl = { resourceType: 2, resourceName: 't', patternType: 3, host: '*', operation: 3, permissionType: 3 }
+  const acls = saving({ acls: [{ ...acl, principal: 'User:a' }] })
+  const users = saving({ scramUsers: [{ user: 'a', mechanism: 'SCRAM-SHA-256' }] })
+  const results = [{ user: 'a', credentialInfos: [{ mechanism: 1 }] }]
+  const liveUser: Change = ({ cluster }) =>
+    answer(cluster, 'DescribeUserScramCredentials', () => ({ errorCode: 0, results }))
+  return expectFindings([
+    [/changed: Only the backup has the quota rate=1 of client-id 'c' and user [^']+$/, quotas],
+    [/changed: Only the cluster has the SCRAM user 'a'/, liveUser],
+    [/$/, liveUser, users],
+    [/unchecked: The ACLs cannot be read/, acls],
+    [/unchecked: The quotas cannot be read/, failing('DescribeClientQuotas', DENIED)],
+    [/incomplete, unchecked: The quotas cannot be read/, quotas, failing('DescribeClientQuotas', DENIED)],
+    [
+      /unchecked: The backup was made --without acls,quotas,users/,
+      acls,
+      quotas,
+      users,
+      selecting({ without: ['acls', 'quotas', 'users'] }),
+    ],
+  ])
+})
+
+test('moved offsets and other options of groups are changes, unless an old backup may have left them out', () => {
+  const at = (offset: number) => [{ topic: 't', partition: 0, offset, leaderEpoch: -1, metadata: '' }]
+  const saved = (offset: number, options = {}) =>
+    saving({ groups: [{ id: 'g', type: 'classic', options, offsets: at(offset) }] })
+  const live =
+    (offset: number): Change =>
+    ({ cluster }) =>
+      cluster.groups.set('g', at(offset))
+  const configured =
+    (errorCode = 0): Change =>
+    ({ cluster }) => {
+      cluster.isKafka4 = true
+      const configResources = [32, 4].map(resourceType => ({
+        resourceType,
+        resourceName: resourceType === 32 ? 'g' : '1',
+      }))
+      answer(cluster, 'ListConfigResources', () => ({ errorCode: 0, configResources }))
+      answer<{ resources: { resourceType: number }[] }>(cluster, 'DescribeConfigs', ({ resources }, pass) => {
+        const configs = [{ name: 'a', value: '1', configSource: 8 }]
+        return resources[0]!.resourceType === 32
+          ? { results: resources.map(one => ({ ...one, errorCode, configs })) }
+          : pass()
+      })
+    }
+  return expectFindings([
+    [/$/, saved(1), live(1)],
+    [/changed: Group 'g' has moved from 0 to 1 in t-0\.$/, saved(0), live(1)],
+    [/changed: Group 'g' has moved from no offset to 1/, live(1)],
+    [/unchecked: The backup was made --without groups/, live(1), selecting({ without: ['groups'] })],
+    [/wrong: Group 'g' has offset 2 in t-0, but the saved log ends at 1/, saved(2), live(2)],
+    [/changed: Group 'g': a is not set in the backup/, configured()],
+    [/wrong: Group 'g': a is not set in the backup/, configured(), suspect],
+    [/changed: Group 'g': a is 2 in the backup/, configured(), suspect, saved(1, { a: '2' }), live(1)],
+    [/unchecked: Options cannot be read/, configured(DENIED)],
+    [/incomplete, unchecked: Options cannot be read/, configured(DENIED), saved(1, { a: '2' }), live(1)],
+    [/unchecked: Groups that have only options cannot be read/, failing('ListConfigResources', DENIED)],
+  ])
 })
