@@ -53,6 +53,7 @@ test('the identity of a restore has exactly the choices that shape its topics', 
     const ends = [plan.topics[0]!.saved.partitions[0]!.endOffset, plan.groups[0]!.offsets[0]!.offset]
     assert.deepEqual([plan.stage, ends, plan.warnings], ['new', [end, end], []])
   }
+  await assert.rejects(planTopicRestore(job(['a'], { replicationFactor: 2 })), /1 broker/)
   await save({ a: TOPIC }, { selection: { topics: [], exclude: [], without: ['groups'] } })
   assert.deepEqual((await planTopicRestore(job(['a']))).warnings, ['this backup has no offsets of groups'])
   const bare = await planTopicRestore(job(['a'], { restoresGroups: false, restoresSchemas: false }))

@@ -98,3 +98,9 @@ test('an interrupted restore sends no further round', async () => {
   await assert.rejects(run(), /stopped/)
   assert.deepEqual([rounds.length, last], [1, []])
 })
+
+test('a round ends after about a thousand partitions', async () => {
+  const { run, rounds } = await restoring(Array(1002).fill({ batches: batchesAt(0) }), [])
+  await run()
+  assert.deepEqual([rounds.length, rounds[0]!.split(';').length >= 1000], [2, true])
+})

@@ -152,3 +152,8 @@ test('a log is synced in the background after each 16 MiB', () => {
   for (const size of [beyond.length - data(0, ['a']).length, 100]) writer.write(beyond.subarray(0, size))
   assert.deepEqual(calls, ['0', 'sync'])
 })
+
+test('a transaction that is open from offset 0 on is aborted', async () => {
+  const { log } = await restoredLog({ batches: [data(0, ['a'], { producer: [1, 0] })] })
+  assert.equal(log.lastStableOffset(2), 2)
+})

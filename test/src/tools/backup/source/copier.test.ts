@@ -130,6 +130,14 @@ test('a fetch out of range means deleted records, a lost tail, or a lost segment
   }
 })
 
+test('a log is not given up under a new leader that cannot tell its end', async () => {
+  const { cluster, source } = clusterWith('a b')
+  const { log, copy } = await sampled(cluster)
+  cluster.errorOf = api => (api === 'Fetch' && Object.assign(source, { end: -1, epoch: 1 }) ? ErrorCode.OFFSET_OUT_OF_RANGE : 0)
+  await copy()
+  assert.equal(log.sampleCount, 1)
+})
+
 test('a throttled response is no error, and two empty ones in a row raise no question', async () => {
   const { cluster, source } = clusterWith('a b')
   const { copy, fetches, written } = await sampled(cluster)
@@ -286,4 +294,21 @@ test('nothing is skipped if the offset can be read on the third attempt, or whil
     stop.abort(new Error('stopped'))
     if (unread !== null) await assert.rejects(restartRepaired(partitions), /stopped/)
   }
+})
+
+test('a fetch names at most 500 partitions', async () => {
+  const cluster = new ModelCluster()
+  for (const log of cluster.create('t', 501)) fill(log, 'a').leader = 1
+  const { copy, fetches, written } = await sampled(cluster)
+  await copy()
+  assert.deepEqual([fetches.length, written.length], [2, 501])
+})
+
+test('a damaged batch is named as such, even after two empty responses', async () => {
+  const { cluster, source } = clusterWith('a')
+  const { copy, reasons, fetches } = await sampled(Object.assign(cluster, { isKafka4: true }))
+  source.batches[0]!.bytes.fill(1, 65)
+  source.isSilent = () => fetches.length < 3
+  await copy()
+  assert.match(reasons(), /has a wrong checksum/)
 })

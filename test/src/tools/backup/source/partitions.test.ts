@@ -126,6 +126,12 @@ test('progress restarts the timeout, and an interruption or an unknown error end
   assert.deepEqual([count, partitions.unavailable.size], [2, 0])
 })
 
+test('broker 0 can be a leader', async () => {
+  const cluster = new ModelCluster()
+  cluster.create('t')[0]!.leader = 0
+  assert.equal((await partsOf(cluster)).partitions.logs[0]!.leader, 0)
+})
+
 test('an offset of -1 is not taken for an offset', async () => {
   const cluster = new ModelCluster()
   cluster.create('t', 2)[0]!.end = -1

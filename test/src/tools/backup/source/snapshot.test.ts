@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import type { Partitions } from '#src/tools/backup/source/partitions.js'
 import { SourceSnapshotter } from '#src/tools/backup/source/snapshot.js'
 import { ModelCluster, type ModelLog } from '../model-cluster.js'
 import { fill, partsOf } from './parts.js'
@@ -15,13 +16,13 @@ const consume = (cluster: ModelCluster, topic: string) =>
   cluster.groups.set('g', [{ topic, partition: 0, offset: 0, leaderEpoch: -1, metadata: '' }])
 
 /** Takes a snapshot. `during` runs before each request, and gets the attempt once that has listed the groups. */
-async function take(cluster: ModelCluster, during: (api: string, attempt: number) => unknown = () => {}) {
+async function take(cluster: ModelCluster, during: (api: string, attempt: number, partitions: Partitions) => unknown = () => {}) {
   const parts = await partsOf(cluster)
   let lists = 0
   cluster.before = api => {
     // Each attempt lists the groups of two brokers.
     if (api === 'ListGroups' && ++lists % 2 === 1) return
-    return during(api, Math.floor(lists / 2))
+    return during(api, Math.floor(lists / 2), parts.partitions)
   }
   const snapshot = await new SourceSnapshotter(parts, true).take()
   const ends = snapshot.topics.flatMap(({ logs }) => logs.map(({ name, offset }) => `${name}:${offset}`)).join(' ')
@@ -119,15 +120,38 @@ test('a topic that becomes forbidden does not cause another attempt', async () =
 })
 
 test('a topic that compaction overtakes twice is copied before the groups are read', async () => {
-  for (const trigger of ['ListGroups', 'Fetch']) {
+  const cluster = new ModelCluster()
+  const logs = [cluster.create('t', 1, { 'cleanup.policy': 'compact' }), cluster.create('other')].map(([log]) => fill(log, 'a=1'))
+  const behind: string[] = []
+  let overtaken = 0
+  const { problems } = await take(cluster, (api, attempt, { logs: saved }) => {
+    if (api === 'ListGroups') behind.push(saved.flatMap((log, at) => (log.offset < logs[at]!.end ? log.topic : [])).join())
+    if (api !== 'Fetch' || attempt > 2 || attempt === overtaken) return
+    overtaken = attempt
+    for (const log of logs) fill(log, 'a=2', 'a=3')
+    logs[0]!.compact()
+  })
+  assert.deepEqual([behind.slice(0, 3), problems], [['t,other', 't,other', 'other'], []])
+})
+
+test('compaction that overtakes each attempt is a problem', async () => {
+  const cluster = new ModelCluster()
+  const log = fill(cluster.create('t', 1, { 'cleanup.policy': 'compact' })[0], 'a=1')
+  const { attempts, problems } = await take(cluster, api => api === 'Fetch' && fill(log, 'a=2', 'a=3').compact())
+  assert.deepEqual([attempts, problems], [12, ['unproven-values t']])
+})
+
+test('a new topic with an open transaction, or one that is truncated at once, needs another attempt', async () => {
+  for (const isOpen of [true, false]) {
     const cluster = new ModelCluster()
-    const log = fill(cluster.create('t', 1, { 'cleanup.policy': 'compact' })[0], 'a=1')
-    fill(cluster.create('calm')[0], 'a')
-    const { attempts, problems, written } = await take(cluster, (api, attempt) => {
-      if (api === trigger && (trigger === 'Fetch' || attempt < 3)) fill(log, 'a=2', 'a=3').compact()
+    cluster.transactions.set(7, 'Ongoing')
+    let log: ModelLog
+    const { attempts, topics } = await take(cluster, (api, attempt) => {
+      if (api === 'ListGroups' && attempt === 1) log = fill(cluster.create('new')[0], 'a', 'b')
+      if (api === 'ListGroups' && attempt === 1 && isOpen) begin(log)
+      if (api === 'Fetch' && !isOpen && log.end === 2) log.truncate(1)
     })
-    assert.deepEqual([attempts, problems], trigger === 'Fetch' ? [12, ['unproven-values t']] : [3, []])
-    assert.ok(written.includes('calm-0 0..1'))
+    assert.deepEqual([attempts > 1, topics[0]!.logs[0]!.offset], [true, isOpen ? 3 : 1])
   }
 })
 
