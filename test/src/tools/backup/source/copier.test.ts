@@ -133,7 +133,8 @@ test('a fetch out of range means deleted records, a lost tail, or a lost segment
 test('a log is not given up under a new leader that cannot tell its end', async () => {
   const { cluster, source } = clusterWith('a b')
   const { log, copy } = await sampled(cluster)
-  cluster.errorOf = api => (api === 'Fetch' && Object.assign(source, { end: -1, epoch: 1 }) ? ErrorCode.OFFSET_OUT_OF_RANGE : 0)
+  cluster.errorOf = api =>
+    api === 'Fetch' && Object.assign(source, { end: -1, epoch: 1 }) ? ErrorCode.OFFSET_OUT_OF_RANGE : 0
   await copy()
   assert.equal(log.sampleCount, 1)
 })

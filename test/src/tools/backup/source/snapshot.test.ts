@@ -4,6 +4,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { Partitions } from '#src/tools/backup/source/partitions.js'
 import { SourceSnapshotter } from '#src/tools/backup/source/snapshot.js'
+import { MemoryStore } from '../../../../support/stores/memory-store.js'
 import { ModelCluster, type ModelLog } from '../model-cluster.js'
 import { fill, partsOf } from './parts.js'
 
@@ -16,7 +17,10 @@ const consume = (cluster: ModelCluster, topic: string) =>
   cluster.groups.set('g', [{ topic, partition: 0, offset: 0, leaderEpoch: -1, metadata: '' }])
 
 /** Takes a snapshot. `during` runs before each request, and gets the attempt once that has listed the groups. */
-async function take(cluster: ModelCluster, during: (api: string, attempt: number, partitions: Partitions) => unknown = () => {}) {
+async function take(
+  cluster: ModelCluster,
+  during: (api: string, attempt: number, partitions: Partitions) => unknown = () => {},
+) {
   const parts = await partsOf(cluster)
   let lists = 0
   cluster.before = api => {
@@ -121,11 +125,14 @@ test('a topic that becomes forbidden does not cause another attempt', async () =
 
 test('a topic that compaction overtakes twice is copied before the groups are read', async () => {
   const cluster = new ModelCluster()
-  const logs = [cluster.create('t', 1, { 'cleanup.policy': 'compact' }), cluster.create('other')].map(([log]) => fill(log, 'a=1'))
+  const logs = [cluster.create('t', 1, { 'cleanup.policy': 'compact' }), cluster.create('other')].map(([log]) =>
+    fill(log, 'a=1'),
+  )
   const behind: string[] = []
   let overtaken = 0
   const { problems } = await take(cluster, (api, attempt, { logs: saved }) => {
-    if (api === 'ListGroups') behind.push(saved.flatMap((log, at) => (log.offset < logs[at]!.end ? log.topic : [])).join())
+    if (api === 'ListGroups')
+      behind.push(saved.flatMap((log, at) => (log.offset < logs[at]!.end ? log.topic : [])).join())
     if (api !== 'Fetch' || attempt > 2 || attempt === overtaken) return
     overtaken = attempt
     for (const log of logs) fill(log, 'a=2', 'a=3')
@@ -168,4 +175,52 @@ test('an open transaction gets longer series of samples, within a time limit, un
     const actual = [found.attempts, found.partitions.logs[0]!.sampleCount, found.problems, found.report.notes.length]
     assert.deepEqual(actual, expected)
   }
+})
+
+test('only the two longest series pause, before every second sample, so that late markers can arrive', async () => {
+  const cluster = new ModelCluster()
+  begin(cluster.create('t')[0]!)
+  const pauses: string[] = []
+  let [sample, hasPaused] = [0, false]
+  await take(cluster, (api, attempt) => {
+    if (api === 'ListGroups') [sample, hasPaused] = [0, false]
+    if (api !== 'ListOffsets') return
+    // The model answers without a turn of the event loop.
+    if (hasPaused) pauses.push(`${attempt}:${sample}`)
+    hasPaused = false
+    sample++
+    setImmediate(() => (hasPaused = true))
+    cluster.nowMs += 20_000
+  })
+  assert.deepEqual(pauses, ['4:1', '4:3', '5:1', '5:3'])
+})
+
+test('a log that lacks records is copied anew in the first attempt, but only if the source has them again', async () => {
+  for (const isRepaired of [true, false]) {
+    const cluster = new ModelCluster()
+    const log = fill(cluster.create('t')[0], 'a', 'b', 'c')
+    const { batches } = log
+    log.batches = batches.toSpliced(1, 1)
+    const base = await cluster.backUp(new MemoryStore())
+    if (isRepaired) log.batches = batches
+    const parts = await partsOf(cluster, { base })
+    let lists = 0
+    cluster.before = api => (api === 'ListGroups' ? lists++ : /Fetch/.test(api) && new Promise(setImmediate))
+    await new SourceSnapshotter(parts, true).take()
+    assert.deepEqual([parts.written, lists], [isRepaired ? ['t-0 0..3'] : [], 2])
+  }
+})
+
+test('a new partition whose first records are gone is a loss, also if it appears during the backup', async () => {
+  const cluster = new ModelCluster()
+  const parts = await partsOf(cluster, { base: await cluster.backUp(new MemoryStore()) })
+  cluster.before = api => {
+    if (api === 'ListGroups' && cluster.topics.size === 0)
+      Object.assign(cluster.create('new')[0]!, { start: 2, end: 2 })
+  }
+  const { topics } = await new SourceSnapshotter(parts, true).take()
+  assert.deepEqual(
+    [topics.length, parts.report.problems],
+    [1, ['new-0: offsets 0 to 1 were deleted before they were saved.']],
+  )
 })
