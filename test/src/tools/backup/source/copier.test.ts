@@ -313,3 +313,14 @@ test('a damaged batch is named as such, even after two empty responses', async (
   await copy()
   assert.match(reasons(), /has a wrong checksum/)
 })
+
+test('a catch-up waits for the start offsets, however slow they are', async () => {
+  const { cluster, source } = clusterWith('a b')
+  const { copier, log, fetches } = await sampled(cluster)
+  copier.markVolatile(log)
+  source.start = 1
+  let requests = 0
+  cluster.before = () => requests++ === 0 && new Promise(setImmediate)
+  await copier.catchUp()
+  assert.deepEqual(fetches, [1])
+})

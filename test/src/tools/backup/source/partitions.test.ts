@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { ZERO_UUID } from '#protocol/schema.js'
 import { COPY_WRITER_OPTION } from '#src/config/copy-writer.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { SavedPartition } from '#src/tools/transfer/saved.js'
@@ -232,4 +233,25 @@ test('a log remembers the shortest life of tombstones, and whether its topic was
     const [log, other] = (await partsOf(cluster, { base })).partitions.logs
     assert.deepEqual([log!.holes.progress.tombstoneMs, log!.wasCompacted, other!.wasCompacted], [5, true, false])
   }
+})
+
+test('a retry goes to the new leader', async () => {
+  const cluster = new ModelCluster()
+  const [source] = cluster.create('t')
+  const { partitions } = await partsOf(cluster)
+  const leaders: unknown[] = []
+  source!.leader = 2
+  await partitions.atLeaders(partitions.logs, async ([log], fail) => {
+    if (leaders.push(log!.leader) === 1) fail(log!, refused(ErrorCode.NOT_LEADER_OR_FOLLOWER))
+    return false
+  })
+  assert.deepEqual(leaders, [1, 2])
+})
+
+test('without topic ids, a saved log is checked even in the same leader epoch', async () => {
+  const cluster = new ModelCluster()
+  fill(cluster.create('t')[0], 'a')
+  editMetadata(cluster, topic => Object.assign(topic, { topicId: ZERO_UUID }))
+  const { partitions } = await partsOf(cluster, { base: await cluster.backUp(new MemoryStore()) })
+  assert.ok(partitions.logs[0]!.needsCheck)
 })
