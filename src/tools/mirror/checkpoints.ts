@@ -185,7 +185,12 @@ export class Checkpointer {
       selection: job.settings.selection,
       absentTopics,
     }
-    const offsets = offsetRows(state, groups.groups(cut.late), new Map(cuts), timeMs)
+    // The offsets of a group that cannot be read are not gone. A problem that names no group may concern any.
+    const unread = new Set(groups.report.details.map(({ group }) => group))
+    const isRead = (key: string) => !unread.has(undefined) && !unread.has(state.offsets.get(key)!.group)
+    const offsets = offsetRows(state, groups.groups(cut.late), new Map(cuts), timeMs).filter(
+      ([key, row]) => row?.goneSinceMs !== timeMs || isRead(key),
+    )
     // A promotion may act on a checkpoint at once, so the problems are stored with it.
     const change = () => ({
       checkpoint,

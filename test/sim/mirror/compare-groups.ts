@@ -77,7 +77,9 @@ export class GroupComparison {
       // An offset after the end of the log moves back, but not before a record.
       const { offset } = history[at]!
       const repeats = [...copy.rows.values()].some(row => row.offset >= found.offset && row.offset < offset)
-      if (repeats || found.offset > offset) throw new Violation(`groups continue: ${subject}, not ${offset}`)
+      // If the source has deleted the offset meanwhile, the mirror does not move it forward again.
+      if ((repeats && !recent.includes(null)) || found.offset > offset)
+        throw new Violation(`groups continue: ${subject}, not ${offset}`)
     }
     for (const commit of history.slice(0, at + 1)) if (commit !== null) this.#expectDone(subject, commit, match)
     for (const commit of history.slice(at + 1))

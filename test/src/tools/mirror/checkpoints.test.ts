@@ -121,6 +121,17 @@ test('offsets of groups end at the cut, remember their highest value, and are fo
   for (const [offset, ms, expected] of steps) assert.equal(await rowsAfter(offset, ms), expected, `${offset} ${ms}`)
 })
 
+test('the offsets of a group that cannot be read are not gone', async () => {
+  const { source, state, take } = await setUp(new Models('a b c'))
+  for (const group of ['g', 'deleted']) source.groups.set(group, at(1))
+  await take()
+  source.groups.delete('deleted')
+  source.errorOf = api => (api === 'OffsetFetch' ? ErrorCode.GROUP_AUTHORIZATION_FAILED : 0)
+  await take()
+  const gone = [...state.offsets.values()].filter(row => row.goneSinceMs !== null)
+  assert.deepEqual([state.offsets.size, gone.map(row => row.group)], [2, ['deleted']])
+})
+
 test('offsets are exact only if all groups were read, and their commits are readable or the source is still', async () => {
   const { source, session, state, clock, take } = await setUp()
   const isExact = async () => (await take()).hasExactOffsets
