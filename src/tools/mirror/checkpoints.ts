@@ -14,6 +14,7 @@ import { EARLIEST } from '../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import { type Problem, type ProblemKind, partitionOf } from '../transfer/report.js'
 import type { SavedGroup } from '../transfer/saved.js'
+import type { GroupName } from '../transfer/source/groups.js'
 import { describeProblems } from './reporter.js'
 import type { MirrorSession } from './session.js'
 import type { SettingsFollower } from './settings-follower.js'
@@ -148,7 +149,7 @@ export class Checkpointer {
 
     const offsetsTopic = this.#topics.listed.get(OFFSETS_TOPIC)
     const starts = await listAll(job.source.client, logs, EARLIEST)
-    if (job.settings.copiesGroups) await groups.begin(offsetsTopic)
+    if (job.settings.copiesGroups) await groups.begin(offsetsTopic, listKnownGroups(state))
     const cut = await search.run()
     await this.#topics.sync()
     search.expectValid()
@@ -185,12 +186,7 @@ export class Checkpointer {
       selection: job.settings.selection,
       absentTopics,
     }
-    // The offsets of a group that cannot be read are not gone. A problem that names no group may concern any.
-    const unread = new Set(groups.report.details.map(({ group }) => group))
-    const isRead = (key: string) => !unread.has(undefined) && !unread.has(state.offsets.get(key)!.group)
-    const offsets = offsetRows(state, groups.groups(cut.late), new Map(cuts), timeMs).filter(
-      ([key, row]) => row?.goneSinceMs !== timeMs || isRead(key),
-    )
+    const offsets = offsetRows(state, groups.groups(cut.late), id => groups.isUnread(id), new Map(cuts), timeMs)
     // A promotion may act on a checkpoint at once, so the problems are stored with it.
     const change = () => ({
       checkpoint,
@@ -237,8 +233,20 @@ function topicRows(state: MirrorState, covered: readonly SourceLog[], leftOut: r
   return [...rows]
 }
 
-/** The offsets of groups in the covered partitions. Those in other partitions stay as they are. */
-function offsetRows(state: MirrorState, groups: readonly SavedGroup[], cuts: Map<string, CutRow>, timeMs: number) {
+function listKnownGroups({ offsets }: MirrorState): GroupName[] {
+  const types = new Map<string, string>()
+  for (const { group, type, goneSinceMs } of offsets.values()) if (goneSinceMs === null) types.set(group, type)
+  return [...types].map(([id, type]) => ({ id, type }))
+}
+
+/** The offsets of groups in the covered partitions. Those in other partitions, or of unread groups, stay as they are. */
+function offsetRows(
+  state: MirrorState,
+  groups: readonly SavedGroup[],
+  isUnread: (group: string) => boolean,
+  cuts: Map<string, CutRow>,
+  timeMs: number,
+) {
   const rows = new Map<string, OffsetRow | null>()
   for (const { id: group, type, offsets } of groups) {
     for (const { topic, partition, offset: committed, metadata } of offsets) {
@@ -251,7 +259,7 @@ function offsetRows(state: MirrorState, groups: readonly SavedGroup[], cuts: Map
     }
   }
   for (const [key, row] of state.offsets) {
-    if (rows.has(key) || !cuts.has(nameOf(row))) continue
+    if (rows.has(key) || !cuts.has(nameOf(row)) || isUnread(row.group)) continue
     if (row.goneSinceMs === null) rows.set(key, { ...row, goneSinceMs: timeMs })
     else if (timeMs - row.goneSinceMs > GONE_OFFSET_MS) rows.set(key, null)
   }

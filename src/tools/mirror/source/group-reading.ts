@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { loadCompression } from '#protocol/records/compression/compression.js'
-import { allFinished } from '../../../base/concurrency.js'
+import { allFinished, mapConcurrently } from '../../../base/concurrency.js'
 import { sum } from '../../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
 import { trustBatches } from '../../../kafka-client/batch-order.js'
@@ -11,7 +11,7 @@ import { byLeader } from '../../../kafka-client/partitions.js'
 import { Report } from '../../transfer/report.js'
 import type { SavedGroup } from '../../transfer/saved.js'
 import type { TxnPart } from '../../transfer/source/cut.js'
-import { askCoordinatorsOnce } from '../../transfer/source/groups.js'
+import { askCoordinatorsOnce, askForGroup, type GroupName } from '../../transfer/source/groups.js'
 import { OffsetCommits } from '../../transfer/source/offset-commits.js'
 import { SavedLog } from '../../transfer/source/saved-log.js'
 import { listAll } from './requests.js'
@@ -28,6 +28,7 @@ export class GroupReading {
   readonly #client: Client
   readonly #commits = new OffsetCommits()
   readonly #groups = new Map<string, SavedGroup>()
+  #unread = new Set<string | undefined>()
 
   constructor(client: Client) {
     this.#client = client
@@ -37,8 +38,8 @@ export class GroupReading {
     return this.logs.length > 0 || this.#groups.size === 0
   }
 
-  /** Asks the coordinators. It must end before the first sample. */
-  async begin(offsetsTopic: ClusterMetadata['topics'][number] | undefined): Promise<void> {
+  /** Asks the coordinators, also for the `known` groups that they no longer list. It must end before the samples. */
+  async begin(offsetsTopic: ClusterMetadata['topics'][number] | undefined, known: readonly GroupName[]): Promise<void> {
     this.logs = (offsetsTopic?.partitions ?? []).map(({ partitionIndex: partition, leaderId, leaderEpoch }) => {
       const log = new SavedLog({ topic: OFFSETS_TOPIC, partition }, null)
       return Object.assign(log, { leader: leaderId < 0 ? null : leaderId, leaderEpoch, isCompacted: true })
@@ -48,6 +49,14 @@ export class GroupReading {
       this.#commits.listenTo(this.logs[at]!)
     }
     await askCoordinatorsOnce(this.#client, this.#groups, this.report)
+    const unlisted = known.filter(({ id }) => !this.#groups.has(id))
+    await mapConcurrently(unlisted, group => askForGroup(this.#client, group, this.#groups, this.report))
+    this.#unread = new Set(this.report.details.map(({ group }) => group))
+  }
+
+  /** Whether the group may have offsets that were not read. A problem that names no group may concern any. */
+  isUnread(id: string): boolean {
+    return this.#unread.has(id) || this.#unread.has(undefined)
   }
 
   /** Reads the commits up to the last sample. */

@@ -5,7 +5,7 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { allFinished, mapConcurrently } from '../../../base/concurrency.js'
 import { batches, groupBy } from '../../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
-import { buildOffsetFetch, groupOffsets, outcomesOf } from '../../../kafka-client/admin/group-offsets.js'
+import { buildOffsetFetch, fetchOffsets, groupOffsets, outcomesOf } from '../../../kafka-client/admin/group-offsets.js'
 import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
@@ -14,6 +14,8 @@ import type { Report } from '../report.js'
 import type { SavedGroup, SavedOffset } from '../saved.js'
 
 const GROUPS_PER_REQUEST = 200
+
+export type GroupName = Pick<SavedGroup, 'id' | 'type'>
 
 /** Adds the groups of all coordinators to `groups`. Rejects with a temporary error if some may be missing. */
 export async function askCoordinatorsOnce(client: Client, groups: Map<string, SavedGroup>, report: Report) {
@@ -36,16 +38,6 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
   const listed = checked(response, `the groups of broker ${broker}`)
     .groups.filter(({ groupId }) => !isToolGroup(groupId))
     .map(({ groupId, groupType }) => ({ id: groupId, type: groupType.toLowerCase() || 'classic' }))
-  const keep = async (group: (typeof listed)[number], read: () => SavedOffset[] | Promise<SavedOffset[]>) => {
-    try {
-      groups.set(group.id, { ...group, options: {}, offsets: await read() })
-    } catch (error) {
-      if (!(error instanceof Failure) || error.code === ErrorCode.NONE || isTemporary(error)) throw error
-      if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return
-      const text = `Group '${group.id}' is left out: ${errorName(error.code)}.`
-      report.problem('group-not-copied', text, { group: group.id })
-    }
-  }
   const readCommitted = async (some: typeof listed): Promise<void> => {
     const response = await client.toBroker(broker, OffsetFetch, buildOffsetFetch(some.map(({ id }) => id)))
     // Before version 8, a request has only one group.
@@ -54,26 +46,48 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
     }
     for (const group of some) {
       const found = response.groups.find(({ groupId }) => groupId === group.id) ?? response
-      await keep(group, () => {
-        for (const outcome of outcomesOf(found)) checked(outcome, `group '${group.id}'`)
-        return found.topics.flatMap(({ name, partitions }) =>
-          partitions.map(one => ({
-            topic: name,
-            partition: one.partitionIndex,
-            offset: one.committedOffset,
-            leaderEpoch: one.committedLeaderEpoch,
-            metadata: one.metadata ?? '',
-          })),
-        )
-      })
+      await addGroup(groups, report, group, () => savedOffsetsOf(group, found))
     }
   }
   const byKind = groupBy(listed, ({ type }) => type === 'share')
-  await mapConcurrently(byKind.get(true) ?? [], group =>
-    keep(group, async () => {
-      const offsets = await groupOffsets(client, group.id, 'share').read()
-      return offsets.map(({ lag: _, ...position }) => ({ ...position, leaderEpoch: -1, metadata: '' }))
-    }),
-  )
+  await mapConcurrently(byKind.get(true) ?? [], group => askForGroup(client, group, groups, report))
   for (const some of batches(byKind.get(false) ?? [], GROUPS_PER_REQUEST)) await readCommitted(some)
+}
+
+/** Asks the coordinator of one group. Unlike a list, its answer tells a hidden group from a deleted one. */
+export function askForGroup(client: Client, group: GroupName, groups: Map<string, SavedGroup>, report: Report) {
+  return addGroup(groups, report, group, async () => {
+    if (group.type !== 'share') return savedOffsetsOf(group, await fetchOffsets(client, group.id))
+    const offsets = await groupOffsets(client, group.id, 'share').read()
+    return offsets.map(({ lag: _, ...position }) => ({ ...position, leaderEpoch: -1, metadata: '' }))
+  })
+}
+
+/** Adds a group with the offsets that `read` returns, or reports why it is left out. */
+async function addGroup(
+  groups: Map<string, SavedGroup>,
+  report: Report,
+  { id, type }: GroupName,
+  read: () => SavedOffset[] | Promise<SavedOffset[]>,
+): Promise<void> {
+  try {
+    groups.set(id, { id, type, options: {}, offsets: await read() })
+  } catch (error) {
+    if (!(error instanceof Failure) || error.code === ErrorCode.NONE || isTemporary(error)) throw error
+    if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return
+    report.problem('group-not-copied', `Group '${id}' is left out: ${errorName(error.code)}.`, { group: id })
+  }
+}
+
+function savedOffsetsOf({ id }: GroupName, found: Awaited<ReturnType<typeof fetchOffsets>>): SavedOffset[] {
+  for (const outcome of outcomesOf(found)) checked(outcome, `group '${id}'`)
+  return found.topics.flatMap(({ name, partitions }) =>
+    partitions.map(one => ({
+      topic: name,
+      partition: one.partitionIndex,
+      offset: one.committedOffset,
+      leaderEpoch: one.committedLeaderEpoch,
+      metadata: one.metadata ?? '',
+    })),
+  )
 }

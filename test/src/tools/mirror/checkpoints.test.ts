@@ -121,15 +121,33 @@ test('offsets of groups end at the cut, remember their highest value, and are fo
   for (const [offset, ms, expected] of steps) assert.equal(await rowsAfter(offset, ms), expected, `${offset} ${ms}`)
 })
 
-test('the offsets of a group that cannot be read are not gone', async () => {
-  const { source, state, take } = await setUp(new Models('a b c'))
-  for (const group of ['g', 'deleted']) source.groups.set(group, at(1))
+test('the offsets of a group are gone only if its coordinator says so', async () => {
+  const { source, session, state, take } = await setUp(new Models('a b c'))
+  const [refused, asked] = [new Set<string>(), [] as string[]]
+  source.on.OffsetFetch = async send => ({
+    groups: ((await send()) as { groups: { groupId: string }[] }).groups.map(group => {
+      asked.push(group.groupId)
+      return { ...group, errorCode: refused.has(group.groupId) ? ErrorCode.GROUP_AUTHORIZATION_FAILED : 0 }
+    }),
+  })
+  const listGone = () => [...state.offsets.values()].filter(row => row.goneSinceMs !== null).map(row => row.group)
+  for (const group of ['readable', 'unreadable', 'hidden', 'deleted']) source.groups.set(group, at(1))
   await take()
-  source.groups.delete('deleted')
-  source.errorOf = api => (api === 'OffsetFetch' ? ErrorCode.GROUP_AUTHORIZATION_FAILED : 0)
+  for (const group of ['hidden', 'deleted']) source.groups.delete(group)
+  for (const group of ['hidden', 'unreadable']) refused.add(group)
   await take()
-  const gone = [...state.offsets.values()].filter(row => row.goneSinceMs !== null)
-  assert.deepEqual([state.offsets.size, gone.map(row => row.group)], [2, ['deleted']])
+  const reported = session.problems.get('groups')!.map(({ group }) => group)
+  assert.deepEqual([state.offsets.size, listGone(), reported], [4, ['deleted'], ['unreadable', 'hidden']])
+
+  asked.length = 0
+  await take()
+  assert.deepEqual([...new Set(asked)].sort(), ['hidden', 'readable', 'unreadable'])
+
+  // The report names only the first 100 groups.
+  for (let number = 0; number < 100; number++) refused.add(`g${number}`)
+  for (const group of refused) if (group !== 'hidden') source.groups.set(group, at(1))
+  await take()
+  assert.deepEqual(listGone(), ['deleted'])
 })
 
 test('offsets are exact only if all groups were read, and their commits are readable or the source is still', async () => {
