@@ -131,7 +131,8 @@ export class RecordRestorer {
       run.end = at + size
       run.endOffset = lastOffset + 1
       this.#roundBytes += size
-      if (this.#roundBytes < bytesMax && this.#round.size < PARTITIONS_PER_ROUND) continue
+      const partitions = this.#round.size + (this.#round.has(log) ? 0 : 1)
+      if (this.#roundBytes < bytesMax && partitions < PARTITIONS_PER_ROUND) continue
       endRun()
       await this.#send()
     }

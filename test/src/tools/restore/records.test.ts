@@ -102,5 +102,5 @@ test('an interrupted restore sends no further round', async () => {
 test('a round ends after about a thousand partitions', async () => {
   const { run, rounds } = await restoring(Array(1002).fill({ batches: batchesAt(0) }), [])
   await run()
-  assert.deepEqual([rounds.length, rounds[0]!.split(';').length >= 1000], [2, true])
+  assert.deepEqual([rounds.length, rounds[0]!.split(';').length], [2, 1000])
 })
