@@ -181,7 +181,7 @@ export class Client implements Transport {
   }
 }
 
-function topicOf(metadata: ClusterMetadata['topics'][number]): Topic {
+export function topicOf(metadata: ClusterMetadata['topics'][number]): Topic {
   const name = metadata.name ?? ''
   const partitions = checked(metadata, `topic '${name}'`).partitions.map(one => ({
     topic: name,

@@ -4,11 +4,11 @@ import { listGroups, offsetsOfGroups } from '../../kafka-client/admin/group-list
 import { isToolGroup } from '../../kafka-client/admin/tool-groups.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { Failure, hasCode, refusal } from '../../kafka-client/failure.js'
-import { findTopics, nameOf } from '../../kafka-client/partitions.js'
+import { nameOf } from '../../kafka-client/partitions.js'
 import { contextOf } from '../../serde/registry/state/subject-name.js'
 import { ALWAYS_KEPT } from '../transfer/adapt-options.js'
 import { differingConfigs, type LiveConfigs, readLiveConfigs } from '../transfer/compare/configs.js'
-import { Findings, offsetsText, survey, surveyRanges } from '../transfer/compare/findings.js'
+import { Findings, listTopics, offsetsText, survey, surveyRanges } from '../transfer/compare/findings.js'
 import { textOf } from '../transfer/report.js'
 import { describeVersion, isSameSchema, listVersionsIn, replayRecords } from '../transfer/schema-merge.js'
 import { SchemasReader } from '../transfer/schemas-reader.js'
@@ -30,13 +30,9 @@ export async function readCluster(job: VerifyJob, side: 'the source' | 'the targ
   const throttle = new ByteThrottle(job.clock, job.bytesPerSecond)
   const reading = { name: side, client, findings, throttle, signal: job.signal }
   const isWanted = (name: string) => name !== SCHEMAS_TOPIC && isSelected(job.selection, name)
-  const listed = (await findTopics(client, null)).filter(({ name, isInternal }) => !isInternal && isWanted(name))
+  const listed = (await listTopics(reading, isWanted)).filter(({ isInternal }) => !isInternal)
   const topics = new Map(listed.map(topic => [topic.name, topic]))
   const absent = new Set<string>()
-  for (const { name, errorCode } of (await client.metadata(null)).topics) {
-    if (errorCode !== ErrorCode.NONE && isWanted(name!))
-      findings.unreadable('Records', refusal({ errorCode }, `topic '${name}'`))
-  }
   for (const topic of (await client.metadata(expected.filter(name => isWanted(name) && !topics.has(name)))).topics) {
     if (topic.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) absent.add(topic.name!)
     else findings.unreadable('Records', refusal(topic, `topic '${topic.name}'`))

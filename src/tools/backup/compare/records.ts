@@ -1,7 +1,7 @@
 /** Compares the records of all partitions, in the order in which the backup has stored them. */
-import { findTopics, nameOf } from '../../../kafka-client/partitions.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { offsetsText, surveyRanges } from '../../transfer/compare/findings.js'
+import { listTopics, offsetsText, surveyRanges } from '../../transfer/compare/findings.js'
 import { LiveLog } from '../../transfer/compare/live-log.js'
 import { CLOCK_MARGIN_MS, LogComparison } from '../../transfer/compare/log-comparison.js'
 import type { LogEntry } from '../../transfer/compare/log-entries.js'
@@ -39,7 +39,8 @@ export async function compareRecords(
     signal.throwIfAborted()
 
   // Check the topic ids again, because fetches go by name and may have read a re-created topic.
-  const ids = new Map((await findTopics(context.client, null)).map(({ name, id }) => [name, id]))
+  const names = new Set(pairs.map(({ live }) => live.name))
+  const ids = new Map((await listTopics(context, name => names.has(name))).map(({ name, id }) => [name, id]))
   for (const { live, isRecreated } of pairs) {
     const remains = ids.get(live.name) === live.id
     if (!remains) findings.add('changed', `Topic '${live.name}' was deleted during the comparison.`)

@@ -5,9 +5,10 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { COPY_WRITER_OPTION, parseCopyWriter } from '../../../config/copy-writer.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure, refusal } from '../../../kafka-client/failure.js'
-import { findTopics, type Topic } from '../../../kafka-client/partitions.js'
+import type { Topic } from '../../../kafka-client/partitions.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { differingConfigs, type LiveConfigs, readLiveConfigs } from '../../transfer/compare/configs.js'
+import { listTopics } from '../../transfer/compare/findings.js'
 import type { SavedTopic } from '../../transfer/saved.js'
 import { isSelected } from '../../transfer/source/selection.js'
 import { nullIfDamaged } from '../format/document.js'
@@ -31,16 +32,14 @@ export async function compareTopics(context: Context, store: ObjectStore): Promi
   const { client, manifest, findings, isSource } = context
   const unpaired = new Map(manifest.topics.map(topic => [topic.name, topic]))
   const everything = { topics: [], exclude: [] }
-  const all = (await findTopics(client, null)).filter(({ name }) => isSelected(everything, name))
-  let topics = all.filter(({ name }) => unpaired.has(name) || isSelected(manifest.selection ?? everything, name))
-  if (topics.length < all.length) {
-    findings.add(
-      'unchecked',
-      `--topics or --exclude of the backup leave out ${all.length - topics.length} of ${all.length} topics.`,
-    )
-  }
+  const isWanted = (name: string) => unpaired.has(name) || isSelected(manifest.selection ?? everything, name)
+  const all = (await client.metadata(null)).topics.filter(({ name }) => isSelected(everything, name!))
+  const leftOut = all.filter(({ name }) => !isWanted(name!)).length
+  if (leftOut > 0)
+    findings.add('unchecked', `--topics or --exclude of the backup leave out ${leftOut} of ${all.length} topics.`)
+  let topics = await listTopics(context, name => isSelected(everything, name) && isWanted(name))
   const schemas = unpaired.get(SCHEMAS_TOPIC)
-  if (isSource && schemas?.id === null && all.find(({ name }) => name === SCHEMAS_TOPIC)?.id !== ZERO_UUID) {
+  if (isSource && schemas?.id === null && all.find(({ name }) => name === SCHEMAS_TOPIC)?.topicId !== ZERO_UUID) {
     findings.add('unchecked', 'The schemas were saved from a registry, not from a topic.')
     unpaired.delete(SCHEMAS_TOPIC)
     topics = topics.filter(({ name }) => name !== SCHEMAS_TOPIC)
@@ -79,7 +78,7 @@ export async function compareTopics(context: Context, store: ObjectStore): Promi
 
 async function reportOnlySaved({ client, findings, isSource }: Context, names: readonly string[]): Promise<void> {
   for (const topic of (await client.metadata(names)).topics) {
-    if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+    if (topic.errorCode !== ErrorCode.NONE && topic.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       findings.unreadable('Records', refusal(topic, `topic '${topic.name}'`))
     else if (isSource) findings.add('changed', `Topic '${topic.name}' was deleted.`)
     else findings.add('wrong', `The cluster lacks topic '${topic.name}'.`)

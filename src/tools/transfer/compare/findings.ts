@@ -1,9 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { sortedBy } from '../../../base/lists.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
-import type { Client } from '../../../kafka-client/client.js'
-import { Failure, Status } from '../../../kafka-client/failure.js'
+import { type Client, topicOf } from '../../../kafka-client/client.js'
+import { Failure, isTemporary, refusal, Status } from '../../../kafka-client/failure.js'
 import { EARLIEST, LATEST, type LogRange } from '../../../kafka-client/offsets.js'
-import { findTopics, nameOf } from '../../../kafka-client/partitions.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
 import { counted } from '../../../runtime/text.js'
 import type { ByteThrottle } from '../throttle.js'
 
@@ -100,13 +101,23 @@ export async function survey<T>(reading: Reading, subject: string, read: (survey
   return result
 }
 
+/** Lists the wanted topics. One that keeps an error is a finding, and the errors of other topics do not matter. */
+export async function listTopics({ client, findings, signal }: Reading, isWanted: (name: string) => boolean) {
+  for (const retry = client.retry(signal); ; await retry.pause()) {
+    const wanted = (await client.metadata(null)).topics.filter(({ name }) => isWanted(name!))
+    const failed = wanted.filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    const errors = failed.map(topic => refusal(topic, `topic '${topic.name}'`))
+    if (errors.some(isTemporary) && retry.deadline.leftMs > 0) continue
+    for (const error of errors) findings.unreadable('Records', error)
+    return sortedBy(wanted.filter(topic => !failed.includes(topic)).map(topicOf), ({ name }) => name)
+  }
+}
+
 /** Reads the start and end offsets of the topics that exist. Each partition that does not tell them is a finding. */
 export async function surveyRanges(reading: Reading, names: ReadonlyMap<string, unknown>) {
   const ranges = new Map<string, LogRange>()
   await survey(reading, 'Some offsets', async brokers => {
-    const partitions = (await findTopics(reading.client, null)).flatMap(one =>
-      names.has(one.name) ? one.partitions : [],
-    )
+    const partitions = (await listTopics(reading, name => names.has(name))).flatMap(one => one.partitions)
     const [starts, ends] = [await brokers.offsets(partitions, EARLIEST), await brokers.offsets(partitions, LATEST)]
     for (const { topic, partition } of partitions) {
       const name = nameOf({ topic, partition })

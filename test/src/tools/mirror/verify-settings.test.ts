@@ -98,6 +98,8 @@ test('internal topics are left out, and hidden or failing ones are unchecked', a
     [/^$/, add({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, partitions: [] }), withoutU],
     [/^\? .*topic 'u': TOPIC_AUTH[^\n]*$/, ({ source }) => showAs(source, 'u', HIDDEN), { mirroredTopics: ['u'] }],
     [/^$/, ({ source }) => showAs(source, 'u', HIDDEN), withoutU],
+    [/^$/, add({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }), withoutU],
+    [/^\? In the source: .* topic 'u': LEADER_NOT[^\n]*$/, add({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE })],
     [/^$/, () => {}, { mirroredTopics: ['deleted in both'] }],
     [/^\? .*Consumer groups may be missing/, hideGroups, { without: ['schemas'] }],
     [/^$/, hideGroups, { without: ['schemas', 'groups'] }],

@@ -376,3 +376,23 @@ test('moved offsets and other options of groups are changes, unless an old backu
     [/unchecked: Groups that have only options cannot be read/, failing('ListConfigResources', DENIED)],
   ])
 })
+
+test('a topic that keeps an error is unchecked, unless the backup leaves it out', async () => {
+  const { cluster, write, compare, backUp } = setUp()
+  write('a=1')
+  const manifest = { ...(await backUp()), selection: { topics: [], exclude: ['u'], without: [] } }
+  cluster.create('u')
+  const failing = new Set(['u'])
+  const { Metadata } = cluster.handlers
+  cluster.handlers.Metadata = request => {
+    const response = Metadata!(request) as { topics: { name: string }[] }
+    const fail = (topic: { name: string }) => failing.has(topic.name) && { errorCode: ErrorCode.LEADER_NOT_AVAILABLE }
+    return { ...response, topics: response.topics.map(topic => ({ ...topic, ...fail(topic) })) }
+  }
+  const first = await compare(manifest)
+  assert.deepEqual([first.isComplete, first.records], [true, 1])
+  failing.add('t')
+  const { isComplete, wrong, changed, unchecked } = await compare(manifest)
+  assert.deepEqual([isComplete, wrong, changed], [false, [], []])
+  assert.match(unchecked.join('\n'), /Records cannot be read: topic 't': LEADER_NOT_AVAILABLE/)
+})
