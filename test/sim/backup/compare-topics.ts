@@ -107,9 +107,10 @@ export class TopicComparison {
     const matches = restored.logs.flatMap((own, at) => {
       const log = topic.logs[at]!
       const isStale = isReported(this.#problems, 'partition-unreadable', log)
-      const found = passing(log.branch.since(isStale ? 0 : this.#timeMs), branch =>
-        expectGenuine({ log, branch, restored: own }),
-      )
+      const versions = isStale ? this.#listStaleVersions(log) : [log]
+      const found = passing(versions, log =>
+        passing(log.branch.since(isStale ? 0 : this.#timeMs), branch => expectGenuine({ log, branch, restored: own })),
+      ).flat()
       if (isStale) passing(found, match => this.#expectCompleteToItsEnd(match))
       this.#cluster.world.count(
         isStale ? 'check: partition compared up to its end' : 'check: partition compared in full',
@@ -125,6 +126,16 @@ export class TopicComparison {
         throw new Violation('options', `${topic.name} has ${name}=${value} instead of ${allowed[0]}`)
     }
     return matches
+  }
+
+  /**
+   * An unreadable partition is reported to be as in the previous backup. Without topic ids, only its records could tell
+   * that the topic was created again since, so it may be a partition of an earlier topic with that name.
+   */
+  #listStaleVersions(log: SourceLog): SourceLog[] {
+    if (!this.#cluster.isOld) return [log]
+    const topics = this.#cluster.names.get(log.topic)!.since(0)
+    return topics.flatMap(topic => topic?.logs[log.partition] ?? [])
   }
 
   /** An earlier backup may have skipped an unreadable segment, which the problem of the whole partition now covers. */

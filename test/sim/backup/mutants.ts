@@ -278,6 +278,19 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     ],
   },
   {
+    name: 'continues a new topic without an id after the old one',
+    breaks: 'records',
+    episode: 'old-brokers',
+    seed: 5,
+    edits: [
+      {
+        file: 'src/tools/transfer/source/same-history.js',
+        find: 'const last = lastBatch?.endOffset === endOffset ? lastBatch : null;',
+        put: "if (source.knownTopicId === null) return 'same'; const last = lastBatch?.endOffset === endOffset ? lastBatch : null;",
+      },
+    ],
+  },
+  {
     name: 'asks old brokers for group configs',
     breaks: 'old brokers',
     episode: 'old-brokers',

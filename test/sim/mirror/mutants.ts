@@ -374,6 +374,63 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     edits: [{ file: 'src/tools/mirror/promotion-plan.js', find: 'if (end < cut.endOffset)', put: 'if (false)' }],
   },
   {
+    name: 'the mirror takes an unreadable group for a deleted one',
+    breaks: 'each problem has a cause',
+    seed: 2127,
+    edits: [{ file: 'src/tools/mirror/checkpoints.js', find: ' || isUnread(row.group)', put: '' }],
+  },
+  {
+    name: 'a promotion lists groups that are not ahead',
+    breaks: 'each problem has a cause',
+    episode: 'move',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/mirror/target/group-writer.js',
+        find: 'one.offset > row.highest',
+        put: 'one.offset >= row.highest',
+      },
+    ],
+  },
+  {
+    name: 'the mirror lowers the offsets of groups',
+    breaks: 'groups continue',
+    episode: 'move',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/mirror/checkpoints.js',
+        find: 'Math.min(committed, paddedEndOf(cut))',
+        put: 'Math.min(Math.max(0, committed - 1), paddedEndOf(cut))',
+      },
+    ],
+  },
+  {
+    name: 'the mirror doubts the values of each table',
+    breaks: 'each problem has a cause',
+    episode: 'failover',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/tools/mirror/checkpoints.js',
+        find: 'return tables.map(partitionOf)',
+        put: 'return this.#session.logs.filter(log => log.compaction.isOn).map(partitionOf)',
+      },
+    ],
+  },
+  {
+    name: 'the mirror takes the purge of a repartition topic for a loss',
+    breaks: 'each problem has a cause',
+    seed: 1,
+    edits: [{ file: 'src/tools/mirror/source/source-log.js', find: 'Math.min(offset, cutOffset)', put: 'offset' }],
+  },
+  {
+    name: 'a promotion keeps quiet about lost records of a repartition topic',
+    breaks: 'pipelines continue',
+    seed: 1064,
+    edits: [{ file: 'src/tools/mirror/source/source-log.js', find: 'Math.min(offset, cutOffset)', put: '0' }],
+  },
+  {
     name: 'both registries give out the same ids',
     breaks: 'an id means one schema',
     episode: 'stages',

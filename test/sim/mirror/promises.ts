@@ -41,7 +41,9 @@ export class Promises {
   expectHonest(): void {
     const { cluster } = this.#source
     const { missingDetails, unprovenProducers, hasExactOffsets, checkpointMs } = this.#told
-    expectCauses(this.#world, this.#source, missingDetails)
+    // With --group-offsets, the groups that are ahead are listed, but are no problem.
+    const ahead = this.#told.groupsAhead.map(one => ({ ...one, kind: 'group-ahead' as const, text: one.group }))
+    expectCauses(this.#world, this.#source, [...missingDetails, ...ahead])
     if (checkpointMs === null) return
 
     const idle = unprovenProducers.find(id => !cluster.hadTransaction(checkpointMs, id))
