@@ -96,6 +96,19 @@ for (const [slow, fast] of [
   })
 }
 
+test('a backup that others overtake in each attempt does not hide their newer records', async () => {
+  const { cluster, store, write, end, restore, interleave } = setUp()
+  interleave(
+    ({ name, key }) => name === 'put' && key.startsWith('data/'),
+    async () => {
+      write()
+      await cluster.backUp(store)
+    },
+  )
+  await cluster.backUp(store)
+  assert.deepEqual((await restore()).counts, [end(), end()])
+})
+
 test('a full backup is continued even if others overtake each of its uploads', async () => {
   const { cluster, store, bucket, write, end, pruneAll, restore, interleave, damage } = setUp()
   await cluster.backUp(store)

@@ -59,6 +59,7 @@ test('keeping old records turns off the retention of topics that delete', () => 
   const unlimited = 'retention.ms=-1 retention.bytes=-1'
   assert.equal(adapt('retention.ms=0', '', true), `${unlimited}|retention.ms is -1 instead of 0, to keep old records`)
   assert.equal(adapt('retention.ms=-1', '', true), unlimited)
+  assert.equal(adapt('retention.ms=9223372036854775807', '', true), unlimited)
   assert.equal(adapt('cleanup.policy=compact', '', true), 'cleanup.policy=compact')
 })
 

@@ -74,3 +74,15 @@ test('an entry has its origin until it is changed here, removed, or its subject 
   await read()
   assert.equal([...'abcd'].map(subject => reader.findOrigin(schemaOf(subject))).join(), 'source,,,')
 })
+
+test('a reader stops at more than 512 MiB of schemas', async () => {
+  const { write, reader, read } = setUp()
+  await read()
+  const readAt = (bytes: number) => {
+    Object.defineProperty(reader.log.inventory, 'bytes', { get: () => bytes, set() {}, configurable: true })
+    write(schemaOf('a'))
+    return read()
+  }
+  assert.equal(await readAt(512 * 2 ** 20), 'a')
+  await assert.rejects(readAt(512 * 2 ** 20 + 1), /has more than 512 MiB of schemas/)
+})

@@ -171,6 +171,8 @@ test('a group must not continue before the saved records, unless it does so in t
   log.start = 3
   assert.equal(await wrong(manifest), '')
   assert.match(await wrong(withPartition(manifest, { startOffset: 3 })), /^Group 'app' .* offsets 1 to 2 .* lacks\.$/)
+  // A group without a saved offset may have started after the records were deleted.
+  assert.equal(await wrong({ ...withPartition(manifest, { startOffset: 3 }), groups: [] }), '')
 })
 
 test('a share group without lag is at the end, wherever its start offset is', async () => {

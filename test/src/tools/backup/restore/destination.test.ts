@@ -94,17 +94,18 @@ for (const [name, { paths, options }] of Object.entries(SETUPS)) {
     const counting = new SimDisk()
     await restore(counting, options)
     const lastRename = counting.trace.findLastIndex(line => /rename.*meta\.properties/.test(line))
-    for (let at = 1; at <= 40; at++) {
+    for (let count = 2; count <= 161; count++) {
+      const [at, fault] = [Math.floor(count / 2), count % 2 === 0 ? 'crash' : 'EIO'] as const
       const first = new SimDisk()
       first.failAt(lastRename, 'EIO')
       await assert.rejects(restore(first, options))
       const second = first.killed()
-      second.failAt(at, 'crash')
+      second.failAt(at, fault)
       await assert.rejects(restore(second, { ...options, label: 'second' }))
-      const disk = second.crashed(at)
+      const disk = fault === 'crash' ? second.crashed(at) : second.killed()
       assert.equal(stateOf(disk, paths), 'refused')
       await restore(disk, { ...options, label: 'third' })
-      expectWhole(disk, paths, `crash at ${at}`)
+      expectWhole(disk, paths, `${fault} at ${at}`)
     }
   })
 

@@ -1,6 +1,7 @@
 /** Compares two live logs through `verifyMirror`. The tests of backup/compare have a saved log as the copy. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { upgradeLegacyBatches } from '#src/kafka-client/copies/legacy-batches.js'
@@ -237,4 +238,26 @@ test('a right copy has no difference while both sides get records, compact and d
     }
     assert.doesNotMatch(await verify(), /^[^?]|cannot be read/, `SEED=${random.seed}`)
   }
+})
+
+test('records before the start of the target are lost, unless the source deletes them during the comparison', async () => {
+  const { source, original, copy, verify } = setUp('delete', 'a b c')
+  source.nowMs = original.timestamp
+  copy.start = 3
+  assert.match(await verify(), /^t-0: the target lacks 3 records \(offsets 0 to 2\)\.$/)
+  const { Fetch } = source.handlers
+  source.handlers.Fetch = request => {
+    const response = Fetch!(request)
+    original.start = 3
+    return response
+  }
+  assert.equal(await verify(), '')
+})
+
+test('a log that refuses its own start offset is unchecked, and a bug is not taken for an unreadable log', async () => {
+  const { source, verify } = setUp('delete', 'a b')
+  source.errorOf = api => (api === 'Fetch' ? ErrorCode.OFFSET_OUT_OF_RANGE : 0)
+  assert.match(await verify(), /^\? t-0 cannot be read: in the source, offset 0: OFFSET_OUT_OF_RANGE\.$/)
+  source.handlers.Fetch = () => assert.fail('a bug')
+  await assert.rejects(verify(), { name: 'AssertionError', message: 'a bug' })
 })
