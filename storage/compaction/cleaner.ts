@@ -141,6 +141,11 @@ export class LogCleaner {
     const earlier = this.#failures.get(log)
     const report = { log, plan, result: null, uncleanable: null, uncleanableBefore: earlier?.reason ?? null }
     try {
+      // Compaction removes a value because of a later record and its COMMIT marker. If a power failure took those
+      // afterwards, the key would have no value at all, although its old one was on disk.
+      await log.sync().catch(error => {
+        throw log.isClosed && directory.offline === null ? new CompactionAbortedError('the log was closed') : error
+      })
       const result = await compact(log.state, plan, { nowMs, map: createMap(), pace, runJob })
       this.#failures.delete(log)
       if (directory.get(log.topic, log.partition) === log) directory.checkpointCleanerOffset(log, result.endOffset)

@@ -299,6 +299,46 @@ test('the cleaner takes the dirtiest log first and remembers how far it came', a
   assert.deepEqual(left(log), ['a=3', 'b=1'])
 })
 
+/** A log whose synced value is replaced by a transaction, and a cleaner. Only the COMMIT marker is not synced. */
+async function withUnsyncedCommit() {
+  const { directory, disk, log } = rig(compacted)
+  put(log, ['a=1'])
+  put(log, ['a=2'], { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true })
+  log.roll(startMs)
+  await log.sync()
+  marker(log, 'COMMIT', 1)
+  const createMap = () => new OffsetMap(1 << 20, 0.9)
+  const cleaner = new LogCleaner({ directory, lastStableOffsetOf: one => one.logEndOffset, createMap })
+  return { disk, log, cleaner }
+}
+
+test('a power failure after compaction does not take the COMMIT marker that made an old value obsolete', async () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const { disk, log, cleaner } = await withUnsyncedCommit()
+    await cleaner.clean(startMs)
+    assert.deepEqual(committed(log), new Map([['a', '2']]))
+    assert.deepEqual(committed(rig(compacted, disk.crashed(seed)).log), new Map([['a', '2']]), `seed ${seed}`)
+  }
+})
+
+test('a round ends quietly if its log is closed during the sync, and rejects if the disk fails', async () => {
+  const closed = await withUnsyncedCommit()
+  const sync = closed.log.sync.bind(closed.log)
+  closed.log.sync = () => {
+    closed.log.release()
+    return sync()
+  }
+  assert.equal((await closed.cleaner.clean(startMs))!.result, null)
+
+  const { disk, log, cleaner } = await withUnsyncedCommit()
+  const failingSync = log.sync.bind(log)
+  log.sync = () => {
+    disk.failAt(1, 'EIO')
+    return failingSync()
+  }
+  await assert.rejects(cleaner.clean(startMs), { code: 'KAFKA_STORAGE_ERROR' })
+})
+
 test('retention and truncation in the middle of a round end it', async () => {
   for (const disturb of [
     (log: PartitionLog) => log.truncateTo(2),
