@@ -29,8 +29,13 @@ export function isReported(problems: readonly Problem[], kind: ProblemKind, subj
   )
 }
 
-/** A copy may have a transactional record from before its segment vanished. Then only the marker is missing. */
+/**
+ * A copy may have the first records of a segment that has vanished since. Then a transaction may lack only its marker.
+ * Or the copy lacks only the last offset, which the manual describes as the gap of a transaction on Redpanda.
+ */
 export function isMissingReported(problems: readonly Problem[], log: SourceLog, offset: number): boolean {
+  const isLast = log.missing.some(({ endOffset }) => endOffset === offset + 1)
+  if (isLast && log.branch.value.some(({ kind }) => kind !== 'plain')) return true
   const marker = findMarkers(log.branch.value).get(findBatch(log.branch.value, offset)!)
   return [offset, marker?.baseOffset ?? offset].some(one => isReported(problems, 'records-missing', log, one))
 }

@@ -74,13 +74,16 @@ export class LossChecker {
     rescan()
     for (const { name, log, heldEnd } of before) {
       const key = `${nodeId} ${name}`
-      const tornAt = Math.min(tornBefore.get(key) ?? Infinity, findTear(log, logs.log(nodeId, name)))
+      const after = logs.log(nodeId, name)
+      const revivedTear = findRevivedTear(log, after)
+      const tornAt = Math.min(tornBefore.get(key) ?? Infinity, findTear(log, after), revivedTear)
       if (fault === 'power' && tornAt !== Infinity) this.#tornAt.set(key, tornAt)
       this.#setAside.release(nodeId, (partition, { baseOffset, leaderEpoch }) => {
         return partition === name && baseOffset >= tornAt && log.find(baseOffset)?.leaderEpoch === leaderEpoch
       })
       const isFlushed = plan.isFlushed || name.startsWith(SEGMENTS_TOPIC)
-      if (fault === 'disk' || (!isFlushed && log.syncedEnd < log.end)) this.#exposed.add(name)
+      const wasUnsynced = log.syncedEnd < log.end || revivedTear < log.end
+      if (fault === 'disk' || (!isFlushed && wasUnsynced)) this.#exposed.add(name)
       const survivingEnd = Math.max(0, ...this.#replicas(name).map(id => this.#heldEnd(id, name)))
       if (survivingEnd >= heldEnd || !this.#exposed.has(name)) continue
       const committed = this.committedLog(name)
@@ -169,4 +172,11 @@ function findTear(before: NodeLog, after: NodeLog | undefined): number {
     if (epochs.get(baseOffset) !== leaderEpoch) return baseOffset
   }
   return Infinity
+}
+
+/** Retention may delete a segment that was never synced. A power failure can bring it back, with a torn last batch. */
+function findRevivedTear(before: NodeLog, after: NodeLog | undefined): number {
+  const firstOffset = before.inOrder()[0]?.baseOffset ?? 0
+  const torn = after?.inOrder().find(({ baseOffset, rest }) => baseOffset < firstOffset && rest.length > 0)
+  return torn === undefined ? Infinity : (torn.batches.at(-1)?.lastOffset ?? torn.baseOffset - 1) + 1
 }

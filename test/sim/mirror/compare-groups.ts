@@ -121,7 +121,10 @@ export class GroupComparison {
     }
     // What was deleted before the commit, the pipeline of the source could not have repeated either.
     const isPurged = ({ offset }: { offset: number }) =>
-      !copy.rows.has(offset) && offset >= log.start.at(appliedMs) && offset < log.start.value
+      !copy.rows.has(offset) &&
+      offset >= log.start.at(appliedMs) &&
+      offset < log.start.value &&
+      !this.#promises.isLostOnBothSides(log, offset)
     const purged = inputs.filter(batch => branch.includes(batch) && batch.rows.some(isPurged))
     // If the source has lost a marker, the next one of that producer decides the batch.
     const lost = purged.find(batch => {

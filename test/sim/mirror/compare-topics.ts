@@ -218,10 +218,7 @@ export class TopicComparison {
   #expectCompleteToItsEnd(match: Match): void {
     const { log, branch, copy } = match
     const due = listRowsWithin(branch, copy.batches.filter(isCopied), Math.max(copy.start, log.start.value))
-    // The cleaner of the target may have relied on a later record that a disaster has taken since.
-    const mayLackSuccessors = this.#world.isDamaged(log.name) && this.#world.target.logs.isCompacted(log.name)
-    const hasSuccessor = ({ key, offset }: Row) => rowsFrom(branch, offset + 1).some(row => row.key === key)
-    const lost = due.find(row => this.#isLost(match, row) && !(mayLackSuccessors && hasSuccessor(row)))
+    const lost = due.find(row => this.#isLost(match, row))
     if (lost !== undefined)
       throw new Violation(`a promotion misses nothing: ${log.name} lacks offset ${lost.offset} before its end`)
   }

@@ -84,10 +84,14 @@ export class Promises {
   isDamaged(one: TopicPartition): boolean {
     const world = this.#world
     const isLate = (world.lostAtMs.get(nameOf(one)) ?? 0) > world.confirmedMs
-    // Only a loss in the target makes the purged records of a repartition topic a problem.
-    const isPurged = one.topic.endsWith('-repartition') && this.#says('records-deleted', one)
-    const isTold = this.#says('records-lost-in-target', one) || isPurged || this.isStateDamaged
+    const isTold = this.#says('records-lost-in-target', one) || this.isStateDamaged
     return this.#excuse('excused: a disaster has hit a copy', world.isDamaged(nameOf(one)) && (isLate || isTold))
+  }
+
+  /** The target has lost this record, and the source has deleted it before a mirror could copy it again. */
+  isLostOnBothSides(log: SourceLog, offset: number): boolean {
+    const isTold = isReported(this.#told.missingDetails, 'records-deleted', log, offset)
+    return this.#excuse('excused: a disaster has hit a copy', isTold && this.#world.lostAtMs.has(log.name))
   }
 
   isStopped(one: TopicPartition): boolean {
