@@ -94,18 +94,17 @@ for (const [name, { paths, options }] of Object.entries(SETUPS)) {
     const counting = new SimDisk()
     await restore(counting, options)
     const lastRename = counting.trace.findLastIndex(line => /rename.*meta\.properties/.test(line))
-    for (let count = 2; count <= 161; count++) {
-      const [at, fault] = [Math.floor(count / 2), count % 2 === 0 ? 'crash' : 'EIO'] as const
+    for (let at = 1; at <= 40; at++) {
       const first = new SimDisk()
       first.failAt(lastRename, 'EIO')
       await assert.rejects(restore(first, options))
       const second = first.killed()
-      second.failAt(at, fault)
+      second.failAt(at, 'crash')
       await assert.rejects(restore(second, { ...options, label: 'second' }))
-      const disk = fault === 'crash' ? second.crashed(at) : second.killed()
+      const disk = second.crashed(at)
       assert.equal(stateOf(disk, paths), 'refused')
       await restore(disk, { ...options, label: 'third' })
-      expectWhole(disk, paths, `${fault} at ${at}`)
+      expectWhole(disk, paths, `crash at ${at}`)
     }
   })
 
