@@ -57,7 +57,17 @@ export async function isTailEmpty(client: Client, position: FetchPosition, endOf
   // If the log has earlier records, a fetch must return some of them.
   let earlier = await fetch(Math.max(0, offset - 1), FETCH_BYTES)
   if (earlier.length === 0 && first >= 0) earlier = await fetch(first, FETCH_BYTES)
-  if (earlier.length === 0) return first < 0
-  if (earlier.some(one => one.isInTail)) return false
-  return !isInTail(await findByTime(earlier.reduce((latest, one) => Math.max(latest, one.timestamp), -1) + 1))
+  if ((earlier.length === 0 && first >= 0) || earlier.some(one => one.isInTail)) return false
+
+  // A lookup that finds an earlier record tells nothing about the tail. So search for the first time after all of them.
+  let [low, high] = [earlier.reduce((latest, one) => Math.max(latest, one.timestamp), -1) + 1, Number.MAX_SAFE_INTEGER]
+  for (let time = low; low <= high; time = low + Math.floor((high - low) / 2)) {
+    const found = await findByTime(time)
+    if (isInTail(found)) return false
+    if (found >= 0 && found < offset) low = time + 1
+    else high = time - 1
+  }
+
+  // Fetch once more, because the earlier fetches may have been empty only while the broker was slow.
+  return high < Number.MAX_SAFE_INTEGER && !(await fetch(offset)).some(one => one.isInTail)
 }

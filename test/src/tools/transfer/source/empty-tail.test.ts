@@ -46,10 +46,25 @@ test('any trace of a record in the tail, and a source that reads nothing, are no
     ['1234--', '345'],
     ['123--4', '345'],
     ['123---', '012345'],
+    ['1234--', '2345'],
+    ['1278--', '2345'],
+    ['1459--', '2345'],
   ] as const) {
     assert.equal(await examine(timestamps, silent, oneBatch), false, `${timestamps} ${silent}`)
   }
   assert.equal(await examine('1111--', '345'), false)
+})
+
+test('the search by time goes past all earlier records, and the tail is fetched again afterwards', async () => {
+  const oneBatch = (cluster: ModelCluster) => Object.assign(cluster, { responseBytes: 1 })
+  assert.equal(await examine('13----', '', oneBatch), true)
+  const logOf = ({ topics }: ModelCluster) => topics.get('t')!.logs[0]!
+  const recover = (cluster: ModelCluster) => {
+    cluster.before = api => api === 'ListOffsets' && Object.assign(logOf(cluster), { isSilent: () => false })
+  }
+  assert.equal(await examine('1111--', '2345', cluster => [oneBatch(cluster), recover(cluster)]), false)
+  const ignoreTimes = (cluster: ModelCluster) => Object.assign(logOf(cluster), { findByTime: () => 0 })
+  assert.equal(await examine('123---', '', ignoreTimes), false)
 })
 
 test('Kafka 4 keeps the last batch, so its tail is empty only if that is expected', async () => {
