@@ -1,14 +1,16 @@
 /** Compares the contents of two backups, to decide whether the newer one can replace the older. */
 
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
+import { nameOf } from '../../kafka-client/partitions.js'
 import { abridged } from '../../runtime/text.js'
-import type { SavedPartition } from '../transfer/saved.js'
+import type { SavedGroup, SavedPartition } from '../transfer/saved.js'
 import { isSelected, matches } from '../transfer/source/selection.js'
 import type { BackupManifest, SavedSelection } from './format/manifest.js'
 
 const NAMES_SHOWN_MAX = 10
 const EVERYTHING: SavedSelection = { topics: [], exclude: [], without: [] }
 const TOPIC_OMISSIONS = ['topic-not-copied', 'source-hides-topics', 'other']
+const GROUP_OMISSIONS = ['group-not-copied', 'groups-not-copied', 'source-hides-groups', 'other']
 /** The values of `--without`, each with the manifest field that it leaves empty. */
 const PARTS = [
   ['groups', 'groups'],
@@ -68,12 +70,13 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
   const hasProblems = newer.problems.length > 0
   const newerTopics = new Map(newer.topics.map(topic => [topic.name, topic]))
   const refused = new Set(newer.refusedTopics)
+  const mayLackTopic = findUnread(newer, older, TOPIC_OMISSIONS, 'topic')
   // Tell a deleted topic from an excluded one. Manifests in the old format lack `selection`, so we look for the note
   // that the backup wrote about the deletion.
   const isDeleted = (name: string) =>
     newer.selection === undefined
       ? newer.notes.includes(`Topic '${name}' was deleted.`)
-      : isSelected(selection, name) && !refused.has(name)
+      : isSelected(selection, name) && !refused.has(name) && !mayLackTopic(name)
   const ofTopics = older.topics.flatMap(({ name, id, partitions }) => {
     const topic = newerTopics.get(name)
     if (newer.clusterId !== older.clusterId) {
@@ -89,11 +92,34 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
   const ofParts = PARTS.filter(([part, field]) => {
     return older[field].length > 0 && newer[field].length === 0 && (hasProblems || selection.without.includes(part))
   })
-  return [...ofTopics, ...ofParts.map(([part]) => `the ${part}`)]
+  const groups = new Map(newer.groups.map(group => [group.id, group]))
+  const mayLackGroup = findUnread(newer, older, GROUP_OMISSIONS, 'group')
+  const ofGroups = older.groups.filter(
+    old => groups.size > 0 && mayLackGroup(old.id) && lacksOffsets(groups.get(old.id), old),
+  )
+  return [...ofTopics, ...ofGroups.map(({ id }) => `group ${id}`), ...ofParts.map(([part]) => `the ${part}`)]
+}
+
+/**
+ * Returns a test whether the problems of `newer` may concern a topic or a group. A problem without a name counts only
+ * if it is new. Otherwise each topic or group that a restricted user's cluster deletes would keep a backup for ever.
+ */
+function findUnread(newer: BackupManifest, older: BackupManifest, kinds: readonly string[], field: 'topic' | 'group') {
+  const listNames = ({ problemDetails = [] }: BackupManifest) =>
+    new Set(problemDetails.filter(({ kind }) => kinds.includes(kind)).map(problem => problem[field]))
+  const names = listNames(newer)
+  const mayLackAny = names.has(undefined) && !listNames(older).has(undefined)
+  return (name: string) => mayLackAny || names.has(name)
 }
 
 export function omissionsText(omissions: readonly string[]): string {
   return abridged(omissions, NAMES_SHOWN_MAX)
+}
+
+/** A group that cannot be read may still have the offsets that were committed during the backup. */
+function lacksOffsets(newer: SavedGroup | undefined, older: SavedGroup): boolean {
+  const partitions = new Set(newer?.offsets.map(nameOf))
+  return newer === undefined || older.offsets.some(one => !partitions.has(nameOf(one)))
 }
 
 function lacksRecords(newer: SavedPartition | undefined, older: SavedPartition): boolean {

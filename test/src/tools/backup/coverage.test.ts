@@ -89,6 +89,35 @@ test('a newer backup lacks what it has excluded or could not read, but not what 
   }
 })
 
+test('a topic or a group is not gone if a problem of the newer backup names it, or is new and may concern it', () => {
+  const told = (kind: string, subject = {}) => ({ ...PROBLEM, problemDetails: [{ kind, ...subject }] })
+  const [hidesTopics, hidesGroups] = [told('source-hides-topics'), told('source-hides-groups')]
+  const group = (id: string, ...partitions: number[]) => ({
+    id,
+    offsets: partitions.map(partition => ({ topic: 't', partition })),
+  })
+  const omissions = (newer: object, older: object) =>
+    findOmissions(
+      manifestWith({ topics: [], groups: [group('kept', 0)], ...newer }),
+      manifestWith({ groups: [group('kept', 0), group('g')], ...older }),
+    )
+  for (const [newer, older, expected] of [
+    [told('group-not-copied', { group: 'g' }), told('group-not-copied', { group: 'g' }), 'group g'],
+    [told('group-not-copied', { group: 'other' }), {}, ''],
+    [told('records-missing'), {}, ''],
+    [hidesGroups, hidesTopics, 'group g'],
+    [hidesGroups, hidesGroups, ''],
+    [hidesGroups, { groups: [group('kept', 0, 1)] }, 'group kept'],
+    [{ ...hidesGroups, groups: [] }, {}, 'the groups'],
+    [hidesTopics, hidesGroups, 'topic t'],
+    [hidesTopics, hidesTopics, ''],
+    [told('source-hides-topics', { topic: 't' }), hidesTopics, 'topic t'],
+    [told('other'), {}, 'topic t,group g'],
+  ] as const) {
+    assert.equal(String(omissions(newer, older)), expected, JSON.stringify([newer, older]))
+  }
+})
+
 test('a partition lacks records only if it is incomplete and the older one has more, or may have others', () => {
   const [stale, anew] = [{ isStale: true }, { log: 'new' }]
   const gap = (startOffset: number, endOffset: number) => ({ missing: { startOffset, endOffset } })

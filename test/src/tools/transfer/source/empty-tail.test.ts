@@ -49,6 +49,7 @@ test('any trace of a record in the tail, and a source that reads nothing, are no
     ['1234--', '2345'],
     ['1278--', '2345'],
     ['1459--', '2345'],
+    ['13-4--9', '2345'],
   ] as const) {
     assert.equal(await examine(timestamps, silent, oneBatch), false, `${timestamps} ${silent}`)
   }
