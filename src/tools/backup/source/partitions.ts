@@ -64,6 +64,7 @@ export class Partitions {
   readonly #savedLogs = new Map<string, SavedLog>()
   /** The partitions that have timed out, with their last error codes. They are retried if their leader changes. */
   readonly #timedOut = new Map<SavedLog, number>()
+  readonly #regularGaps = { count: 0 }
   #topics = new Map<string, SourceTopic>()
   #metadata = new Map<string, TopicMetadata>()
 
@@ -282,6 +283,7 @@ export class Partitions {
         const isNew =
           saved === null && this.#base !== null && wouldHaveTopic(this.#base, name) && !this.mirrored.has(name)
         if (isNew) created.createdAfterMs = this.#base.timeMs
+        created.regularGaps = this.#regularGaps
         created.lifetime = lifetimeOf(current)
         created.wasCompacted = previous !== undefined && mayBeCompacted(previous)
         created.holes.limitTombstones(tombstoneMsOf(previous ?? current))

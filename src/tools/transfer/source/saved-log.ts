@@ -70,6 +70,8 @@ export class SavedLog implements TopicPartition {
   mayBeRolledBack = false
   /** Called for each copied data batch. `part` is its transaction, or null if it is not transactional. */
   onBatch: ((bytes: Uint8Array, position: number, part: TxnPart | null) => void) | null = null
+  /** How many transactions in a row have followed a gap of one offset. The logs of one source share this count. */
+  regularGaps = { count: 0 }
   producerIdMax: number
   hasCommits = false
   /** Whether the source has deleted records of the current snapshot before they were copied. */
@@ -86,7 +88,6 @@ export class SavedLog implements TopicPartition {
   /** Whether the source has shown that gap in this run. An earlier version took a slow source for such a gap. */
   #isGapShown = false
   readonly #gaps = new GapFinder()
-  #regularGaps = 0
   #missing: OffsetRange | null
   #lastBatch: LastBatch | null
   #bytes: number
@@ -350,8 +351,9 @@ export class SavedLog implements TopicPartition {
   #isRegularGap(bytes: Uint8Array, at: number): boolean {
     const isData = batch.isTransactional(bytes, at) && !batch.isControl(bytes, at)
     if (!isData || this.#open.has(batch.producerId(bytes, at))) return false
-    this.#regularGaps = batch.baseOffset(bytes, at) === this.#offset + 1 ? this.#regularGaps + 1 : 0
-    return this.#regularGaps >= REGULAR_GAPS_MIN
+    const { regularGaps } = this
+    regularGaps.count = batch.baseOffset(bytes, at) === this.#offset + 1 ? regularGaps.count + 1 : 0
+    return regularGaps.count >= REGULAR_GAPS_MIN
   }
 
   #addGap({ cause, ...range }: Gap, isRegular = false): void {

@@ -5,8 +5,10 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { COPY_WRITER_OPTION } from '#src/config/copy-writer.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { SavedPartition } from '#src/tools/transfer/saved.js'
+import type { SavedLog } from '#src/tools/transfer/source/saved-log.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
-import { ModelCluster } from '../model-cluster.js'
+import { write } from '../../mirror/verifying.js'
+import { ModelCluster, type ModelLog } from '../model-cluster.js'
 import { answer, editMetadata, fill, partsOf, refused } from './parts.js'
 
 const namesOf = (all: Iterable<{ readonly name: string }>) => [...all].map(({ name }) => name).join(' ')
@@ -254,4 +256,18 @@ test('without topic ids, a saved log is checked even in the same leader epoch', 
   editMetadata(cluster, topic => Object.assign(topic, { topicId: ZERO_UUID }))
   const { partitions } = await partsOf(cluster, { base: await cluster.backUp(new MemoryStore()) })
   assert.ok(partitions.logs[0]!.needsCheck)
+})
+
+test('the partitions of a source count the regular gaps of transactions together', async () => {
+  const cluster = new ModelCluster()
+  for (const name of ['a', 'b']) cluster.create(name, 1, COMPACT)
+  const [a, b] = (await partsOf(cluster)).partitions.logs
+  const [first, second] = ['a', 'b'].map(name => cluster.topics.get(name)!.logs[0]!)
+  const takeTransactions = (saved: SavedLog, log: ModelLog, count: number) => {
+    write(log, '_ +k=v COMMIT '.repeat(count))
+    saved.setSample(0, log.end)
+    saved.take(Buffer.concat(log.batches.map(({ bytes }) => bytes)), 0, 0)
+    return saved.holes.areNew
+  }
+  assert.deepEqual([takeTransactions(a!, first!, 5), takeTransactions(b!, second!, 1)], [true, false])
 })
