@@ -231,7 +231,10 @@ export class Auditor {
         throw new Violation('last copy', `only ${gone.id} had offset ${row.offset} of ${log.name}`)
       }
     }
+    // A backup that could not see all groups either cannot tell whether one was hidden or deleted afterwards.
+    const wasRestricted = isReported(gone.restored.told.problemDetails, 'source-hides-groups', {})
     for (const { id, commits } of this.#cluster.userGroups) {
+      if (wasRestricted && !this.#cluster.showsGroup(id)) continue
       for (const [log, timeline] of commits) {
         const isIn = ({ groups }: Restored) => groups.get(id)?.commits.has(log.name)
         if (timeline.since(gone.timeMs).includes(null) || !isIn(gone.restored) || others.some(isIn)) continue

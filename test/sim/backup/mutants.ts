@@ -291,6 +291,12 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     ],
   },
   {
+    name: 'prunes the last backup of an unreadable group',
+    breaks: 'last copy',
+    seed: 4574,
+    edits: [{ file: 'src/tools/backup/coverage.js', find: 'mayLackGroup(old.id)', put: 'false' }],
+  },
+  {
     name: 'asks old brokers for group configs',
     breaks: 'old brokers',
     episode: 'old-brokers',

@@ -47,8 +47,8 @@ export class SourceLog {
   unreadable: { readonly from: number; readonly until: number } | null = null
   /** The segments that are gone from the middle of the log. */
   readonly missing: OffsetRange[] = []
-  /** The true offsets of batches whose base offset was lowered. A reader may see only a gap there. */
-  readonly lowered: OffsetRange[] = []
+  /** Offsets at which a reader may see only a gap, such as the true ones of a batch whose base offset was lowered. */
+  readonly apparentGaps: OffsetRange[] = []
   /** A batch with a flipped bit: in its base offset, or else in the part that its checksum covers. */
   damage: { readonly baseOffset: number; readonly offsetBit: number | null } | null = null
   wasDamaged = false
@@ -103,7 +103,7 @@ export class SourceLog {
 
   /** The offsets that a reader may find missing, although the topic is not compacted. */
   get gaps(): OffsetRange[] {
-    return [...this.missing, ...this.lowered]
+    return [...this.missing, ...this.apparentGaps]
   }
 
   isMissing(offset: number): boolean {
@@ -183,6 +183,9 @@ export class SourceLog {
 
   /** The new leader has only the batches before `end`. If it lacks compacted ones, it has not compacted at all. */
   truncate(end: number, leader: number): void {
+    const keptEnd = this.branch.value.findLast(({ endOffset }) => endOffset <= end)?.endOffset ?? 0
+    // Without the batches of its transaction, the offset that the transaction has taken looks like a loss.
+    if (this.#begun && keptEnd < end) this.apparentGaps.push({ startOffset: keptEnd, endOffset: end })
     this.branch.set(this.branch.value.filter(({ endOffset }) => endOffset <= end))
     if (end < this.settledUntil) {
       this.settledUntil = 0
