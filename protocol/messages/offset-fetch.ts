@@ -1,4 +1,4 @@
-import { api, array, bool, int16, int32, int64, string, struct, uuid } from '../schema.js'
+import { api, array, bool, int16, int32, int64Clamped, string, struct, uuid } from '../schema.js'
 
 /** Reads the offsets that groups have committed. */
 export const OffsetFetch = api({
@@ -32,7 +32,7 @@ export const OffsetFetch = api({
         partitions: array(
           struct({
             partitionIndex: int32,
-            committedOffset: int64,
+            committedOffset: int64Clamped,
             committedLeaderEpoch: int32.versions('5-7').default(-1),
             metadata: string.nullable(),
             errorCode: int16,
@@ -51,7 +51,7 @@ export const OffsetFetch = api({
             partitions: array(
               struct({
                 partitionIndex: int32,
-                committedOffset: int64,
+                committedOffset: int64Clamped,
                 committedLeaderEpoch: int32.default(-1),
                 metadata: string.nullable(),
                 errorCode: int16,

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { requestCodec, responseCodec } from '#protocol/codec.js'
 import { errorName } from '#protocol/errors.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { TxnOffsetCommit } from '#protocol/messages/txn-offset-commit.js'
+import { Writer } from '#protocol/writer.js'
+import { readerOf } from '#src/coordinator/record-codec.js'
 import { offsetCommit } from '#src/handlers/offset-commit.js'
 import { offsetFetch } from '#src/handlers/offset-fetch.js'
 import { GroupWorld, OTHER_ID, TOPIC_ID } from './group-support.js'
@@ -164,5 +168,29 @@ test('a request that repeats groups or partitions a hundred thousand times is re
     const sent = world.send(OffsetFetch, offsetFetch, 8, request)
     await world.clock.settle()
     assert.match(String(sent.error), /repeats names/)
+  }
+})
+
+test('a committed offset above 2^53 is read as the largest safe integer', () => {
+  const partition = {
+    partitionIndex: 0,
+    committedOffset: 0x1234_5678,
+    metadata: '',
+    committedMetadata: '',
+    errorCode: 0,
+  }
+  const topics = [{ name: 't', partitions: [partition] }]
+  const ids = { groupId: 'g', transactionalId: 'x', producerId: 1, producerEpoch: 0 }
+  for (const [codec, message] of [
+    [requestCodec(OffsetCommit, 8), { ...ids, memberId: '', topics }],
+    [requestCodec(TxnOffsetCommit, 3), { ...ids, topics }],
+    [responseCodec(OffsetFetch, 7), { topics }],
+    [responseCodec(OffsetFetch, 8), { groups: [{ ...ids, topics }] }],
+  ] as const) {
+    const writer = new Writer()
+    codec.write(writer, message as never)
+    const bytes = Buffer.from(writer.toBuffer())
+    bytes.writeBigInt64BE(2n ** 63n - 1n, bytes.indexOf('0000000012345678', 0, 'hex'))
+    assert.match(JSON.stringify(codec.read(readerOf(bytes))), /"committedOffset":9007199254740991,/)
   }
 })
