@@ -202,15 +202,16 @@ export class Pumps {
     // Compaction may have been turned on a moment ago.
     if (gaps.some(gap => log.isLoss(gap)) && !log.history.missing) await this.#topics.readCompaction(log.topic)
 
-    // Compaction removes a marker only after all records of its transaction.
-    for (const { batches } of log.findTransactionsAtRisk(records, clock.wallTime())) {
+    // Compaction removes a marker only after all records of its transaction. If a lost segment had both, the next
+    // marker of that producer would decide the copied records.
+    for (const { batches } of log.findTransactionsAtRisk({ records, gaps }, clock.wallTime())) {
       const { offset } = batches.at(-1)!
       const probe = await fetchOne(source.client, log, offset)
       const found = probe.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE ? null : checked(probe, log.name).records
       if (found?.length === 0) throw silence({ ...position, offset })
       if (log.generation !== generation) return
       if (found !== null && batch.baseOffset(found, 0) <= offset) continue
-      return log.stop(`compaction at the source may have removed the end of the transaction at offset ${offset}`)
+      return log.stop(`the source may have lost or compacted the end of the transaction at offset ${offset}`)
     }
     asked.arrival = { records, gaps, isDamaged: trusted.damage !== null }
   }

@@ -190,8 +190,10 @@ export class Source {
     )
   }
 
-  /** Whether compaction has removed the records of a transaction, and nobody can tell that its marker is still there. */
-  #mayHaveLostMarker({ topic, branch, cleaned, leaderEpoch }: SourceLog): boolean {
+  /** Whether the records of a transaction are gone, and nobody can tell that its marker is still there. */
+  #mayHaveLostMarker(log: SourceLog): boolean {
+    const { topic, branch, cleaned, leaderEpoch } = log
+    if (branch.value.some(({ kind, baseOffset }) => kind === 'transactional' && log.isMissing(baseOffset))) return true
     const isRemoved = ({ kind, rows }: SourceBatch) => kind === 'transactional' && rows.every(row => cleaned.has(row))
     // A mirror cannot know the age of what it finds at its start, so a new leader may have removed the marker long ago.
     const isOldElsewhere = (batch: SourceBatch) => batch.timestamp < this.#startedMs && batch.leaderEpoch < leaderEpoch

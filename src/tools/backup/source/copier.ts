@@ -281,7 +281,8 @@ export class Copier {
     }
     const end = (await partitions.offsets([log], LATEST)).get(log)
     if (end === undefined) return
-    if (end < log.target || log.leaderEpoch !== leaderEpoch) return this.#copyAnew(log, 'diverged')
+    if (end < Math.max(log.target, fetchOffset) || log.leaderEpoch !== leaderEpoch)
+      return this.#copyAnew(log, 'diverged')
     // The fetch was out of range, yet the offset lies between the log's start and end. So its segment must be missing
     // from tiered storage.
     throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)

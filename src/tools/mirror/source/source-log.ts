@@ -312,9 +312,10 @@ export class SourceLog implements TopicPartition {
     return this.#accept(Buffer.concat([...aborts, ...filler]))
   }
 
-  /** The open transactions whose marker compaction may have removed from the offsets that `records` covers. */
-  findTransactionsAtRisk(records: Uint8Array, nowMs: number): TrackedPart[] {
-    if (this.transactions.open.size === 0 || !this.#mayMissRemovals(nowMs)) return []
+  /** The open transactions whose marker may be gone from the offsets that `records` covers, by compaction or a loss. */
+  findTransactionsAtRisk({ records, gaps }: Arrival, nowMs: number): TrackedPart[] {
+    const mayLackMarkers = this.#mayMissRemovals(nowMs) || gaps.some(gap => this.isLoss(gap))
+    if (this.transactions.open.size === 0 || !mayLackMarkers) return []
     const open = new Map(this.transactions.open)
     let next = this.fetchOffset
     for (const at of batch.batchPositions(records)) {

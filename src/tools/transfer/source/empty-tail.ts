@@ -43,10 +43,14 @@ export async function isTailEmpty(client: Client, position: FetchPosition, endOf
     const fetched = await fetchOne(client, position, from, bytes)
     if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && from < offset) return []
     const { records } = checked(fetched, name)
-    return [...batchPositions(records)].map(at => ({
-      isInTail: lastOffsetAt(records, at) >= offset && baseOffset(records, at) < endOffset,
-      timestamp: maxTimestampAt(records, at),
-    }))
+    let next = from
+    return [...batchPositions(records)].map(at => {
+      // A batch that is out of order has a damaged offset, so it may belong in the tail.
+      const [last, isMisplaced] = [lastOffsetAt(records, at), lastOffsetAt(records, at) < next]
+      next = last + 1
+      const isInTail = isMisplaced || (last >= offset && baseOffset(records, at) < endOffset)
+      return { isInTail, timestamp: maxTimestampAt(records, at) }
+    })
   }
 
   // The end of a log is the part that is least likely to be slow.

@@ -88,6 +88,8 @@ export class SavedLog implements TopicPartition {
   /** Whether the source has shown that gap in this run. An earlier version took a slow source for such a gap. */
   #isGapShown = false
   readonly #gaps = new GapFinder()
+  /** Where the last gap began for which the saved log was checked. */
+  #checkedGapOffset = -1
   #missing: OffsetRange | null
   #lastBatch: LastBatch | null
   #bytes: number
@@ -253,6 +255,10 @@ export class SavedLog implements TopicPartition {
     else this.holes.continueAt(nowMs)
     const baseOffset = this.#lastBatch?.endOffset ?? this.#startOffset
     const gaps = this.#gaps.find(bytes, this.#offset)
+    if (this.#mayHaveLostMarker(gaps[0])) {
+      ;[this.needsCheck, this.#checkedGapOffset] = [true, this.#offset]
+      return null
+    }
     let [start, end, maxTimestamp, nextGap] = [-1, 0, -1, 0]
     for (const at of batch.batchPositions(bytes)) {
       const found = describeBatch(bytes, at)
@@ -345,6 +351,15 @@ export class SavedLog implements TopicPartition {
     if (this.target > this.endOffset) this.#addGap({ ...gap, endOffset: this.target })
     this.#gapEnd = Math.max(this.#gapEnd, this.target)
     this.#isGapShown = true
+  }
+
+  /**
+   * Whether a lost segment may have had both the last saved batch and the marker of an open transaction. The next
+   * marker of that producer would then decide the saved records, so the source must show that batch again.
+   */
+  #mayHaveLostMarker(gap: Gap | undefined): boolean {
+    const isNew = gap?.startOffset === this.#offset && this.#checkedGapOffset !== this.#offset && !this.needsCheck
+    return isNew && gap.cause === 'unknown' && !this.isCompacted && this.#open.size > 0
   }
 
   /** Whether this batch begins a transaction after a gap of one offset, as all recent transactions have. */

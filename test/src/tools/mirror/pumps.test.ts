@@ -257,7 +257,7 @@ test('a gap is a loss only if the options, read again, do not explain it', async
 })
 
 test('a gap after an open transaction is copied only if the source still has that transaction', async () => {
-  const removed = /^a b compaction at the source may have removed the end of the transaction at offset 1$/
+  const removed = /^a b the source may have lost or compacted the end of the transaction at offset 1$/
   const cases: [RegExp, (source: Model, replace: () => void) => unknown][] = [
     [/^a b _ c null$/, () => {}],
     [removed, source => source.log('t').batches.splice(1, 1)],
@@ -400,4 +400,17 @@ test('a response for a partition that is gone by now does not raise its lag', as
   inFlight(source, 'MirrorFetch', () => logOf().setAbsent('gone'))
   await clock.advance(50)
   assert.deepEqual([logOf().stopped, logOf().sourceEndOffset], ['gone', 1])
+})
+
+test('a lost segment stops the partition if it had an open transaction, whose marker it may have had too', async () => {
+  for (const [lostBatches, expected] of [
+    [0, /^a b _ _ _ c null$/],
+    [1, /^a b the source may have lost or compacted the end of the transaction at offset 1$/],
+  ] as const) {
+    const { source, target, clock, logOf } = await setUp(new Models('a +b'))
+    source.write('t', '_ _ _ +c')
+    source.log('t').batches.splice(1, lostBatches)
+    await clock.advance(130)
+    assert.match(`${target.read('t')} ${logOf().stopped}`, expected)
+  }
 })

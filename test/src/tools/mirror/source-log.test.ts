@@ -44,8 +44,10 @@ test("a gap from another leader endangers a first copy's transactions only befor
   const table = { isCompacted: true, hasTransaction: true }
   const first = resume(10, table)
   const isAtRisk = (endOffset: number, nowMs: number) =>
-    resume(endOffset, { ...table, leader: 2, history: first.history }).findTransactionsAtRisk(buildFiller(20), nowMs)
-      .length > 0
+    resume(endOffset, { ...table, leader: 2, history: first.history }).findTransactionsAtRisk(
+      { records: buildFiller(20), gaps: [] },
+      nowMs,
+    ).length > 0
   assert.equal(isAtRisk(10, 0), true)
   first.seeEnd(10, 0)
   assert.deepEqual([isAtRisk(9, 0), isAtRisk(10, 0), isAtRisk(10, 499), isAtRisk(10, 500)], [true, false, false, true])

@@ -324,3 +324,14 @@ test('a catch-up waits for the start offsets, however slow they are', async () =
   await copier.catchUp()
   assert.deepEqual(fetches, [1])
 })
+
+test('a log starts anew if the source ends before its position, although not before its sample', async () => {
+  const { cluster, source } = clusterWith('a b c d')
+  const { log, copy, reasons } = await sampled(cluster)
+  await copy()
+  Object.assign(log, { needsCheck: true }).setSample(0, 1)
+  source.truncate(2)
+  source.epoch = log.leaderEpoch
+  await copy()
+  assert.deepEqual([log.offset, reasons()], [0, ''])
+})

@@ -14,7 +14,10 @@ test('a transaction is at risk if a gap or an emptied marker comes before its ow
     ['10p7C 12', [8]],
     ['10p7A 11p9E', [8]],
   ] as const) {
-    const parts = logAt(10, { isCompacted: true, open: [7, 8] }).findTransactionsAtRisk(batchesOf(words), 500)
+    const parts = logAt(10, { isCompacted: true, open: [7, 8] }).findTransactionsAtRisk(
+      { records: batchesOf(words), gaps: [] },
+      500,
+    )
     assert.deepEqual(
       parts.map(part => part.producerId),
       expected,
@@ -42,7 +45,7 @@ test('markers may be gone only if the log may be compacted, and was read too lon
     const log = logAt(10, { ...start, open: [7] })
     change(log)
     if (name.endsWith('plain topic')) log.compaction = { isOn: true, tombstoneMs: 1000 }
-    assert.equal(log.findTransactionsAtRisk(batchesOf('20'), nowMs).length > 0, expected, name)
+    assert.equal(log.findTransactionsAtRisk({ records: batchesOf('20'), gaps: [] }, nowMs).length > 0, expected, name)
   }
 })
 

@@ -72,3 +72,13 @@ test('Kafka 4 keeps the last batch, so its tail is empty only if that is expecte
   const upgrade = (cluster: ModelCluster) => Object.assign(cluster, { isKafka4: true })
   assert.deepEqual([await examine('123---', '', upgrade), await examine('123---', '', upgrade, true)], [false, true])
 })
+
+test('a batch whose offset is too low may belong in the tail', async () => {
+  for (const baseOffset of [2n, 1n]) {
+    const lower = ({ topics }: ModelCluster) => {
+      const { buffer, byteOffset } = topics.get('t')!.logs[0]!.batches[3]!.bytes
+      new DataView(buffer).setBigInt64(byteOffset, baseOffset)
+    }
+    assert.equal(await examine('1111--', '345', lower), false)
+  }
+})

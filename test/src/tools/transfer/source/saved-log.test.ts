@@ -87,7 +87,7 @@ test('a log begins again if the start offset has passed its end or gone back', (
 })
 
 test('a restart forgets the batches, the samples, the transactions and the doubts', () => {
-  const log = logTo([9])
+  const log = logTo([9], null, { isCompacted: true })
   log.holes.limitTombstones(10)
   take(log, '0p7')
   take(log, '5', 5)
@@ -204,4 +204,25 @@ test('messages of an old format are saved with their gaps, and belong to no prod
   log.onBatch = () => assert.fail('a message is no batch')
   log.take(Buffer.concat([0, 2, 3].map(offset => legacyMessage(offset))), 0, 0)
   assert.deepEqual([log.offset, log.missing, log.producerIdMax], [3, range(1, 2), -1])
+})
+
+test('after a loss behind an open transaction, the source must show the last saved batch again', () => {
+  const afterGap = (first: string, next: string, fields = {}) => {
+    const log = logTo([20], null, fields)
+    take(log, first)
+    return [log, take(log, next)] as const
+  }
+  const [log, taken] = afterGap('0 1p7', '9p7')
+  assert.deepEqual([taken, log.fetchOffset, take(log, '1p7'), take(log, '9p7')], [null, 1, null, '9'])
+  assert.equal(take(afterGap('0 1p7', '9p7')[0], '9p7'), 'unproven')
+  const harmless = [
+    afterGap('0 1', '9'),
+    afterGap('0p7', '2'),
+    afterGap('0p7', '1 9'),
+    afterGap('0p7', '9', { isCompacted: true }),
+  ]
+  assert.deepEqual(
+    harmless.map(([, taken]) => taken),
+    ['9', '2', '1,9', '9'],
+  )
 })
