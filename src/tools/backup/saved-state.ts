@@ -2,7 +2,7 @@
 
 import { sortedBy } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
-import { inOrder } from '../../kafka-client/partitions.js'
+import { inOrder, nameOf } from '../../kafka-client/partitions.js'
 import { partitionOf, type Report } from '../transfer/report.js'
 import {
   limitOffset,
@@ -117,14 +117,15 @@ export function savedGroups(
     .filter(({ id }) => !found.has(id))
     .map(group => ({ ...group, offsets: group.offsets.filter(({ topic }) => continued.has(topic)) }))
   const partitionsOf = new Map(topics.map(({ name, partitions }) => [name, partitions]))
-  const withinSaved = (one: SavedOffset): SavedOffset[] => {
+  const withinSaved = (id: string, one: SavedOffset): SavedOffset[] => {
     const end = partitionsOf.get(one.topic)?.[one.partition]?.endOffset
     if (end === undefined || one.offset < 0) return []
+    if (one.offset > end) report.note(`Group '${id}' is beyond the end of ${nameOf(one)}, and is saved at that end.`)
     return [limitOffset(one, end)]
   }
   const groups = [...snapshot.groups, ...carried].map(group => ({
     ...group,
-    offsets: inOrder(group.offsets.flatMap(withinSaved)),
+    offsets: inOrder(group.offsets.flatMap(one => withinSaved(group.id, one))),
   }))
   for (const { id } of groups.filter(mayRedeliver)) {
     report.note(

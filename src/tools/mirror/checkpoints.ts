@@ -8,7 +8,7 @@
  *   5. schemas         after the samples, so that each record has its schema
  */
 
-import { groupBy, sum } from '../../base/lists.js'
+import { groupBy, sum, unique } from '../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../controller/internal-topics.js'
 import { EARLIEST } from '../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
@@ -37,6 +37,7 @@ const QUIET_MS = 750
 const OVERDUE_MS = 2000
 /** After this many attempts in a row, gaps that transactions explain no longer abandon a checkpoint. */
 const GAP_ATTEMPTS_MAX = 3
+const OPEN_PRODUCERS_MAX = 10
 /** How long the offset of a deleted group is remembered. By then it has expired in the target too. */
 const GONE_OFFSET_MS = 8 * 86_400_000
 
@@ -149,7 +150,8 @@ export class Checkpointer {
 
     const offsetsTopic = this.#topics.listed.get(OFFSETS_TOPIC)
     const starts = await listAll(job.source.client, logs, EARLIEST)
-    if (job.settings.copiesGroups) await groups.begin(offsetsTopic, listKnownGroups(state))
+    const ends = new Map(logs.map(log => [log.name, log.reachedOffset]))
+    if (job.settings.copiesGroups) await groups.begin(offsetsTopic, listKnownGroups(state), ends)
     const cut = await search.run()
     await this.#topics.sync()
     search.expectValid()
@@ -182,6 +184,7 @@ export class Checkpointer {
       isQuiet,
       hasExactOffsets: hasAllGroups && (groups.isExact || isStill) && cut.isCausal,
       unprovenProducers: [...cut.guessed, ...cut.assumed],
+      openProducers: unique(logs.flatMap(log => [...log.transactions.open.keys()])).slice(0, OPEN_PRODUCERS_MAX),
       unprovenTables,
       selection: job.settings.selection,
       absentTopics,

@@ -71,9 +71,10 @@ function listEnds({ cuts }: MirrorState): Map<string, number> {
   return new Map([...cuts].map(([key, cut]) => [key, paddedEndOf(cut)]))
 }
 
-function expectComplete({ missing }: PromotionPlan): void {
-  if (missing.length === 0) return
-  const listed = missing.slice(0, 10).join(' ')
+function expectComplete({ missing, unprovenProducers }: PromotionPlan): void {
+  const unproven = unprovenProducers.map(id => `The last transaction of producer ${id} is not proven to be whole.`)
+  if (missing.length + unproven.length === 0) return
+  const listed = [...missing, ...unproven].slice(0, 10).join(' ')
   throw new Failure(`nothing was promoted, because the copy is incomplete (--strict). ${listed}`, INCOMPLETE_STATUS)
 }
 

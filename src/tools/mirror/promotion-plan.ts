@@ -27,6 +27,10 @@ export function describePlan(
     const text = `What the source got after ${time(checkpoint.timeMs)} may be missing. Transactions that committed later are aborted.`
     report.problem('records-after-checkpoint', text)
   }
+  for (const producerId of (isQuiet && checkpoint?.openProducers) || []) {
+    const text = `Producer ${producerId} has an open transaction in the source, and may still commit it there.`
+    report.problem('transaction-open', `${text} The promotion aborts it.`, { producerId })
+  }
   for (const one of checkpoint?.unprovenTables ?? []) {
     report.problem('unproven-values', `Keys of ${nameOf(one)} may lack their last value.`, one)
   }

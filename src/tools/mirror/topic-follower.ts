@@ -133,11 +133,16 @@ export class TopicFollower {
       await this.sync()
       if (!isLive(name)) continue
       const row = () => state.topics.get(name)!
+      const wasCompacted = row().options['cleanup.policy']?.includes('compact')
       const remember = (applied: AppliedOptions) =>
         session.endOnFailure(session.target.update(() => ({ topics: [[name, { ...row(), options: applied }]] })))
       const problem = await changeOptions(configResource(client, 'topic', name), row().options, options, remember)
       if (problem === null) await remember(options)
       else problems.push(problem)
+      if (wasCompacted && !options['cleanup.policy']?.includes('compact')) {
+        const risk = 'The target may have compacted records that the source now keeps: run `ottla mirror verify`'
+        session.job.say('note', `Topic '${name}' is no longer compacted. ${risk}.`)
+      }
     }
     session.report('topic options', 'configs-not-copied', problems)
   }

@@ -73,6 +73,8 @@ export function compareSettings(job: VerifyJob, views: readonly [ClusterView, Cl
     }
   }
   for (const id of first.groups.keys()) compareGroup(job, findings, id, views)
+  for (const id of target.groups.keys())
+    if (!first.groups.has(id) && !last.groups.has(id)) findings.add('changed', `Only the target has group '${id}'.`)
   return findings
 }
 
@@ -80,10 +82,16 @@ function compareConfigs(findings: Findings, subject: string, source: LiveConfigs
   const decisive = Object.fromEntries(Object.entries(source.all).filter(([name]) => ALWAYS_KEPT.includes(name)))
   for (const name of differingConfigs({ ...decisive, ...source.own }, target, source.all)) {
     const [wanted, found] = [source.all[name], target.all[name]]
-    const mayDiffer = wanted === undefined || found === undefined || LOCAL_CONFIGS.test(name)
+    const mayDiffer =
+      wanted === undefined || found === undefined || LOCAL_CONFIGS.test(name) || isTooSmall(name, wanted)
     const text = `${name} is ${wanted ?? 'unknown'} in the source, and ${found ?? 'unknown'} in the target`
     findings.add(mayDiffer ? 'changed' : 'wrong', `${subject}: ${text}.`)
   }
+}
+
+/** Brokers before Kafka 4.0 take segments of less than 1 MiB, which the target refuses. */
+function isTooSmall(name: string, value: string): boolean {
+  return name === 'segment.bytes' && Number(value) < 1024 * 1024
 }
 
 /** Offsets move under load, so that of the target must lie between the two of the source. */
@@ -99,8 +107,9 @@ function compareGroup(job: VerifyJob, findings: Findings, id: string, views: rea
     const [range, offset, after] = [target.ranges.get(name), own!.get(name)?.offset, last!.get(name)]
     if (range === undefined || after === undefined) continue
     const lowest = Math.min(before, after.offset, views[0]!.ranges.get(name)?.end ?? Infinity)
-    // A share group without lag is at the end, wherever its start offset is.
-    const highest = Math.max(before, after.offset, after.lag === 0 ? range.end : 0)
+    // The start offset of a share group trails its acknowledgements, but its lag counts the unfinished records.
+    const sourceEnd = views[2]!.ranges.get(name)?.end ?? range.end
+    const highest = Math.max(before, after.offset, sourceEnd - (after.lag ?? Infinity))
     const text = `Group '${id}' has offset ${after.offset} in ${name} in the source, and ${offset ?? 'none'} in the target.`
     if (offset === undefined || offset < lowest)
       findings.add(target.reading.findings.isComplete ? 'wrong' : 'incomplete', text)

@@ -10,6 +10,7 @@ export type ProblemKind =
   | `${'topic' | 'group' | 'groups' | 'configs' | 'schemas' | 'security'}-not-copied`
   | `unproven-${'tombstones' | 'values' | 'transaction' | 'offsets'}`
   | `topic-${'unfinished' | 'left-out'}`
+  | 'transaction-open'
   | 'group-ahead'
   | 'staging-full'
   | 'task-failing'

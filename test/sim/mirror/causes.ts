@@ -8,8 +8,13 @@ import type { Source } from './source.js'
 import { TRIAL_GROUP } from './trial.js'
 import type { MirrorWorld } from './world.js'
 
-export function expectCauses(world: MirrorWorld, source: Source, problems: readonly Problem[]): void {
-  const wrong = problems.length === 0 ? undefined : findFalseAlarm(problems, listCauses(world, source))
+export function expectCauses(
+  world: MirrorWorld,
+  source: Source,
+  problems: readonly Problem[],
+  checkpointMs = Infinity,
+): void {
+  const wrong = problems.length === 0 ? undefined : findFalseAlarm(problems, listCauses(world, source, checkpointMs))
   if (wrong !== undefined) throw new Violation(`each problem has a cause: ${wrong}`)
 }
 
@@ -20,7 +25,7 @@ function hasLostOffset(cluster: SourceCluster, { group = '', topic, partition }:
   )
 }
 
-function listCauses(world: MirrorWorld, source: Source): Causes {
+function listCauses(world: MirrorWorld, source: Source, checkpointMs: number): Causes {
   const { cluster } = source
   const anyLog = (test: (log: SourceLog) => boolean) => (problem: Problem) => listLogs(cluster, problem).some(test)
   const isAway = () => source.wasAway || world.hadFrozenCommand || cluster.faults.lateUntilMs > 0
@@ -56,6 +61,7 @@ function listCauses(world: MirrorWorld, source: Source): Causes {
     // A mirror that copies lost offsets again cannot know whether compaction has run meanwhile.
     'unproven-values': problem =>
       mayBeBehind() && (hasGaps(problem) || (wasLost(problem) && anyLog(wasCompacted)(problem))),
+    'transaction-open': ({ producerId = -1 }) => cluster.hadTransaction(checkpointMs, producerId),
     'group-ahead': problem => problem.group === TRIAL_GROUP || hasLostOffset(cluster, problem),
   }
 }

@@ -43,7 +43,7 @@ export class Promises {
     const { missingDetails, unprovenProducers, hasExactOffsets, checkpointMs } = this.#told
     // With --group-offsets, the groups that are ahead are listed, but are no problem.
     const ahead = this.#told.groupsAhead.map(one => ({ ...one, kind: 'group-ahead' as const, text: one.group }))
-    expectCauses(this.#world, this.#source, [...missingDetails, ...ahead])
+    expectCauses(this.#world, this.#source, [...missingDetails, ...ahead], checkpointMs ?? Infinity)
     if (checkpointMs === null) return
 
     const idle = unprovenProducers.find(id => !cluster.hadTransaction(checkpointMs, id))

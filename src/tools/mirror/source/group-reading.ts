@@ -38,8 +38,15 @@ export class GroupReading {
     return this.logs.length > 0 || this.#groups.size === 0
   }
 
-  /** Asks the coordinators, also for the `known` groups that they no longer list. It must end before the samples. */
-  async begin(offsetsTopic: ClusterMetadata['topics'][number] | undefined, known: readonly GroupName[]): Promise<void> {
+  /**
+   * Asks the coordinators, also for the `known` groups that they no longer list. It must end before the samples. `ends`
+   * has offsets that the source's partitions have reached before this call.
+   */
+  async begin(
+    offsetsTopic: ClusterMetadata['topics'][number] | undefined,
+    known: readonly GroupName[],
+    ends: ReadonlyMap<string, number>,
+  ): Promise<void> {
     this.logs = (offsetsTopic?.partitions ?? []).map(({ partitionIndex: partition, leaderId, leaderEpoch }) => {
       const log = new SavedLog({ topic: OFFSETS_TOPIC, partition }, null)
       return Object.assign(log, { leader: leaderId < 0 ? null : leaderId, leaderEpoch, isCompacted: true })
@@ -50,7 +57,9 @@ export class GroupReading {
     }
     await askCoordinatorsOnce(this.#client, this.#groups, this.report)
     const unlisted = known.filter(({ id }) => !this.#groups.has(id))
-    await mapConcurrently(unlisted, group => askForGroup(this.#client, group, this.#groups, this.report))
+    const shared = [...this.#groups.values()].filter(({ type }) => type === 'share')
+    const ask = (group: GroupName) => askForGroup(this.#client, group, this.#groups, this.report, ends)
+    await mapConcurrently([...unlisted, ...shared], ask)
     this.#unread = new Set(this.report.details.map(({ group }) => group))
   }
 

@@ -28,6 +28,8 @@ export interface Checkpoint {
   readonly isQuiet: boolean
   readonly hasExactOffsets: boolean
   readonly unprovenProducers: readonly number[]
+  /** Some of the producers that have an open transaction in the source. */
+  readonly openProducers?: readonly number[]
   /** The compacted partitions whose keys may lack their last values. */
   readonly unprovenTables?: readonly TopicPartition[]
   readonly selection: TopicSelection

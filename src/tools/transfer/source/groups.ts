@@ -9,7 +9,7 @@ import { buildOffsetFetch, fetchOffsets, groupOffsets, outcomesOf } from '../../
 import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
-import { leaderless } from '../../../kafka-client/partitions.js'
+import { leaderless, nameOf } from '../../../kafka-client/partitions.js'
 import type { Report } from '../report.js'
 import type { SavedGroup, SavedOffset } from '../saved.js'
 
@@ -54,12 +54,24 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
   for (const some of batches(byKind.get(false) ?? [], GROUPS_PER_REQUEST)) await readCommitted(some)
 }
 
-/** Asks the coordinator of one group. Unlike a list, its answer tells a hidden group from a deleted one. */
-export function askForGroup(client: Client, group: GroupName, groups: Map<string, SavedGroup>, report: Report) {
+/**
+ * Asks the coordinator of one group. Unlike a list, its answer tells a hidden group from a deleted one. The start offset
+ * of a share group trails its acknowledgements, so one without lag gets the offset of `earlierEnds` instead.
+ */
+export function askForGroup(
+  client: Client,
+  group: GroupName,
+  groups: Map<string, SavedGroup>,
+  report: Report,
+  earlierEnds: ReadonlyMap<string, number> = new Map(),
+) {
   return addGroup(groups, report, group, async () => {
     if (group.type !== 'share') return savedOffsetsOf(group, await fetchOffsets(client, group.id))
     const offsets = await groupOffsets(client, group.id, 'share').read()
-    return offsets.map(({ lag: _, ...position }) => ({ ...position, leaderEpoch: -1, metadata: '' }))
+    return offsets.map(({ lag, ...position }) => {
+      const finishedEnd = lag === 0 ? earlierEnds.get(nameOf(position)) : undefined
+      return { ...position, offset: Math.max(position.offset, finishedEnd ?? -1), leaderEpoch: -1, metadata: '' }
+    })
   })
 }
 

@@ -293,3 +293,17 @@ test('commits that come too late for the cut are listed, and stay out of the cop
   const { lateCommits, endOffset } = state.cuts.get('t-0')!
   assert.deepEqual([lateCommits, endOffset, target.read('t')], [[4], 5, 'a b COMMIT c'])
 })
+
+test('a share group without lag has finished what the mirror had seen before it asked', async () => {
+  const { source, state, take } = await setUp(new Models('a b c'))
+  source.on.ListGroups = () => ({ errorCode: 0, groups: [{ groupId: 's', groupType: 'Share' }] })
+  const offsetWith = async (lag: number) => {
+    source.on.DescribeShareGroupOffsets = () => {
+      const partitions = [{ errorCode: 0, partitionIndex: 0, startOffset: 1, lag }]
+      return { groups: [{ errorCode: 0, topics: [{ topicName: 't', partitions }] }] }
+    }
+    await take()
+    return [...state.offsets.values()].map(({ offset }) => offset).join()
+  }
+  assert.deepEqual([await offsetWith(1), await offsetWith(0), await offsetWith(-1)], ['1', '3', '1'])
+})

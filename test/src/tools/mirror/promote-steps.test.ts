@@ -206,3 +206,13 @@ test('a promotion waits again if a checkpoint has found records while it compare
   }
   assert.deepEqual([(await promote({ waitMs: 9000 })).isCaughtUp, target.read('t')], [true, 'a b c d'])
 })
+
+test('a strict promotion refuses while the source has an open transaction', async () => {
+  const { source, target, promote } = await setUp()
+  source.write('t', '+open')
+  source.transactions.set(7, 'Ongoing')
+  const strict = { waitMs: 9000, isStrict: true }
+  await assert.rejects(promote(strict), { status: 4, message: /Producer 7 has an open transaction in the source/ })
+  source.write('t', 'COMMIT')
+  assert.deepEqual([(await promote(strict)).missing, target.read('t')], [[], 'a b open COMMIT'])
+})

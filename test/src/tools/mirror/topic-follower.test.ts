@@ -353,3 +353,18 @@ test('a table whose copy has lost records of the checkpoint is unproven, once', 
     for (const _ of [1, 2]) assert.deepEqual((await models.open()).state.values.checkpoint!.unprovenTables, expected)
   }
 })
+
+test('the user is told if the target may have compacted what the source now keeps', async () => {
+  const models = new Models()
+  const { source, topics } = await models.open()
+  await topics.sync()
+  const notesAfter = async (policy: string) => {
+    source.topics.get('t')!.options['cleanup.policy'] = policy
+    await topics.syncOptions()
+    return models.said.filter(text => text.includes("'t' is no longer compacted")).length
+  }
+  assert.deepEqual(
+    [await notesAfter('compact'), await notesAfter('compact,delete'), await notesAfter('delete')],
+    [0, 0, 1],
+  )
+})

@@ -155,3 +155,15 @@ test('the target may lack early records only if its retention by time or by size
     assert.equal(/lacks 1 record \(offset 0\)/.test(findings), !isExplained, `${policy} ${name} ${value} ${end}`)
   }
 })
+
+test('a group that only the target has, and segments too small for the target, are notes', async () => {
+  const segments = (bytes: number) => (pair: Pair) => {
+    pair.source.topics.get('t')!.options['segment.bytes'] = String(bytes)
+    pair.target.topics.get('t')!.options['segment.bytes'] = String(2 ** 30)
+  }
+  await expectFindings([
+    [/^~ Only the target has group 'g'\.$/, ({ target }) => target.groups.set('g', at(1))],
+    [/^~ Topic 't': segment.bytes is 1048575 in the source/, segments(2 ** 20 - 1)],
+    [/^Topic 't': segment.bytes is 1048576 in the source/, segments(2 ** 20)],
+  ])
+})

@@ -12,7 +12,7 @@ async function read(change: (model: ModelLog, cluster: ModelCluster) => unknown 
   cluster.groups.set('g', [{ topic: 't', partition: 0, offset: 1, leaderEpoch: -1, metadata: '' }])
   model.append(commitBatch('old', 1))
   const reading = new GroupReading(cluster.client)
-  await reading.begin((await cluster.client.metadata(null)).topics[0], [])
+  await reading.begin((await cluster.client.metadata(null)).topics[0], [], new Map())
   for (const offset of [2, 3]) model.append(commitBatch('g', offset))
   change(model, cluster)
   reading.logs[0]!.setSample(0, model.end)
@@ -51,6 +51,6 @@ test('the checkpoint is repeated if commits are compacted away, do not arrive, o
 
 test('a source without groups has exact offsets', async () => {
   const reading = new GroupReading(new ModelCluster().client)
-  await reading.begin(undefined, [])
+  await reading.begin(undefined, [], new Map())
   assert.deepEqual([reading.isExact, reading.groups(new Set())], [true, []])
 })
