@@ -3,10 +3,13 @@
  *
  * Compaction removes a value only for a later record of its key. So if the copy has a value that the source lacks, and
  * neither log has a later record of that key, that record was a tombstone which the source has removed too.
+ *
+ * Without topic ids, the source's topic may also be a new one. Then it can have last values that the copy lacks.
  */
 
 import { createHash } from 'node:crypto'
 import type { StoredRecord } from '#protocol/records/reader.js'
+import { ZERO_UUID } from '#protocol/schema.js'
 import { BackOff } from '../../base/back-off.js'
 import { entryOf } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
@@ -79,16 +82,25 @@ async function hasDeletedKeys({ job, target, signal }: MirrorSession, log: Sourc
   const originals = read(job.source.client, sourceEnd === log.reachedOffset ? log.endOffset : sourceEnd)
   const orphans = new Set<number>()
   const adopt = (record: StoredRecord) => orphans.size > 0 && orphans.delete(hashKey(record))
+  const uncopied = new Set<number>()
+  let sharedOffset = -1
   let original = (await originals.next()).value
+  const skip = (record: StoredRecord) => {
+    const isUncopied = record.offset !== sharedOffset && record.offset < endOffset && record.value !== null
+    if (isUncopied && log.topicId === ZERO_UUID && uncopied.size <= KEYS_MAX) uncopied.add(hashKey(record))
+    else if (uncopied.size > 0) uncopied.delete(hashKey(record))
+    return originals.next()
+  }
   for await (const copied of read(target.client, copyEnd)) {
-    while (original !== null && original.offset < copied.offset) original = (await originals.next()).value
+    while (original !== null && original.offset < copied.offset) original = (await skip(original)).value
     const isShared = original?.offset === copied.offset && original.timestamp === copied.timestamp
+    if (isShared) sharedOffset = copied.offset
     const isOrphan = !isShared && copied.offset < endOffset
     if (!isOrphan || copied.key === null || copied.value === null) adopt(copied)
     else if (orphans.add(hashKey(copied)).size > KEYS_MAX) return true
   }
-  for (; original !== null; original = (await originals.next()).value) if (original.offset >= copyEnd) adopt(original)
-  return orphans.size > 0
+  for (; original !== null; original = (await skip(original)).value) if (original.offset >= copyEnd) adopt(original)
+  return orphans.size + uncopied.size > 0
 }
 
 function hashKey({ key }: StoredRecord): number {

@@ -34,6 +34,7 @@ const OUTAGE_WAIT_MS = 5 * 60_000
 /** How often the mirror asks whether the source hides something, and how often while it does. */
 const HIDDEN_CHECK_MS = 60_000
 const HIDDEN_RECHECK_MS = 10_000
+const DELETED = 'the topic was deleted at the source, or this user may not see it'
 
 interface Refusal {
   readonly reason: string
@@ -160,6 +161,7 @@ export class TopicFollower {
     for (const name of unread) if (!isKnown(name)) this.#options.set(name, { options: {}, inherited: {} })
     await this.#learnTopicIds()
     this.#setLeaders()
+    await this.#stopDeleted()
     const lacking = names.filter(name => this.#lacksPartitions(name))
     // A source may list a topic with an error, and without its partitions.
     const failed = new Map(
@@ -230,6 +232,13 @@ export class TopicFollower {
     }
   }
 
+  /** Without an id, only the last copied batch can show that a topic which was missing is still the same one. */
+  async #stopDeleted(): Promise<void> {
+    const logs = this.#session.logs.filter(log => log.topicId === ZERO_UUID && !this.listed.has(log.topic))
+    for (const log of logs) log.remember({ stopped: log.history.stopped ?? DELETED })
+    await this.#session.storeHistories(logs)
+  }
+
   #isSelected(name: string): boolean {
     return name !== SCHEMAS_TOPIC && isSelected(this.#session.job.settings.selection, name)
   }
@@ -270,7 +279,7 @@ export class TopicFollower {
 
   #findAbsence({ topic, topicId, partition }: SourceLog, found: TopicMetadata | undefined): string | null {
     if (!this.#isSelected(topic)) return 'the topic is no longer selected'
-    if (found === undefined) return 'the topic was deleted at the source, or this user may not see it'
+    if (found === undefined) return DELETED
     if (found.partitions.length === 0) return null
     if (topicId !== ZERO_UUID && found.topicId !== topicId)
       return 'the topic was deleted and created again at the source'

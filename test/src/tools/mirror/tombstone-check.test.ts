@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ZERO_UUID } from '#protocol/schema.js'
 import { TombstoneChecks } from '#src/tools/mirror/tombstone-check.js'
 import { COMPACTED, edits, Models } from './models.js'
 
@@ -40,6 +41,22 @@ test('a value that the source lacks means a missed tombstone, unless its key has
     ['a=1 a=2 COMMIT', '_ _ COMMIT', 'deleted'],
   ] as const) {
     const { check, rewrite } = await setUp(copied)
+    rewrite(atSource)
+    assert.equal(await check(), expected, `${copied} / ${atSource}`)
+  }
+})
+
+test('without topic ids, a last value that only the source has shows that its topic is a new one', async () => {
+  for (const [copied, atSource, expected] of [
+    ['a=1 b=1', 'a=1 b=1 c=1', 'complete'],
+    ['_ a= b=1', 'c=1 _ b=1', 'deleted'],
+    ['a=1 _ b=1', 'a=1 c= b=1', 'complete'],
+    ['_ a=2', 'a=1 a=2', 'complete'],
+    ['_ b=1', 'a=1 b=1 a=2', 'complete'],
+    ['a=1 _ COMMIT', 'a=1 c=1 COMMIT', 'deleted'],
+  ] as const) {
+    const { check, rewrite, logOf } = await setUp(copied)
+    logOf().topicId = ZERO_UUID
     rewrite(atSource)
     assert.equal(await check(), expected, `${copied} / ${atSource}`)
   }

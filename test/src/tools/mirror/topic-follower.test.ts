@@ -368,3 +368,27 @@ test('the user is told if the target may have compacted what the source now keep
     [0, 0, 1],
   )
 })
+
+test('a topic without an id that was missing stays stopped after a restart, until its last batch is seen', async () => {
+  for (const [isModern, words, expected] of [
+    [false, 'a=1 b=1', null],
+    [false, '_ _ c=1', /^the topic was deleted/],
+    [true, '_ _ c=1', null],
+  ] as const) {
+    const models = new Models('a=1 b=1', COMPACTED)
+    const source = Object.assign(models.source, { isModern })
+    const first = await models.open()
+    await first.pump()
+    const topic = source.topics.get('t')!
+    source.topics.delete('t')
+    await first.topics.sync()
+    first.session.end(new Error('stopped'))
+
+    source.topics.set('t', topic)
+    Object.assign(source.log('t'), { batches: [], end: 0 })
+    source.write('t', words)
+    const { pump, logOf } = await models.open()
+    await pump()
+    assert.match(String(logOf().stopped), expected ?? /^null$/, `${isModern} ${words}`)
+  }
+})
