@@ -132,7 +132,7 @@ export class SimNetwork {
 
   /** Counts requests that arrive after their client has given up. */
   countLate(to: string): void {
-    if (this.#hosts.get(to)!.listeners.size > 0) this.coverage.count('request arrived after its client gave up')
+    if (this.#hosts.get(to)?.listeners.size) this.coverage.count('request arrived after its client gave up')
   }
 
   openAll(): void {

@@ -2,6 +2,7 @@ import { mirrorTopicOf } from '#src/kafka-client/admin/mirror-marks.js'
 import { nameOf, type TopicPartition } from '#src/kafka-client/partitions.js'
 import type { Promotion } from '#src/tools/mirror/types.js'
 import type { ProblemKind } from '#src/tools/transfer/report.js'
+import { findBatch, findMarkers } from '../backup/batches.js'
 import { findSilentlyHidden, isMissingReported, isReported } from '../backup/problems.js'
 import { OFFSETS_TOPIC, SHARE_TOPIC } from '../backup/source/cluster.js'
 import type { SourceLog, Transaction } from '../backup/source/log.js'
@@ -88,9 +89,12 @@ export class Promises {
     return this.#excuse('excused: a disaster has hit a copy', world.isDamaged(nameOf(one)) && (isLate || isTold))
   }
 
-  /** The target has lost this record, and the source has deleted it before a mirror could copy it again. */
+  /** The target has lost this record or its marker, and the source has deleted it before it was copied again. */
   isLostOnBothSides(log: SourceLog, offset: number): boolean {
-    const isTold = isReported(this.#told.missingDetails, 'records-deleted', log, offset)
+    const marker = findMarkers(log.branch.value).get(findBatch(log.branch.value, offset)!)
+    const isTold = [offset, marker?.baseOffset ?? offset].some(one =>
+      isReported(this.#told.missingDetails, 'records-deleted', log, one),
+    )
     return this.#excuse('excused: a disaster has hit a copy', isTold && this.#world.lostAtMs.has(log.name))
   }
 

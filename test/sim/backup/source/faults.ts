@@ -236,7 +236,7 @@ export class SourceFaults {
     const damage = { baseOffset: batch.baseOffset, offsetBit: kind === 'checksum' ? null : random.pick(bits) }
     log.damage = damage
     log.wasDamaged = true
-    if (kind === 'lowered') log.apparentGaps.push({ startOffset: batch.baseOffset, endOffset: batch.endOffset })
+    if (kind === 'lowered') log.lowered.push({ startOffset: batch.baseOffset, endOffset: batch.endOffset })
     log.noteTrouble(forMs)
     this.#cluster.world.scheduler.after(forMs, null, 'source', () => {
       if (log.damage === damage) log.damage = null

@@ -47,8 +47,10 @@ export class SourceLog {
   unreadable: { readonly from: number; readonly until: number } | null = null
   /** The segments that are gone from the middle of the log. */
   readonly missing: OffsetRange[] = []
-  /** Offsets at which a reader may see only a gap, such as the true ones of a batch whose base offset was lowered. */
-  readonly apparentGaps: OffsetRange[] = []
+  /** The true offsets of batches whose base offset was lowered. A reader may see only a gap there. */
+  readonly lowered: OffsetRange[] = []
+  /** The offsets that transactions have taken before a truncation removed their batches. They look like a loss. */
+  readonly #orphanedGaps: OffsetRange[] = []
   /** A batch with a flipped bit: in its base offset, or else in the part that its checksum covers. */
   damage: { readonly baseOffset: number; readonly offsetBit: number | null } | null = null
   wasDamaged = false
@@ -103,11 +105,13 @@ export class SourceLog {
 
   /** The offsets that a reader may find missing, although the topic is not compacted. */
   get gaps(): OffsetRange[] {
-    return [...this.missing, ...this.apparentGaps]
+    return [...this.missing, ...this.lowered, ...this.#orphanedGaps]
   }
 
   isMissing(offset: number): boolean {
-    return this.gaps.some(({ startOffset, endOffset }) => offset >= startOffset && offset < endOffset)
+    return [...this.missing, ...this.lowered].some(
+      ({ startOffset, endOffset }) => offset >= startOffset && offset < endOffset,
+    )
   }
 
   /** Whether a fault has ever kept readers from this offset, but not from the end of the log. */
@@ -184,8 +188,7 @@ export class SourceLog {
   /** The new leader has only the batches before `end`. If it lacks compacted ones, it has not compacted at all. */
   truncate(end: number, leader: number): void {
     const keptEnd = this.branch.value.findLast(({ endOffset }) => endOffset <= end)?.endOffset ?? 0
-    // Without the batches of its transaction, the offset that the transaction has taken looks like a loss.
-    if (this.#begun && keptEnd < end) this.apparentGaps.push({ startOffset: keptEnd, endOffset: end })
+    if (this.#begun && keptEnd < end) this.#orphanedGaps.push({ startOffset: keptEnd, endOffset: end })
     this.branch.set(this.branch.value.filter(({ endOffset }) => endOffset <= end))
     if (end < this.settledUntil) {
       this.settledUntil = 0
