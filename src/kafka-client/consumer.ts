@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { baseOffset } from '#protocol/records/batch.js'
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
@@ -7,7 +8,7 @@ import { Deadline, type Retry } from '../base/retry.js'
 import { type TrustedBatches, trustBatches } from './batch-order.js'
 import { Failure, refusal } from './failure.js'
 import { GapFinder, type OffsetRange } from './gaps.js'
-import { type FetchPosition, fetchedBatches, fetchFromLeader, type LeaderFetch } from './leader-requests.js'
+import { type FetchPosition, fetchedBatches, fetchFromLeader, fetchOne, type LeaderFetch } from './leader-requests.js'
 import { listRanges } from './offsets.js'
 import { findTopics, nameOf, type Topic, type TopicPartition } from './partitions.js'
 import type { Transport } from './transport.js'
@@ -131,13 +132,26 @@ export class Consumer {
       })
       const results: (LeaderFetch & TrustedBatches)[] = []
       for (const [at, one] of fetched.entries()) {
-        results.push({ ...one, ...(await trustBatches(this.#transport, positions[at]!, one)) })
+        const records = (await this.#fetchAfterGap(positions[at]!, asked[at]!.end, one)) ?? one.records
+        results.push({ ...one, ...(await trustBatches(this.#transport, positions[at]!, { ...one, records })) })
       }
       return { leader, asked, results }
     } catch (error) {
       for (const cursor of asked) this.#fail(cursor, error)
       return { leader, asked, results: [] }
     }
+  }
+
+  /**
+   * A read_committed fetch stays empty in a gap that ends at an open transaction. The first batch of that transaction
+   * proves the gap. It lies beyond `end`, so its records are never yielded.
+   */
+  async #fetchAfterGap(position: FetchPosition, end: number, fetched: LeaderFetch): Promise<Uint8Array | null> {
+    const { records, lastStableOffset, highWatermark } = fetched
+    const mayBeInGap = this.#options.isCommitted && end <= lastStableOffset && lastStableOffset < highWatermark
+    if (records.length > 0 || !mayBeInGap) return null
+    const next = (await fetchOne(this.#transport, position, position.offset)).records
+    return next.length > 0 && baseOffset(next, 0) === lastStableOffset ? next : null
   }
 
   /** Records a failed fetch. Consecutive failures of a cursor share one timeout. */
