@@ -184,6 +184,8 @@ class Mirror {
     const origin = { clusterId, settings: job.settings, startedMs, readsRegistry: job.source.registry !== null }
     await target.update(() => ({ origin }))
     await release(target, 'wait')
+    // The released batches may have begun or ended transactions.
+    await target.confirm([...target.copies.values()])
     const syncAcls = sharedRuns(() => followAcls(session))
     const topics = new TopicFollower(session, syncAcls)
     await topics.resume()

@@ -1,5 +1,6 @@
 /** For each kind of problem, what must have happened in the model before a mirror or a promotion may report it. */
 import type { Problem } from '#src/tools/transfer/report.js'
+import { findMarkers } from '../backup/batches.js'
 import { type Causes, findFalseAlarm, listLogs, listSourceCauses } from '../backup/problems.js'
 import type { SourceCluster } from '../backup/source/cluster.js'
 import type { SourceLog } from '../backup/source/log.js'
@@ -23,6 +24,15 @@ function hasLostOffset(cluster: SourceCluster, { group = '', topic, partition }:
   return [...(cluster.groups.get(group)?.commits ?? [])].some(
     ([log, timeline]) => log.topic === topic && log.partition === partition && timeline.since(0).includes(null, 1),
   )
+}
+
+/** A transaction whose marker the source has lost stays open in its log, although its coordinator has ended it. */
+function wasOpen(log: SourceLog, producerId: number | undefined, sinceMs: number): boolean {
+  return log.branch.since(sinceMs).some(branch => {
+    const markers = findMarkers(branch)
+    const own = branch.filter(batch => batch.kind === 'transactional' && batch.producerId === producerId)
+    return own.some(batch => (markers.get(batch)?.timestamp ?? Infinity) >= sinceMs)
+  })
 }
 
 function listCauses(world: MirrorWorld, source: Source, checkpointMs: number): Causes {
@@ -61,7 +71,7 @@ function listCauses(world: MirrorWorld, source: Source, checkpointMs: number): C
     // A mirror that copies lost offsets again cannot know whether compaction has run meanwhile.
     'unproven-values': problem =>
       mayBeBehind() && (hasGaps(problem) || (wasLost(problem) && anyLog(wasCompacted)(problem))),
-    'transaction-open': ({ producerId = -1 }) => cluster.hadTransaction(checkpointMs, producerId),
+    'transaction-open': ({ producerId }) => cluster.logs.some(log => wasOpen(log, producerId, checkpointMs)),
     'group-ahead': problem => problem.group === TRIAL_GROUP || hasLostOffset(cluster, problem),
   }
 }

@@ -20,8 +20,8 @@ export interface Copy extends CopyId {
   readonly name: string
   startOffset: number
   endOffset: number
-  /** The transactions that were open when this writer took the partition over. */
-  readonly open: CopyEnd['open']
+  /** The transactions that were open at the last `adopt` or `confirm`. */
+  open: CopyEnd['open']
 }
 
 /** The target cluster, as the one writer of a mirror sees it. Each of its changes fails once it has a successor. */
@@ -97,8 +97,10 @@ export class MirrorTarget {
   }
 
   /** Asks the leaders for their ends. Rejects with OUT_OF_ORDER_SEQUENCE_NUMBER if one has lost records. */
-  confirm(copies: readonly Copy[]): Promise<CopyEnd[]> {
-    return this.#appender.append(copies.map(emptyWrite))
+  async confirm(copies: readonly Copy[]): Promise<CopyEnd[]> {
+    const ends = await this.#appender.append(copies.map(emptyWrite))
+    for (const [at, copy] of copies.entries()) copy.open = ends[at]!.open
+    return ends
   }
 
   /** Pads the copies whose logs in the source have ended with a gap, so that no offset is used a second time. */

@@ -216,3 +216,18 @@ test('a strict promotion refuses while the source has an open transaction', asyn
   source.write('t', 'COMMIT')
   assert.deepEqual([(await promote(strict)).missing, target.read('t')], [[], 'a b open COMMIT'])
 })
+
+test('a restarted mirror knows the transactions of the batches that it releases at its start', async () => {
+  const { source, target, clock, models, promote } = await setUp('+c')
+  source.write('t', 'COMMIT')
+  const { session, topics, pump } = await models.open()
+  await pump()
+  await clock.advance(130)
+  const { id } = target.topics.get('t')!
+  target.on.WriteCopies = (send, { copies }) => (copies.writes[0].topicId === id ? Promise.reject(outage()) : send())
+  const schemas = { sync: async () => {}, catchUp: () => false }
+  await assert.rejects(clock.run(new Checkpointer(session, topics, {} as never, schemas).step()), /no answer/)
+  target.on = {}
+  assert.equal(target.read('t'), 'a b c')
+  assert.deepEqual([(await promote({ waitMs: 9000, isStrict: true })).missing, target.read('t')], [[], 'a b c COMMIT'])
+})
