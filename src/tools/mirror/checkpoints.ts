@@ -242,7 +242,7 @@ function listKnownGroups({ offsets }: MirrorState): GroupName[] {
   return [...types].map(([id, type]) => ({ id, type }))
 }
 
-/** The offsets of groups in the covered partitions. Those in other partitions, or of unread groups, stay as they are. */
+/** The offsets of groups in the covered partitions. Those of other partitions and of unread groups stay unchanged. */
 function offsetRows(
   state: MirrorState,
   groups: readonly SavedGroup[],

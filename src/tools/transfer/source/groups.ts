@@ -55,8 +55,8 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
 }
 
 /**
- * Asks the coordinator of one group. Unlike a list, its answer tells a hidden group from a deleted one. The start offset
- * of a share group trails its acknowledgements, so one without lag gets the offset of `earlierEnds` instead.
+ * Asks the coordinator of one group. Unlike a list, its answer tells a hidden group from a deleted one. The start
+ * offset of a share group trails its acknowledgements, so a group without lag gets the offset of `earlierEnds`.
  */
 export function askForGroup(
   client: Client,
