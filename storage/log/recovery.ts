@@ -132,14 +132,15 @@ export class LogRecovery {
   }
 
   /**
-   * Removes an empty last segment that was rolled for a batch after a gap, if the crash has lost that batch. Otherwise
-   * the log would end at an offset that no follower can reach. The segment before it ends at `previousEnd`.
+   * Removes an empty last segment after a gap that the crash has caused: it has lost the batch for which the segment
+   * was rolled, or the last batches of a compacted log, which the cleaner always keeps. Otherwise the log would end at
+   * an offset that no follower can reach. The segment before it ends at `previousEnd`.
    */
   #undoJump(previousEnd: number): void {
     const state = this.#state
     const { size, baseOffset } = state.active
     const previous = state.segments.at(-2)
-    if (size > 0 || previous?.isWide(baseOffset) !== true) return
+    if (size > 0 || previous === undefined) return
     if (baseOffset <= Math.max(previousEnd, this.#recoveryPoint, state.cleanedOffset)) return
     state.logEndOffset = previousEnd
     state.epochs.truncateEnd(previousEnd)

@@ -439,6 +439,19 @@ test('what compaction left is not taken for damage by recovery once the topic is
   assert.deepEqual(left(next.log), expected)
 })
 
+test('after a crash, a compacted log does not end in an empty segment behind its lost batches', async () => {
+  const { disk, log } = rig(compacted)
+  put(log, ['a=1'])
+  await log.sync()
+  const { file, size } = log.state.active
+  put(log, ['b=1'])
+  log.roll(startMs)
+  const crashed = disk.killed()
+  crashed.open(file.path).truncate(size)
+  const next = rig(compacted, crashed).log
+  assert.deepEqual([next.logEndOffset, put(next, ['c=1']), left(next)], [1, 1, ['a=1', 'c=1']])
+})
+
 test('a marker of a commit goes when all records of its transaction have been replaced', async () => {
   const { log } = rig(compacted)
   const markers = () => [...positionsOf(log)].filter(([bytes]) => batch.isControl(bytes, 0)).length

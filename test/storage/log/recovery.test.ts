@@ -499,9 +499,19 @@ test('an empty segment after a jump goes, unless the log is known to have reache
     loadFolder(cleaned),
     loadFolder(withFiles(files), { recoveryPoint: FAR }),
     loadFolder(withFiles({ ...segmentFiles(FAR - 2 ** 31, FAR - 1), ...segmentFiles(FAR) })),
-    loadFolder(withFiles({ ...segmentFiles(FAR - 9, FAR - 9), ...segmentFiles(FAR) }, compacted)),
   ]
   for (const { log } of reached) assert.equal(log.logEndOffset, FAR)
+})
+
+test('a compacted log ends in a gap only if a checkpoint shows that no crash has made it', () => {
+  const open = () => withFiles({ ...segmentFiles(FAR - 9, FAR - 9), ...segmentFiles(FAR) }, compacted)
+  const cleaned = open()
+  cleaned.directory.checkpointCleanerOffset(cleaned.log, FAR)
+  const loaded = [loadFolder(cleaned), loadFolder(open(), { recoveryPoint: FAR }), loadFolder(open())]
+  assert.deepEqual(
+    loaded.map(({ log }) => log.logEndOffset),
+    [FAR, FAR, FAR - 8],
+  )
 })
 
 test('a jump from an empty segment is undone with the epoch that began at it', () => {
