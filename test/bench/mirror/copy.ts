@@ -5,7 +5,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { kafkaClasspath } from '../../compat/java.js'
+import type { Version } from '../against/build.js'
 import { turns } from '../alternate.js'
+import { OTTLA_NODE } from '../brokers.js'
 import { describeRounds, publish } from '../page.js'
 import { Figures, formatTable, printRows, type Row, row } from '../table.js'
 import { runLoad } from '../works.js'
@@ -23,6 +25,8 @@ interface CopyPlan {
   readonly mib: number
   readonly rounds: number
   readonly warmSeconds: number
+  /** Another version of Ottla, whose mirror takes the place of MirrorMaker. */
+  readonly other: Version | null
 }
 
 interface CopyWork {
@@ -44,21 +48,17 @@ const WORKS: readonly CopyWork[] = [
 
 export async function measureCopies(plan: CopyPlan): Promise<void> {
   const rows: Row[] = []
-  for (const work of WORKS) rows.push(...printRows(await compare(plan, work), OURS, THEIRS))
+  const theirs = plan.other?.name ?? THEIRS
+  for (const work of WORKS) rows.push(...printRows(await compare(plan, work), OURS, theirs))
   const method = `${describeRounds(plan.rounds)} of ${plan.mib} MiB, after ${plan.warmSeconds} s of warm-up for each`
-  publish('mirror-copy', formatTable(rows, OURS, THEIRS), method)
+  publish('mirror-copy', formatTable(rows, OURS, theirs), method, { isComplete: plan.other === null })
 }
 
 async function compare(plan: CopyPlan, work: CopyWork): Promise<Row[]> {
   await using setup = await Setup.start(plan.load, 1, ['ours', 'theirs'])
   const copiers: Copier[] = [
     { name: OURS, topic: 'ours', copy: 'ours', child: setup.startMirror('ours') },
-    {
-      name: THEIRS,
-      topic: 'theirs',
-      copy: 'source.theirs',
-      child: await startMirrorMaker(setup, 'theirs'),
-    },
+    await startOther(setup, plan.other),
   ]
   for (const copier of copiers) {
     await copyRound(setup, plan, work, copier)
@@ -71,6 +71,14 @@ async function compare(plan: CopyPlan, work: CopyWork): Promise<Row[]> {
   }
   for (const { name, child } of copiers) figures.add(MEMORY.name, name, readPeakMib(child))
   return [PER_CPU, MEMORY].map(figure => row(work.name, figure, figures.of(figure.name)))
+}
+
+async function startOther(setup: Setup, other: Version | null): Promise<Copier> {
+  const topic = 'theirs'
+  if (other === null) return { name: THEIRS, topic, copy: 'source.theirs', child: await startMirrorMaker(setup, topic) }
+  const { source, target } = setup.addresses
+  const args = [other.main, 'mirror', source, '-b', target, '--topics', topic, '--name', topic]
+  return { name: other.name, topic, copy: topic, child: setup.spawn(OTTLA_NODE, args) }
 }
 
 /** Returns the CPU seconds of the copier. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { choices, number } from '../../harness/flags.js'
+import { choices, number, text } from '../../harness/flags.js'
+import { findOrBuild } from '../against/build.js'
 import { readFlags } from '../flags.js'
 import { compileLoad, temporaryFolder } from '../table.js'
 import { measureCopies } from './copy.js'
@@ -22,17 +23,25 @@ const FLAGS = {
   mib: number('copy: the size of a round', 256),
   rounds: number('copy: the number of rounds', 5),
   warm: number('copy: seconds of load before each program is measured', 60),
+  against: text('REV', 'copy: compare with the mirror of this revision, instead of MirrorMaker 2'),
   seconds: number('lag, light: the duration', 60),
   gib: number('move: the size of the topic; the disk needs twice as much', 10),
 }
 
 export async function mirrorBench(args: readonly string[]): Promise<void> {
   const { values, usage } = readFlags('mirror', ABOUT, FLAGS, args)
-  const { only = PARTS, mib, rounds, warm, seconds, gib } = values
+  const { only = PARTS, mib, rounds, warm, seconds, gib, against } = values
   assert.ok(Math.min(mib, rounds, warm, seconds, gib) > 0, usage)
   const load = compileLoad(temporaryFolder())
   const parts = {
-    copy: () => measureCopies({ load, mib, rounds, warmSeconds: warm }),
+    copy: () =>
+      measureCopies({
+        load,
+        mib,
+        rounds,
+        warmSeconds: warm,
+        other: against === undefined ? null : findOrBuild(against, temporaryFolder()),
+      }),
     lag: () => measureLag(load, seconds, false),
     light: () => measureLag(load, seconds, true),
     move: () => measureMove(load, gib),
