@@ -204,12 +204,13 @@ export class World {
 
   #mindDiskChange(node: SimNode, change: DiskChange): void {
     this.logs.changed(node.id, node.disk, change)
+    // A vote counts when its file is durable. A node that is only a broker never votes, and may lose its metadata.
+    const votePath = `${change.path}/quorum-state`
+    if (change.kind === 'sync folder' && node.config.node.roles.controller && node.disk.exists(votePath))
+      this.truth.voted(node.id, node.disk.readFile(votePath).toString())
     if (change.kind !== 'rename') return
     if (/__consumer_offsets-.*\.log\.swap$/.test(change.path)) this.coverage.count('offsets topic compacted')
     if (/__share_group_state-.*\.log\.deleted$/.test(change.to)) this.coverage.count('share state pruned')
-    // A node that is only a broker never votes, and may lose its whole copy of the metadata with the power.
-    const isVote = change.to.endsWith('/quorum-state') && node.config.node.roles.controller
-    if (isVote) this.truth.voted(node.id, node.disk.readFile(change.to).toString())
     if (change.to.endsWith('.checkpoint')) this.truth.snapshot(node.id, node.disk, change.to)
   }
 

@@ -248,7 +248,7 @@ export class MetadataTruth {
     }
   }
 
-  /** A node replaced its quorum-state file. */
+  /** A node has made its quorum-state file durable. */
   voted(nodeId: number, text: string): void {
     const state = JSON.parse(text) as { leaderId: number; leaderEpoch: number; votedId: number }
     const before = this.#epochs.get(nodeId) ?? 0
