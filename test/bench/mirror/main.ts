@@ -23,14 +23,14 @@ const FLAGS = {
   mib: number('copy: the size of a round', 256),
   rounds: number('copy: the number of rounds', 5),
   warm: number('copy: seconds of load before each program is measured', 60),
-  against: text('REV', 'copy: compare with the mirror of this revision, instead of MirrorMaker 2'),
+  beside: text('REV', 'copy: compare with the mirror of this revision, instead of MirrorMaker 2'),
   seconds: number('lag, light: the duration', 60),
   gib: number('move: the size of the topic; the disk needs twice as much', 10),
 }
 
 export async function mirrorBench(args: readonly string[]): Promise<void> {
   const { values, usage } = readFlags('mirror', ABOUT, FLAGS, args)
-  const { only = PARTS, mib, rounds, warm, seconds, gib, against } = values
+  const { only = PARTS, mib, rounds, warm, seconds, gib, beside } = values
   assert.ok(Math.min(mib, rounds, warm, seconds, gib) > 0, usage)
   const load = compileLoad(temporaryFolder())
   const parts = {
@@ -40,7 +40,7 @@ export async function mirrorBench(args: readonly string[]): Promise<void> {
         mib,
         rounds,
         warmSeconds: warm,
-        other: against === undefined ? null : findOrBuild(against, temporaryFolder()),
+        other: beside === undefined ? null : findOrBuild(beside, temporaryFolder()),
       }),
     lag: () => measureLag(load, seconds, false),
     light: () => measureLag(load, seconds, true),
