@@ -193,7 +193,7 @@ describe('a mirror', { concurrency: 4 }, () => {
       await compact(source)
       await source.createTopics({ t: { partitions: 1, config: { 'cleanup.policy': policy } } })
       const { problems } = await (await start()).settled()
-      assert.match(String(problems), /removed the end of the transaction at offset 0/)
+      assert.match(String(problems), /compacted the end of the transaction at offset 0/)
       assert.deepEqual(await readRecords(target, 't'), [])
     })
   }

@@ -363,6 +363,8 @@ test('the user is told if the target may have compacted what the source now keep
     await topics.syncOptions()
     return models.said.filter(text => text.includes("'t' is no longer compacted")).length
   }
+  source.topics.get('t')!.options['retention.ms'] = '5'
+  assert.equal(await notesAfter('delete'), 0)
   assert.deepEqual(
     [await notesAfter('compact'), await notesAfter('compact,delete'), await notesAfter('delete')],
     [0, 0, 1],

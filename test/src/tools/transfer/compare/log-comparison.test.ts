@@ -50,6 +50,8 @@ test('every field of a record counts, but not its encoding or format', async () 
     original.append(buildBatch({ records: [record] }))
     copy.append(buildBatch({ records: [{ ...record, ...change }] }))
     assert.match(await verify(), /from offset 1 on\.$/, JSON.stringify(change))
+    ;[original.batches, copy.batches] = [copy.batches, original.batches]
+    assert.match(await verify(), /from offset 1 on\.$/, `the source has ${JSON.stringify(change)}`)
   }
   const { original, copy, compare } = setUp('delete', '_ _')
   original.batches = [0, 1].map(offset => ({ bytes: legacyMessage(offset), end: offset + 1 }))
