@@ -13,8 +13,7 @@ import { OFFSETS_TOPIC } from '../../controller/internal-topics.js'
 import { EARLIEST } from '../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import { type Problem, type ProblemKind, partitionOf } from '../transfer/report.js'
-import type { SavedGroup } from '../transfer/saved.js'
-import type { GroupName } from '../transfer/source/groups.js'
+import type { GroupName, SavedGroup } from '../transfer/saved.js'
 import { describeProblems } from './reporter.js'
 import type { MirrorSession } from './session.js'
 import type { SettingsFollower } from './settings-follower.js'
@@ -37,6 +36,7 @@ const QUIET_MS = 750
 const OVERDUE_MS = 2000
 /** After this many attempts in a row, gaps that transactions explain no longer abandon a checkpoint. */
 const GAP_ATTEMPTS_MAX = 3
+/** The most producers with an open transaction that a checkpoint names. One is enough to refuse a strict promotion. */
 const OPEN_PRODUCERS_MAX = 10
 /** How long the offset of a deleted group is remembered. By then it has expired in the target too. */
 const GONE_OFFSET_MS = 8 * 86_400_000

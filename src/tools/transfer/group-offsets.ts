@@ -6,14 +6,12 @@ import { fetchOffsets, groupOffsets } from '../../kafka-client/admin/group-offse
 import type { Client } from '../../kafka-client/client.js'
 import { fallback } from '../../kafka-client/failure.js'
 import { byTopic, inOrder } from '../../kafka-client/partitions.js'
-import type { SavedGroup, SavedOffset } from './saved.js'
+import type { GroupName, SavedOffset } from './saved.js'
 
 /** The coordinator stores a commit as one batch, which may have 1 MiB by default. */
 const COMMIT_BYTES_MAX = 512 * 1024
 /** The most bytes of a stored offset, without its texts. */
 const RECORD_BYTES = 80
-
-type GroupName = Pick<SavedGroup, 'id' | 'type'>
 
 /** Reads the committed offsets of a group, or the start offsets of a share group. An unknown group has none. */
 export async function readTargetOffsets(client: Client, { id, type }: GroupName): Promise<SavedOffset[]> {

@@ -96,6 +96,8 @@ export interface SavedOffset {
   readonly deliveries?: readonly StateBatch[]
 }
 
+export type GroupName = Pick<SavedGroup, 'id' | 'type'>
+
 /** Caps a group's offset and delivery states at `endOffset`, so the restored group skips no new records. */
 export function limitOffset(saved: SavedOffset, endOffset: number): SavedOffset {
   const deliveries = saved.deliveries

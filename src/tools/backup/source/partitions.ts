@@ -64,6 +64,7 @@ export class Partitions {
   readonly #savedLogs = new Map<string, SavedLog>()
   /** The partitions that have timed out, with their last error codes. They are retried if their leader changes. */
   readonly #timedOut = new Map<SavedLog, number>()
+  /** See `SavedLog.regularGaps`. */
   readonly #regularGaps = { count: 0 }
   #topics = new Map<string, SourceTopic>()
   #metadata = new Map<string, TopicMetadata>()

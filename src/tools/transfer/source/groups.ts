@@ -11,11 +11,9 @@ import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import { leaderless, nameOf } from '../../../kafka-client/partitions.js'
 import type { Report } from '../report.js'
-import type { SavedGroup, SavedOffset } from '../saved.js'
+import type { GroupName, SavedGroup, SavedOffset } from '../saved.js'
 
 const GROUPS_PER_REQUEST = 200
-
-export type GroupName = Pick<SavedGroup, 'id' | 'type'>
 
 /** Adds the groups of all coordinators to `groups`. Rejects with a temporary error if some may be missing. */
 export async function askCoordinatorsOnce(client: Client, groups: Map<string, SavedGroup>, report: Report) {

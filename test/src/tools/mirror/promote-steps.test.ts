@@ -231,3 +231,10 @@ test('a restarted mirror knows the transactions of the batches that it releases 
   assert.equal(target.read('t'), 'a b c')
   assert.deepEqual([(await promote({ waitMs: 9000, isStrict: true })).missing, target.read('t')], [[], 'a b c COMMIT'])
 })
+
+test('a strict promotion refuses a transaction that is not proven to be whole', async () => {
+  const { models, promote } = await setUp()
+  const { stored, state } = await models.open()
+  await stored.update(() => ({ checkpoint: { ...state.values.checkpoint!, unprovenProducers: [7] } }))
+  await assert.rejects(promote({ isStrict: true }), { status: 4, message: /producer 7 is not proven to be whole/ })
+})

@@ -167,3 +167,14 @@ test('a group that only the target has, and segments too small for the target, a
     [/^Topic 't': segment.bytes is 1048576 in the source/, segments(2 ** 20)],
   ])
 })
+
+test('a topic whose error ends soon is compared', async () => {
+  const { source, verify } = setUp('delete', 'a b')
+  const state = { errorCode: ErrorCode.LEADER_NOT_AVAILABLE as number }
+  showAs(source, 't', state)
+  let requests = 0
+  source.before = () => {
+    if (++requests === 3) state.errorCode = ErrorCode.NONE
+  }
+  assert.equal(await verify(), '')
+})
