@@ -1,0 +1,82 @@
+/**
+ * A private tagged field of DescribeLogDirs, with which an operator starts a scrub, reads its results, or gives up
+ * damaged records. Kafka and Ottla before 0.13.0 ignore it, so their responses lack the field.
+ */
+
+import { array, bool, type DecodedFields, int32, int64, message, string, struct } from '#protocol/schema.js'
+import { privateMessageTag } from '../../base/private-tag.js'
+
+/** The offsets from `fromOffset` up to, but without, `toOffset`. */
+const range = struct({ fromOffset: int64, toOffset: int64 })
+
+const ScrubRequestMessage = message({
+  name: 'ScrubRequest',
+  versions: '0',
+  flexible: '0+',
+  fields: {
+    /** 'status' needs DESCRIBE on the cluster. 'scrub' and 'give-up' need ALTER. All three return the status. */
+    action: string,
+    /** The topic to scrub, or null for all. With 'give-up', the topic of the records. */
+    topic: string.nullable().default(null),
+    partition: int32.default(-1),
+    /** With 'give-up': the offsets that may be dropped if no replica has them intact. */
+    ranges: array(range),
+  },
+})
+
+const ScrubStatusMessage = message({
+  name: 'ScrubStatus',
+  versions: '0',
+  flexible: '0+',
+  fields: {
+    /** The scrubs that operators have asked for since the last one ended. The numbers stay when it is done. */
+    requested: struct({ isRunning: bool, checkedBytes: int64, totalBytes: int64 }),
+    /** The bytes that this process has checked, in the background or on request. */
+    checkedBytes: int64,
+    /** When the last complete pass over all logs ended, ms since 1970; -1 if none has in this process. */
+    lastPassMs: int64,
+    /** The number of replicas that are damaged now. `damaged` lists the first 1,000. */
+    damagedCount: int32,
+    damaged: array(
+      struct({
+        topic: string,
+        partition: int32,
+        /** What is wrong with the first damaged segment, as a sentence that names the file. */
+        reason: string,
+        ranges: array(range),
+        /** The part of `ranges` that no replica could supply in the last attempt. Empty before the first one ends. */
+        missing: array(range),
+        /** The replicas that did not answer in the last attempt. They may have the missing records. */
+        unreachable: array(int32),
+      }),
+    ),
+    /** The number of repairs that this process has finished. `repairs` lists the last 100, oldest first. */
+    repairCount: int64,
+    repairs: array(
+      struct({
+        topic: string,
+        partition: int32,
+        reason: string,
+        /** The offsets that were damaged. Empty if only a derived file, such as an index, was rebuilt. */
+        ranges: array(range),
+        /** The nodes that supplied records. */
+        sources: array(int32),
+        /** The offsets that an operator gave up. */
+        givenUp: array(range),
+        timeMs: int64,
+      }),
+    ),
+    /** How far this node's clock is ahead of the other brokers' clocks, in ms; 0 if unknown. */
+    clockSkewMs: int64,
+    /** Whether this node deletes and expires nothing by time, because no majority confirms its clock. */
+    isExpirySuspended: bool,
+  },
+})
+
+export type ScrubRequest = DecodedFields<typeof ScrubRequestMessage.fields>
+export type ScrubStatus = DecodedFields<typeof ScrubStatusMessage.fields>
+export type OffsetRange = ScrubRequest['ranges'][number]
+
+/** Both fields belong to the whole message. The request should ask for no topics. */
+export const SCRUB_REQUEST_TAG = privateMessageTag(30_020, ScrubRequestMessage)
+export const SCRUB_STATUS_TAG = privateMessageTag(30_020, ScrubStatusMessage)
