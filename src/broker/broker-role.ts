@@ -16,16 +16,19 @@ import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
 import { BrokerLifecycle } from '../metadata/registration/broker-lifecycle.js'
 import { COPY_FEATURE } from '../metadata/registration/copy-feature.js'
+import { findLineageId, integrityFeature, lineageOf } from '../metadata/registration/integrity-feature.js'
 import { PauseWatch } from '../metadata/registration/pause-watch.js'
 import { reportingFeature } from '../metadata/registration/recovery-features.js'
 import { registryFeatures } from '../metadata/registration/registry-topics.js'
 import { registeredFeatures } from '../metadata/supported-features.js'
+import { type ConnectedBrokers, OWN_CLIENT_ID } from '../peers/broker-clients.js'
 import type { ControllerChannel, LocalRequests } from '../peers/controller-channel.js'
 import type { Forwarder } from '../peers/forwarder.js'
 import type { RaftDriver } from '../raft/driver.js'
 import type { StallLink } from '../replication/cluster-replication.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
 import { ServingStates } from '../replication/health/serving-states.js'
+import { ClusterClock } from '../replication/repair/cluster-clock.js'
 import { ReplicaManager } from '../replication/replica-manager.js'
 import { LogEndReporter } from '../replication/reports/log-end-reporter.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
@@ -47,6 +50,7 @@ import { Transactions } from './coordinators/transactions.js'
 import { directoryIds, type NodeDirectories, previousBrokerEpoch } from './directories/directories.js'
 import { DirectoryLoader } from './directories/directory-loader.js'
 import type { DynamicConfig } from './dynamic-config.js'
+import { connectBrokers } from './network/broker-connections.js'
 import type { NodeIdentity } from './network/identity.js'
 import type { OwnRequests } from './network/own-requests.js'
 import type { BrokerPorts } from './ports.js'
@@ -109,6 +113,9 @@ export class BrokerRole {
   readonly #coordinators: CoordinatorLeadership
   readonly #logEnds: LogEndReporter
   readonly #pauses: PauseWatch
+  /** Asks other brokers for their time, and for records to repair a replica. */
+  readonly #peers: ConnectedBrokers
+  readonly #clusterClock: ClusterClock | undefined
   readonly #topicMaker: TopicMaker
   readonly #tiering = new TieringSwitch()
   #cordonedIds: readonly string[] = []
@@ -118,10 +125,13 @@ export class BrokerRole {
   readonly #clusterKnown = deferred()
 
   constructor(parts: BrokerRoleParts) {
-    this.#parts = parts
-    const { ports, dynamic } = parts
-    this.telemetry = new Telemetry(parts.config, this.#image, ports)
+    const { dynamic } = parts
     const options = (): BrokerConfig => dynamic.current
+    this.#peers = connectBrokers({ ...parts, config: options, image: this.#image }, OWN_CLIENT_ID)
+    this.#clusterClock = makeClusterClock(parts, this.#peers)
+    const ports = { ...parts.ports, clock: this.#clusterClock?.port ?? parts.ports.clock }
+    this.#parts = { ...parts, ports }
+    this.telemetry = new Telemetry(parts.config, this.#image, ports)
     const budget = new StateBudget(ports.groupBytesMax)
     this.stateBudget = budget
     this.shareDelivery = this.#makeShareDelivery()
@@ -155,7 +165,7 @@ export class BrokerRole {
     })
     const wallTime = () => clock.wallTime()
     this.#coordinators = new CoordinatorLeadership(this.groups, this.transactions.coordinator, wallTime)
-    this.#pauses = this.#makePauseWatch()
+    this.#pauses = this.#makePauseWatch(parts)
     this.replicas = this.#makeReplicas(options)
     this.#logEnds = this.#makeLogEnds()
     this.lifecycle = this.#makeLifecycle()
@@ -174,7 +184,9 @@ export class BrokerRole {
   /** The metadata subscribers of the broker, in the order in which they must be called. */
   get subscribers(): readonly MetadataSubscriber[] {
     const { config, directories, dynamic, incarnationId, ports } = this.#parts
-    const loader = new DirectoryLoader(directories.data, dynamic, ports.clock, ports.logger)
+    const loader = new DirectoryLoader(directories.data, dynamic, ports.clock, ports.logger, () =>
+      lineageOf(this.#image(), config.node.nodeId),
+    )
     const own: MetadataSubscriber = {
       name: 'own registration',
       onMetadata: (delta, image) => {
@@ -182,7 +194,7 @@ export class BrokerRole {
         this.#onRegistration(delta, image)
       },
     }
-    const logs = [loader, this.#logEnds.damageCheck, this.replicas, this.#logEnds]
+    const logs = [loader, this.#peers, this.#logEnds.damageCheck, this.replicas, this.#logEnds]
     const acting = [...logs, this.#coordinators, this.shareState, ...this.transactions.subscribers]
     return [...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering]), own]
   }
@@ -261,6 +273,8 @@ export class BrokerRole {
   /** Writes the remaining records and checkpoints. */
   closeReplicas(): Promise<void> {
     this.#pauses.close()
+    this.#clusterClock?.close()
+    this.#peers.close()
     // If a log is damaged, store no broker epoch, so that the shutdown counts as unclean. The next process could not
     // detect the damage itself.
     return this.replicas.close(this.#logEnds.hasDamage ? -1 : this.lifecycle.epoch)
@@ -268,6 +282,8 @@ export class BrokerRole {
 
   abandon(): void {
     this.#pauses.close()
+    this.#clusterClock?.close()
+    this.#peers.close()
     this.lifecycle.close()
     this.#tiering.close()
     this.closeCoordinators()
@@ -354,8 +370,7 @@ export class BrokerRole {
     await publisher.waitFor(publisher.image.offset)
   }
 
-  #makePauseWatch(): PauseWatch {
-    const { config, ports } = this.#parts
+  #makePauseWatch({ config, ports }: BrokerRoleParts): PauseWatch {
     return new PauseWatch({
       clock: ports.clock,
       logger: ports.logger,
@@ -385,6 +400,8 @@ export class BrokerRole {
       directories: directories.data,
       watches: this.#parts.watches,
       pauses: this.#pauses,
+      peers: this.#peers,
+      clusterClock: this.#clusterClock,
       isCordoned: this.#isCordoned,
       logger: logger.child({ component: 'replicas' }),
       turn,
@@ -444,12 +461,13 @@ export class BrokerRole {
     // because no process writes or renames it.
     const files = data.filter(({ offline }) => offline === null).map(({ path }) => `${path}/${lockName}`)
     const reporting = reportingFeature(ports.pageCacheId?.(files) ?? null)
+    const integrity = () => integrityFeature(findLineageId(this.#image().cluster.broker(node.nodeId)) ?? incarnationId)
     const registration = () => ({
       brokerId: node.nodeId,
       clusterId,
       incarnationId,
       listeners: identity.brokerListeners,
-      features: [...registeredFeatures(), ...registryFeatures(config), reporting, COPY_FEATURE],
+      features: [...registeredFeatures(), ...registryFeatures(config), reporting, COPY_FEATURE, integrity()],
       rack: node.rack,
       isMigratingZkBroker: false,
       logDirs: directoryIds(data.filter(({ offline }) => offline === null)).sort(),
@@ -473,4 +491,9 @@ export class BrokerRole {
       onFault: fail,
     })
   }
+}
+
+function makeClusterClock({ config, ports }: BrokerRoleParts, peers: ConnectedBrokers): ClusterClock | undefined {
+  const skewMsMax = config.get('clock.skew.max.ms')
+  return skewMsMax < 0 ? undefined : new ClusterClock({ ...ports, nodeId: config.node.nodeId, peers, skewMsMax })
 }

@@ -319,6 +319,7 @@ export class Node {
       directories: this.#directories.all,
       clock: this.#ports.clock,
       logger: this.#ports.logger.child({ component: 'disks' }),
+      expiryTime: () => this.#broker?.replicas.expiryTime() ?? this.#ports.clock.wallTime(),
       limits: {
         retentionMs: this.#config.get('log.set.aside.retention.ms'),
         retentionBytes: this.#config.get('log.set.aside.retention.bytes'),

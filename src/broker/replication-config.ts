@@ -87,6 +87,14 @@ export class LiveReplicationConfig implements ReplicationConfig {
     return this.#config().get('log.initial.task.delay.ms')
   }
 
+  get scrubBytesPerSecond() {
+    return this.#config().get('log.scrub.bytes.per.second')
+  }
+
+  get scrubIntervalMs() {
+    return this.#config().get('log.scrub.interval.ms')
+  }
+
   get retentionCheckMs() {
     return this.#config().get('log.retention.check.interval.ms')
   }

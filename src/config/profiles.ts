@@ -51,6 +51,8 @@ export const embeddedProfile: Readonly<Record<string, string>> = {
   'group.streams.initial.rebalance.delay.ms': '0',
   'metadata.max.idle.interval.ms': '0',
   'log.dir.io.mode': 'inline',
+  'log.scrub.bytes.per.second': '0',
+  'clock.skew.max.ms': '-1',
   ...noWaitingProfile,
 }
 

@@ -86,6 +86,8 @@ export interface ShardMachine<Command, Response, Rec extends ShardRecord>
 export interface ShardLimits {
   /** The largest batch in bytes (`max.message.bytes` of the topic). */
   readonly batchBytesMax: number
+  /** True while the wall clock is in doubt, so that nothing may be removed for its age. */
+  readonly isExpirySuspended?: boolean
 }
 
 const BATCH_HEADER_BYTES = 61

@@ -7,8 +7,10 @@ import { entryOf } from '../base/lists.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { HEALTH_TAG, summarizeSetAside, summarizeUncleanable, TIER_TAG } from '../replication/private-tags.js'
+import { ANSWER_TAG, QUESTION_TAG } from '../replication/repair/peer-tag.js'
+import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG } from '../replication/repair/scrub-tag.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
-import { clusterHandler } from '../request/handler.js'
+import { handler, requireCluster } from '../request/handler.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 
@@ -37,14 +39,28 @@ interface DescribedPartition {
  *            request, a tagged field says whether a directory is slow or stalled, and another one has the remote size
  *            and the upload lag of each tiered partition that this broker leads (not in Kafka). Others sum up the
  *            uncleanable logs, and the records that were removed from logs but kept on disk for export.
- * Needs:     DESCRIBE on the cluster.
+ *            A request with the tagged field of a scrub, or with another broker's question, gets only the answer to it.
+ * Needs:     DESCRIBE on the cluster; ALTER to start a scrub or give up records; CLUSTER_ACTION for a question.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
  */
-export const describeLogDirs = clusterHandler(
+export const describeLogDirs = handler(
   DescribeLogDirs,
-  'DESCRIBE',
-  (services: DescribeLogDirsServices, request) => {
+  (services: DescribeLogDirsServices, request, _, permissions) => {
     const { replicas, watches, clock } = services
+    const question = QUESTION_TAG.read(request)
+    if (question !== null) {
+      requireCluster(permissions, DescribeLogDirs, 'CLUSTER_ACTION')
+      return Promise.resolve(replicas.repairs.answer(question)).then(answer => ({
+        results: [],
+        ...ANSWER_TAG.write(answer),
+      }))
+    }
+    const scrub = SCRUB_REQUEST_TAG.read(request)
+    const isChange = scrub !== null && scrub.action !== 'status'
+    requireCluster(permissions, DescribeLogDirs, isChange ? 'ALTER' : 'DESCRIBE')
+    if (isChange) replicas.repairs.perform(scrub)
+    if (scrub !== null) return { results: [], ...SCRUB_STATUS_TAG.write(replicas.repairs.status()) }
+
     const measuring = replicas.directories
       .filter(directory => directory.offline === null && watches?.stateOf(directory) !== 'stalled')
       .flatMap(({ io }) => io.measureSpace() ?? [])

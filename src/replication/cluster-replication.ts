@@ -7,7 +7,7 @@ import type { ControllerChannel } from '../peers/controller-channel.js'
 import type { Clock, Millis, Network } from '../runtime/ports.js'
 import type { FetcherParts } from './follower/fetcher.js'
 import { FetcherManager } from './follower/fetcher-manager.js'
-import { HandOver, type HandOverActions } from './health/hand-over.js'
+import { HandOver, type HandOverActions, type HandOverParts } from './health/hand-over.js'
 import { electPreferred } from './health/preferred-elections.js'
 import type { ServingStates } from './health/serving-states.js'
 import type { Partition } from './partition/partition.js'
@@ -18,6 +18,7 @@ import { IsrManager } from './reports/isr-manager.js'
 
 export interface ClusterReplicationParts extends Omit<FetcherParts, 'network' | 'quota' | 'brokerEpoch' | 'versions'> {
   readonly cluster: ClusterLink
+  readonly repairs: NonNullable<HandOverParts['repairs']>
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
   /** Called when this broker stops leading a partition before the metadata shows the change. */

@@ -24,15 +24,18 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
       const name = `${topic.name}-${partition}`
       let endOffset = -1
       let highWatermark = 0
+      let hasLostTail = false
       for (const directory of directories) {
         const log = directory.get(topic.name, partition)
-        if (log !== undefined && (log.topicId ?? topic.id) === topic.id)
+        if (log !== undefined && (log.topicId ?? topic.id) === topic.id) {
           endOffset = Math.max(endOffset, log.logEndOffset)
+          hasLostTail ||= log.state.integrity.hasLostTail && replicas.length > 1
+        }
         highWatermark = Math.max(highWatermark, directory.checkpointedHighWatermarks.get(name) ?? 0)
       }
-      if (endOffset >= highWatermark) continue
+      if (endOffset >= highWatermark && !hasLostTail) continue
       // Warn only if a checkpoint proves that records were lost. Without one, the log may never have been created.
-      if (highWatermark > 0) shortened.push(name)
+      if (highWatermark > 0 || hasLostTail) shortened.push(name)
       if (highWatermark > 0 || replicas.length > 1) damaged.push({ topicId: topic.id, partition })
     }
   }

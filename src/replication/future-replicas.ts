@@ -1,11 +1,12 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { readChecked } from '#storage/integrity/checked-batches.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log/log-error.js'
 import { readGeneration, writeGeneration } from '#storage/log/log-generation.js'
 import type { ReadResult } from '#storage/log/log-types.js'
 import { NOWHERE, readMoveTarget, writeMoveTarget } from '#storage/log/move-target.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
-import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
+import { knownDamage } from '#storage/segment/segment.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { backOffMs, doubling } from '../base/back-off.js'
 import { DirectoryId } from '../metadata/directory-id.js'
@@ -310,6 +311,9 @@ export class FutureReplicas {
       this.#wait(partition, future, waiting)
       return false
     }
+    // The move starts again when the repair is done.
+    const [damage] = log.state.damagedSegments[0]?.damage ?? []
+    if (damage !== undefined) throw knownDamage(damage)
     log.writeGathered()
     alignFutureLog(future.log, log)
     if (missesRemotePart(future.log, log)) {
@@ -340,7 +344,7 @@ export class FutureReplicas {
     const { log: from } = partition
     const { log: to } = future
     const offset = to.logEndOffset
-    const read = readRecordsUnblocked(from, offset, CHUNK_BYTES, from.logEndOffset)
+    const read = readChecked(from, offset, CHUNK_BYTES)
     if (!(read instanceof Promise)) {
       this.#append(from, to, read)
       return

@@ -40,13 +40,14 @@ import { GatheredAppends } from './produce/gathered-appends.js'
 import { ProduceHandler } from './produce/produce-handler.js'
 import { type SchemaCheck, withoutRegistry } from './produce/schema-check.js'
 import { NO_TRANSACTIONS } from './produce/transaction-verification.js'
+import { Repairs, type RepairsOptions } from './repair/repairs.js'
 import { ReplicaUpdater } from './replica-updater.js'
 import type { ReplicationConfig } from './replication-config.js'
 import { apiError } from './replication-error.js'
 import type { Tier } from './tiered/tier.js'
 import { absenceCode, type HostedTopic, TopicIndex } from './topic-index.js'
 
-export interface ReplicaManagerOptions {
+export interface ReplicaManagerOptions extends Pick<RepairsOptions, 'peers' | 'clusterClock' | 'scrubMetadata'> {
   readonly nodeId: number
   /** All of the broker's log directories, including offline ones. They must already be loaded. */
   readonly directories: readonly LogDirectory[]
@@ -106,6 +107,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly cleaner: BackgroundCleaner
   readonly retention: LogRetention
   readonly futures: FutureReplicas
+  readonly repairs: Repairs
   readonly brokers = createBrokerView(() => this.#image)
   /** Replication with other brokers; null if this broker runs alone. */
   readonly cluster: ClusterReplication | null
@@ -145,6 +147,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.retention = new LogRetention(this, logger)
     this.cleaner = new BackgroundCleaner(this, options)
     this.#placement = new DirectoryChooser(options)
+    this.repairs = new Repairs(this, options)
     this.cluster = cluster === null ? null : this.#createClusterReplication(cluster)
     this.futures = new FutureReplicas({
       clock,
@@ -182,6 +185,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       image: () => this.#image,
       partitions: () => this.onlinePartitions(),
       tier: () => this.tier,
+      repairs: this.repairs,
+      onBadBatches: partition => this.repairs.complain(partition),
       onResigned: partition => {
         this.#deletions.onMoved(partition)
         this.#options.onLeadership?.(partition, false)
@@ -234,6 +239,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   startHousekeeping(): void {
     addChores(this.housekeeping, this, this.#options)
     this.cleaner.start()
+    this.repairs.start()
   }
 
   get directories(): readonly LogDirectory[] {
@@ -254,6 +260,15 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
 
   wallTime(): Millis {
     return this.#options.clock.wallTime()
+  }
+
+  /** The wall time against which ages are measured; -Infinity while nothing may expire. */
+  expiryTime(): Millis {
+    return this.#options.clusterClock?.expiryTime() ?? this.wallTime()
+  }
+
+  get isExpirySuspended(): boolean {
+    return this.expiryTime() === -Infinity
   }
 
   /* ---- Finding replicas and leaders ---- */
@@ -317,6 +332,10 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     const { clock } = this.#options
     const isFirst = this.#image === null
     this.#image = image
+    if (delta.brokers.size > 0) {
+      this.#options.clusterClock?.setBrokers(image)
+      this.repairs.retry()
+    }
     const steps = this.#updater.apply(delta, image, isFirst)
     return inSlices(steps, { clock, sliceMs: SLICE_MS, isOver: () => this.#isHalted })
   }
@@ -468,6 +487,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.cleaner.close()
     this.retention.close()
     this.futures.close()
+    this.repairs.close()
     this.parking.close()
     this.fetchHandler.loads.close()
   }

@@ -36,6 +36,10 @@ export interface ReplicationConfig {
   readonly quotaWindowMs: Millis
   /** `log.initial.task.delay.ms`: time from the start to the first run of retention, flush and offset checkpoints. */
   readonly initialTaskDelayMs: Millis
+  /** `log.scrub.bytes.per.second`; 0 turns the background scrubber off. */
+  readonly scrubBytesPerSecond: number
+  /** `log.scrub.interval.ms`. */
+  readonly scrubIntervalMs: Millis
   /** `log.retention.check.interval.ms`. */
   readonly retentionCheckMs: Millis
   /** `log.flush.scheduler.interval.ms`. With Infinity, each log is flushed when its `flush.ms` is over. */

@@ -3,6 +3,7 @@ import type { LogDirectory } from '../directory/log-directory.js'
 import { folderName } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
 import type { LogConfig } from '../log/log-config.js'
+import { LogError } from '../log/log-error.js'
 import {
   CompactionAbortedError,
   type CompactionPlan,
@@ -106,6 +107,8 @@ export class LogCleaner {
       if (index % PLANS_PER_SLICE === PLANS_PER_SLICE - 1) await pace?.(0)
       const failure = this.#failures.get(log)
       if (failure !== undefined && !isRetryDue(failure, nowMs)) continue
+      // Without its damaged batches, compaction would misjudge keys and transactions.
+      if (log.state.damagedSegments.length > 0) continue
       const plan = await this.#plan(log, nowMs)
       if (plan === null || plan.cleanableBytes === 0) {
         this.#failures.delete(log)
@@ -130,7 +133,7 @@ export class LogCleaner {
         return planCompaction(log.state, checkpoint, lastStableOffsetOf(log), nowMs)
       })
     } catch (error) {
-      if (isHere()) throw error
+      if (isHere() && !(error instanceof LogError && error.code === 'CORRUPT_MESSAGE')) throw error
       return null
     }
   }
@@ -148,6 +151,7 @@ export class LogCleaner {
       })
       const result = await compact(log.state, plan, { nowMs, map: createMap(), pace, runJob })
       this.#failures.delete(log)
+      if (log.state.integrity.isDirty) log.syncInBackground()
       if (directory.get(log.topic, log.partition) === log) directory.checkpointCleanerOffset(log, result.endOffset)
       return { ...report, result }
     } catch (error) {

@@ -32,6 +32,8 @@ export class CompactionFilter {
   readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
   /** Whether to keep tombstones of magic 0 and 1. They lack a delete horizon, so the segment's age decides. */
   retainsLegacyTombstones = true
+  /** The offset after the last tombstone or marker that was removed because its time had passed. */
+  purgedBelow = 0
 
   constructor(options: CompactionFilterOptions) {
     this.#options = options
@@ -46,6 +48,7 @@ export class CompactionFilter {
     const horizon = batch.deleteHorizonMs(buffer, position)
     const discards = isControl ? isDiscardable && horizon !== null && horizon <= nowMs : isDiscardable
     const staysEmpty = this.#staysEmpty(buffer, position)
+    if (discards && isControl) this.purgedBelow = batch.lastOffset(buffer, position) + 1
     if (discards && !staysEmpty) return 'remove'
     if (discards || batch.recordsCount(buffer, position) === 0) return staysEmpty ? emptied(buffer, position) : 'remove'
     // Once all batches of a transaction are gone, give its marker a delete horizon. A later round removes the marker
@@ -96,7 +99,10 @@ export class CompactionFilter {
     const { map } = this.#options
     if (offset > map.latestOffset) return true
     if (key === null) return false
-    return offset >= map.get(key) && (!isTombstone || mayHoldTombstone)
+    if (offset < map.get(key)) return false
+    if (!isTombstone || mayHoldTombstone) return true
+    this.purgedBelow = offset + 1
+    return false
   }
 
   /**

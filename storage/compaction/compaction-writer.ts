@@ -1,5 +1,6 @@
 import { sizeInBytes } from '#protocol/records/batch.js'
 import { cleanedSuffix, indexSuffix, logSuffix, swapSuffix, timeIndexSuffix } from '../file-names.js'
+import { digestBatch } from '../integrity/digest.js'
 import { expectReplaceable } from '../log/invariants.js'
 import type { LogState } from '../log/log-state.js'
 import type { AbortedTransaction } from '../log/log-types.js'
@@ -19,23 +20,22 @@ const PIECES_MAX = 512
  * 3. no suffix   in use; the old segments were renamed to `.deleted` just before
  */
 export class CompactionWriter {
+  readonly segment: Segment
   readonly #state: LogState
-  readonly #segment: Segment
-  readonly #nowMs: number
   #pieces: Buffer[] = []
   #bytes = 0
+  #digest = 0
 
   constructor(state: LogState, baseOffset: number, nowMs: number) {
     this.#state = state
-    this.#nowMs = nowMs
     const { environment, place } = state
     const options = { environment, place, baseOffset, size: 0, createdMs: nowMs, hasAbortedIndex: false }
-    this.#segment = new Segment({ ...options, suffix: cleanedSuffix })
-    this.#segment.createFiles()
+    this.segment = new Segment({ ...options, suffix: cleanedSuffix })
+    this.segment.createFiles()
   }
 
   get size(): number {
-    return this.#segment.size
+    return this.segment.size + this.#bytes
   }
 
   /** Adds a batch unchanged. Its bytes must stay valid until `write`. */
@@ -44,62 +44,68 @@ export class CompactionWriter {
   }
 
   add(piece: Buffer): void {
-    const segment = this.#segment
+    const segment = this.segment
     const position = segment.size + this.#bytes
     if (position + piece.length > 0x7fff_ffff) throw new Error(`${segment.pathOf(logSuffix)} would be too large`)
     const lastOffset = lastOffsetAt(piece, 0)
     const interval = this.#state.config.indexIntervalBytes
     segment.noteBatch(position, sizeInBytes(piece, 0), lastOffset, maxTimestampAt(piece, 0), interval)
+    this.#digest = digestBatch(this.#digest, piece, 0)
     this.#pieces.push(piece)
     this.#bytes += piece.length
     if (this.#pieces.length === PIECES_MAX) this.write()
   }
 
   addAborted(transaction: AbortedTransaction): void {
-    this.#segment.aborted.append(transaction)
+    this.segment.aborted.append(transaction)
   }
 
   write(): void {
     if (this.#pieces.length === 0) return
-    this.#segment.file.append(this.#pieces)
-    this.#segment.size += this.#bytes
+    this.segment.file.append(this.#pieces)
+    this.segment.size += this.#bytes
     this.#pieces = []
     this.#bytes = 0
   }
 
   /** Completes and syncs the segment. `modifiedMs` is the modification time of the last segment that it replaces. */
   async finish(modifiedMs: number): Promise<void> {
-    const segment = this.#segment
+    const segment = this.segment
     const { disk } = segment
     this.write()
     segment.seal()
+    segment.recorded = { size: segment.size, maxTimestamp: segment.maxTimestamp, digest: this.#digest }
     for (const suffix of [logSuffix, indexSuffix, timeIndexSuffix])
       disk.setModifiedTime(segment.pathOf(suffix), modifiedMs)
     await segment.sync(true)
   }
 
-  /** Replaces the consecutive segments `old` with the new segment. */
-  swapIn(old: readonly Segment[]): void {
-    const state = this.#state
-    const segment = this.#segment
-    expectReplaceable(state, old, segment)
-    const first = state.segments.indexOf(old[0]!)
-    segment.changeSuffix(swapSuffix)
-    state.environment.disk.syncDirectory(state.place.path)
-    state.spliceSegments(first, old.length, segment)
-    for (const one of old) discard(state, one, this.#nowMs)
-    segment.changeSuffix('')
-    const bases = new Set(old.slice(1).map(one => one.baseOffset))
-    state.snapshots.discard(offset => bases.has(offset), this.#nowMs)
-    if (old.some(one => one.hasAbortedIndex)) state.abortedCheckpoint.noteChange()
-    state.abortedCheckpoint.update()
-    state.folder.namesChanged()
-    state.markModified()
-    segment.close()
-  }
-
   /** Removes the new segment. The old ones stay. */
   discard(): void {
-    this.#segment.removeFiles()
+    this.segment.removeFiles()
   }
+}
+
+/** Replaces the consecutive segments `old` with finished new ones. After a crash, all of them are in use or none is. */
+export function swapSegments(state: LogState, old: readonly Segment[], added: readonly Segment[], nowMs: number): void {
+  const { disk } = state.environment
+  const [first, ...others] = added
+  expectReplaceable(state, old, first!)
+  // A start ignores the `.swap` files behind a `.cleaned` file, so the rename of the first segment commits them all.
+  for (const segment of others) segment.changeSuffix(swapSuffix)
+  if (others.length > 0) disk.syncDirectory(state.place.path)
+  first!.changeSuffix(swapSuffix)
+  disk.syncDirectory(state.place.path)
+
+  state.spliceSegments(state.segments.indexOf(old[0]!), old.length, ...added)
+  for (const segment of old) discard(state, segment, nowMs)
+  for (const segment of added) segment.changeSuffix('')
+  const bases = new Set(old.map(({ baseOffset }) => baseOffset))
+  for (const { baseOffset } of added) bases.delete(baseOffset)
+  state.snapshots.discard(offset => bases.has(offset), nowMs)
+  if (old.some(segment => segment.hasAbortedIndex)) state.abortedCheckpoint.noteChange()
+  state.abortedCheckpoint.update()
+  state.folder.namesChanged()
+  state.markModified()
+  for (const segment of added) segment.close()
 }

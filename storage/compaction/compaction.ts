@@ -4,14 +4,15 @@ import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js'
 import { recordTooLarge } from '#protocol/records/scanner.js'
 import { isDiskError } from '../disk.js'
+import { digestBatch } from '../integrity/digest.js'
 import type { LogState } from '../log/log-state.js'
 import type { AbortedTransaction } from '../log/log-types.js'
-import { completeSizeAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
 import type { Segment } from '../segment/segment.js'
 import { CompactionFilter } from './compaction-filter.js'
 import { CompactionTransactions } from './compaction-transactions.js'
 import { CompactionWork } from './compaction-work.js'
-import { CompactionWriter } from './compaction-writer.js'
+import { CompactionWriter, swapSegments } from './compaction-writer.js'
 import type { OffsetMap } from './offset-map.js'
 
 /** The size of the read buffer. It grows if a single batch is larger. */
@@ -132,6 +133,7 @@ class Compaction {
   }
 
   async run(): Promise<CompactionResult> {
+    this.#state.isCompacting = true
     try {
       await this.#buildMap()
       const endOffset = this.#options.map.latestOffset + 1
@@ -140,7 +142,12 @@ class Compaction {
     } catch (error) {
       if (error instanceof CompactionAbortedError || this.#state.isClosed) throw aborted(this.#state)
       if (error instanceof InvalidRecordError) throw new UncleanableError(error.message)
-      throw this.#state.environment.fail(`compacting ${this.#state.place.path}`, error)
+      const { environment, place } = this.#state
+      if (!environment.isDamage(error)) throw environment.fail(`compacting ${place.path}`, error)
+      throw new UncleanableError(environment.failRead(place.path, error).message)
+    } finally {
+      this.#state.isCompacting = false
+      this.#state.integrity.resume()
     }
   }
 
@@ -226,6 +233,10 @@ class Compaction {
       sources.push(await this.#read([segment], () => measureSource(segment)))
       if (work.count(OPENING_BYTES)) await work.pause()
     }
+    this.#expect([])
+    const rewrittenEnd = sources.length === 0 ? 0 : this.#endOf(sources.at(-1)!.segment)
+    state.integrity.compactedBelow = Math.max(state.integrity.compactedBelow, rewrittenEnd)
+    state.integrity.hold(0, rewrittenEnd)
     for (const group of groupSegments(state, sources, upperBoundOffset)) {
       await this.#whenRoom()
       this.#expect(group)
@@ -248,7 +259,8 @@ class Compaction {
         if (!isDiskError(error)) writer.discard()
         throw error
       }
-      writer.swapIn(group)
+      state.integrity.notePurged(filter.purgedBelow)
+      swapSegments(state, group, [writer.segment], nowMs)
       this.#bytesWritten += writer.size
       await this.#whenWritten()
     }
@@ -301,15 +313,14 @@ class Compaction {
   }
 
   #endOf(segment: Segment): number {
-    const { segments } = this.#state
-    return segments[segments.indexOf(segment) + 1]?.baseOffset ?? this.#state.logEndOffset
+    return this.#state.endOffsetOf(segment)
   }
 
   async #abortedIn(from: number, to: number): Promise<AbortedTransaction[]> {
     const parts: AbortedTransaction[][] = []
-    for (const segment of this.#segmentsFrom(from).filter(each => each.hasAbortedIndex)) {
+    for (const segment of this.#segmentsFrom(from).filter(each => each.hasAbortedIndex || each.damage.length > 0)) {
       const { found, isComplete } = await this.#read([], () => {
-        if (segment.isRemoved) throw aborted(this.#state)
+        if (segment.isRemoved || segment.damage.length > 0) throw aborted(this.#state)
         const found: AbortedTransaction[] = []
         return { found, isComplete: segment.collectAborted(from, to, found) }
       })
@@ -329,25 +340,33 @@ class Compaction {
     visit: (at: number, size: number) => Promise<boolean>,
     afterChunk?: () => Promise<void>,
   ): Promise<boolean> {
-    const { size: end } = segment
+    const { size: end, recorded } = segment
+    const isWhole = position === 0
+    const endOffset = this.#endOf(segment)
+    let nextOffset = segment.baseOffset
+    let digest = 0
     while (position < end) {
       const wanted = Math.min(this.#buffer.length, end - position)
       // Get the file handle and start the read in the same tick, because an idle segment may close its file.
       const length = await this.#read([segment], () => segment.file.readIntoAsync(this.#buffer, 0, wanted, position))
       await this.#pause(length, [segment])
-      if (length < wanted) throw uncleanable(segment, position + length)
+      if (length < wanted) throw this.#uncleanable(segment, position + length)
       let at = 0
       while (position + at < end) {
         const left = end - position - at
         if (length - at < Math.min(left, HEADER_BYTES_MAX) && at > 0) break
         const size = completeSizeAt(this.#buffer, at, left)
-        if (size === 0 || size > BATCH_BYTES_MAX) throw uncleanable(segment, position + at)
+        if (size === 0 || size > BATCH_BYTES_MAX) throw this.#uncleanable(segment, position + at)
         if (at + size > length) {
           // The batch is only partly in the buffer, so start the next read at it. Grow the buffer if it is too small.
           if (at === 0) this.#buffer = Buffer.allocUnsafeSlow(size)
           break
         }
-        if (!isIntactAt(this.#buffer, at)) throw uncleanable(segment, position + at)
+        const isInOrder = baseOffsetAt(this.#buffer, at) >= nextOffset
+        nextOffset = lastOffsetAt(this.#buffer, at) + 1
+        const isIntact = isInOrder && nextOffset <= endOffset && isIntactAt(this.#buffer, at)
+        if (!isIntact) throw this.#uncleanable(segment, position + at)
+        digest = digestBatch(digest, this.#buffer, at)
         if (this.#work.count(0)) await this.#work.pause()
         if (!(await visit(at, size))) return false
         at += size
@@ -356,7 +375,15 @@ class Compaction {
       this.#bytesRead += at
       position += at
     }
+    // The new segment gets a digest of its own, which would hide a damaged offset for good.
+    if (isWhole && (recorded?.digest ?? digest) !== digest) throw this.#uncleanable(segment, 0)
     return true
+  }
+
+  #uncleanable(segment: Segment, position: number): UncleanableError {
+    const { message, path } = segment.damaged(position)
+    this.#state.environment.suspect(path)
+    return new UncleanableError(`${message}, or its checksum is wrong`)
   }
 
   /**
@@ -366,17 +393,15 @@ class Compaction {
   #expect(segments: readonly Segment[]): void {
     const state = this.#state
     if (state.environment.failure !== null) throw state.environment.offlineError()
-    const isThere = segments.every(segment => !segment.isRemoved && segment !== state.active)
+    const isThere = segments.every(
+      segment => !segment.isRemoved && segment !== state.active && segment.damage.length === 0,
+    )
     if (state.isClosed || !isThere || state.truncations !== this.#plan.truncations) throw aborted(state)
   }
 }
 
 function aborted(state: LogState): CompactionAbortedError {
   return new CompactionAbortedError(`The compaction of ${state.name} was aborted: the log changed`)
-}
-
-function uncleanable(segment: Segment, position: number): UncleanableError {
-  return new UncleanableError(`${segment.damaged(position).message}, or its checksum is wrong`)
 }
 
 /** A segment to be rewritten, and the sizes of its indexes. */

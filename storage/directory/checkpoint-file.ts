@@ -1,9 +1,13 @@
 import { type Disk, isDiskError } from '../disk.js'
 import { folderName } from '../file-names.js'
+import type { Lineage } from '../integrity/lineage.js'
+import { addSeal, expectSealed } from '../integrity/seal.js'
 import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } from './checkpoint.js'
 
 /** An offset checkpoint file. Its content is cached in memory, so that unchanged content is not rewritten. */
 export class CheckpointFile {
+  /** Set for a file whose offsets delete records. It then gets a seal, and is ignored if that does not match. */
+  lineage: Lineage | null = null
   readonly #disk: Disk
   readonly #path: string
   #lines = new Map<string, CheckpointLine>()
@@ -30,6 +34,7 @@ export class CheckpointFile {
   /** Reads the file. If it is malformed, it counts as empty, and a message is added to `notes`. */
   load(notes: string[]): void {
     try {
+      expectSealed(this.#disk, this.lineage, this.#path)
       this.#offsets = readOffsetCheckpoint(this.#disk, this.#path)
     } catch (error) {
       if (isDiskError(error)) throw error
@@ -45,7 +50,11 @@ export class CheckpointFile {
   write(lines: readonly CheckpointLine[]): void {
     if (this.#isWritten(lines)) return
     const revision = ++this.#revision
-    this.#disk.replaceFile(this.#path, formatOffsetCheckpoint(lines))
+    const content = formatOffsetCheckpoint(lines)
+    const removeEarlierSeals = addSeal(this.#disk, this.lineage, this.#path, content)
+    if (this.lineage !== null) this.#disk.syncDirectory(this.#folder)
+    this.#disk.replaceFile(this.#path, content)
+    removeEarlierSeals()
     this.#writtenRevision = revision
     this.#keep(lines)
   }
@@ -61,7 +70,7 @@ export class CheckpointFile {
     const revision = ++this.#revision
     this.#keep(lines)
     const isStale = (): boolean => this.#revision !== revision
-    const written = this.#disk.replaceFileAsync(this.#path, formatOffsetCheckpoint(lines), isStale)
+    const written = this.#replaceAsync(formatOffsetCheckpoint(lines), isStale)
     this.#writing = written.then(
       () => {
         this.#writing = null
@@ -72,6 +81,17 @@ export class CheckpointFile {
       },
     )
     await written
+  }
+
+  async #replaceAsync(content: Buffer, isStale: () => boolean): Promise<void> {
+    const removeEarlierSeals = addSeal(this.#disk, this.lineage, this.#path, content)
+    if (this.lineage !== null) await this.#disk.syncDirectoryAsync(this.#folder)
+    await this.#disk.replaceFileAsync(this.#path, content, isStale)
+    if (!isStale()) removeEarlierSeals()
+  }
+
+  get #folder(): string {
+    return this.#path.slice(0, this.#path.lastIndexOf('/'))
   }
 
   #isWritten(lines: readonly CheckpointLine[]): boolean {

@@ -1,5 +1,6 @@
 import type { Disk } from '../disk.js'
 import { folderName } from '../file-names.js'
+import type { Lineage } from '../integrity/lineage.js'
 import type { PartitionLog } from '../log/log.js'
 import {
   cleanerCheckpointName,
@@ -41,7 +42,9 @@ export class DirectoryCheckpoints {
   }
 
   /** Reads all files. Adds a sentence to `notes` for each that cannot be read. */
-  load(notes: string[]): void {
+  load(notes: string[], lineage: Lineage | null): void {
+    this.logStarts.lineage = lineage
+    this.cleanerOffsets.lineage = lineage
     for (const file of this.#files) file.load(notes)
   }
 

@@ -6,9 +6,11 @@ import {
   folderName,
   markedFolderName,
   metadataTopic,
+  offsetOfName,
   parseFolderName,
   partitionMetadataName,
 } from '../file-names.js'
+import type { Lineage } from '../integrity/lineage.js'
 import { PartitionLog } from '../log/log.js'
 import type { LogConfig } from '../log/log-config.js'
 import { LogEnvironment, type TimedFlush } from '../log/log-environment.js'
@@ -199,15 +201,21 @@ export class LogDirectory {
 
   /**
    * Opens all logs except `__cluster_metadata`. Yields between pieces of work (a log, some MiB of recovery) so that
-   * other work can run, and returns the report. A disk error takes the directory offline.
+   * other work can run, and returns the report. A disk error takes the directory offline. With a `lineage`, the logs
+   * keep integrity records.
    */
-  *load(configOf: (topic: string) => LogConfig, nowMs: number): Generator<void, LoadReport, void> {
+  *load(
+    configOf: (topic: string) => LogConfig,
+    nowMs: number,
+    lineage: Lineage | null = null,
+  ): Generator<void, LoadReport, void> {
+    this.#environment.lineage = lineage
     const recoveries: RecoveryReport[] = []
     const ignored: string[] = []
     const notes: string[] = []
     try {
       removeCleanShutdown(this.#disk, this.path)
-      this.#checkpoints.load(notes)
+      this.#checkpoints.load(notes, lineage)
       for (const { name, isDirectory } of this.#disk.list(this.path)) {
         if (!isDirectory || name === remoteIndexCacheName || name === setAsideName) continue
         const folder = parseFolderName(name)
@@ -341,6 +349,29 @@ export class LogDirectory {
   /** Sets the listener that is told of each log that needs a sync for `flush.ms`. */
   watchFlushes(onFlushDue: (log: TimedFlush) => void): void {
     this.#environment.onFlushDue = onFlushDue
+  }
+
+  /** Writes a small file that may be lost in a crash, or removes it. Throws LogError. */
+  writeHint(name: string, content: Buffer | null): void {
+    const path = `${this.path}/${name}`
+    const write = () => (content === null ? this.#disk.remove(path) : this.#disk.writeFile(path, content))
+    if (!this.isClosed) this.#environment.guarded(`writing ${path}`, write)
+  }
+
+  /** Sets the listener that is told when `takeSuspects` has something to return. */
+  watchSuspects(onSuspect: () => void): void {
+    this.#environment.onSuspect = onSuspect
+  }
+
+  /** Returns the segments that were reported as damaged since the last call, and whether each was examined. */
+  takeSuspects(): { readonly log: PartitionLog; readonly baseOffset: number; readonly isExamined: boolean }[] {
+    const suspects = [...this.#environment.suspects]
+    this.#environment.suspects.clear()
+    return suspects.flatMap(([path, isExamined]) => {
+      const [name, folder] = path.split(/[/\\]/).reverse()
+      const log = this.#logs.get(folder!)
+      return log === undefined ? [] : [{ log, baseOffset: offsetOfName(name!), isExamined }]
+    })
   }
 
   get setAside(): SetAsideStore {

@@ -126,17 +126,23 @@ export class Appender {
     const old = state.active
     if (old.size === 0 && old.baseOffset === at) return
     state.environment.guarded(`rolling ${state.place.path}`, () => {
-      // Sync any truncation first. Otherwise a power failure could bring the truncated batches back.
-      old.syncTruncation()
-      if (old.isWide(at)) old.syncNow()
-      old.seal()
-      state.snapshots.take(at)
+      // A damaged segment is left alone: its files may be gone, and its repair replaces them.
+      if (!old.needsRewrite) this.#seal(old, at)
       state.spliceSegments(state.segments.length, 0, newSegment(state.environment, state.place, at, nowMs))
     })
     state.markModified()
     state.folder.namesChanged()
+    state.integrity.noteChange()
     this.recent.clear()
     this.#syncer.syncRolled()
+  }
+
+  #seal(old: Segment, nextOffset: number): void {
+    // Sync any truncation first. Otherwise a power failure could bring the truncated batches back.
+    old.syncTruncation()
+    if (old.isWide(nextOffset)) old.syncNow()
+    old.seal()
+    this.#state.snapshots.take(nextOffset)
   }
 
   /** Discards cached append state, such as the positions of recent batches. Call this after a truncation. */
@@ -149,7 +155,7 @@ export class Appender {
   /** Loads the leader epochs and the producer state, so that later appends read no files. */
   #prepare(): void {
     const state = this.#state
-    state.environment.guarded(`opening ${state.place.path}`, () => {
+    state.environment.reading(state.place.path, () => {
       state.producers.endOffset = state.logEndOffset
       // Accessing `state.epochs` loads the leader epoch file.
       if (state.epochs.count > 0) this.#epoch = NO_EPOCH
@@ -200,11 +206,13 @@ export class Appender {
     let maxTimestamp = -1
     let count = 0
     let at = start
+    let hasGap = false
     // Accept batches up to the leader epoch of this fetch, and stop at a newer one. Reject offsets that go backwards.
     for (let size = wholeSize(buffer, at, end); size > 0; size = wholeSize(buffer, at, end)) {
       if (leaderEpochAt(buffer, at) > options.leaderEpoch) break
       const first = baseOffsetAt(buffer, at)
       if (first < next) throw unexpectedOffset(buffer, start, end, first, next)
+      hasGap ||= first > next
       next = lastOffsetAt(buffer, at) + 1
       if (next <= first) throw unexpectedOffset(buffer, start, end, first, next)
       if (leaderEpochAt(buffer, at) >= 0 && batch.isControl(buffer, at)) checkControl(buffer, at)
@@ -213,6 +221,7 @@ export class Appender {
       at += size
     }
     if (count === 0) return this.#fillInfo(this.#stagedEnd, 0, 0, -1, options.nowMs)
+    if (hasGap) this.#state.integrity.noteGap()
     const firstOffset = baseOffsetAt(buffer, start)
     this.#rollIfDue(at - start, maxTimestamp, next - 1, firstOffset, options.nowMs)
     for (let position = start; position < at; position += batch.sizeInBytes(buffer, position)) {

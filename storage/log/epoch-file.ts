@@ -1,6 +1,7 @@
 import { formatEpochCheckpoint, readEpochCheckpoint } from '../directory/checkpoint.js'
 import { ColdRead } from '../directory-io.js'
 import { epochCheckpointName } from '../file-names.js'
+import { addSeal, expectSealed } from '../integrity/seal.js'
 import { baseOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
@@ -24,7 +25,7 @@ export class EpochFile {
   }
 
   get history(): EpochHistory {
-    return (this.#history ??= this.#log.environment.guarded(`reading ${this.#log.place.path}`, () => this.#load()))
+    return (this.#history ??= this.#log.environment.reading(this.#log.place.path, () => this.#load()))
   }
 
   get isLoaded(): boolean {
@@ -37,7 +38,7 @@ export class EpochFile {
 
   /** Returns all epochs in the checkpoint file, untruncated. Used before the log end offset is known. */
   readAllEntries(): readonly EpochEntry[] {
-    this.#history ??= this.#log.environment.guarded(`reading ${this.#log.place.path}`, () => this.#load(Infinity))
+    this.#history ??= this.#log.environment.reading(this.#log.place.path, () => this.#load(Infinity))
     return this.#history.entries()
   }
 
@@ -51,6 +52,8 @@ export class EpochFile {
       return
     }
     const content = formatEpochCheckpoint(this.history.epochs, this.history.startOffsets)
+    // Keep the earlier seals, because a power failure may bring the old content back.
+    this.#seal(content)
     this.#log.environment.disk.writeFile(this.#log.pathOf(epochCheckpointName), content)
     this.#isSynced = false
   }
@@ -60,7 +63,9 @@ export class EpochFile {
     const { history } = this
     const content = formatEpochCheckpoint(history.epochs, history.startOffsets)
     this.#stores++
+    const removeEarlierSeals = this.#seal(content)
     this.#log.environment.disk.replaceFile(this.#log.pathOf(epochCheckpointName), content)
+    removeEarlierSeals()
     history.markStored(history.entries())
     this.#isSynced = true
   }
@@ -74,10 +79,40 @@ export class EpochFile {
     const { disk, io } = this.#log.environment
     const stores = this.#stores
     const isStale = (): boolean => this.#stores !== stores
-    await this.#log.folder.use(path => disk.replaceFileAsync(`${path}/${epochCheckpointName}`, content, isStale))
+    await this.#log.folder.use(async path => {
+      const removeEarlierSeals = this.#seal(content)
+      await disk.replaceFileAsync(`${path}/${epochCheckpointName}`, content, isStale)
+      if (!isStale() && !this.#log.isClosed && path === this.#log.place.path) removeEarlierSeals()
+    })
     if (isStale()) return io.whenWritten(this.#log.place.path)
     history.markStored(entries)
     this.#isSynced = true
+  }
+
+  #seal(content: Buffer): () => void {
+    return addSeal(this.#log.environment.disk, this.#lineage, this.#log.pathOf(epochCheckpointName), content)
+  }
+
+  get #lineage() {
+    return this.#log.integrity.isEnabled ? this.#log.environment.lineage : null
+  }
+
+  /** Derives the epochs of the local records anew from the batches. Call this when a repair has changed their epochs. */
+  async rebuild(): Promise<void> {
+    const log = this.#log
+    const { truncations, segments } = log
+    const history = new EpochHistory(this.history.entries().filter(([, start]) => start < segments[0]!.baseOffset))
+    const endOffset = log.active.baseOffset
+    const isOver = (): boolean => log.isClosed || log.truncations !== truncations
+    const visit = (batch: ScannedBatch): boolean => {
+      this.#addEpoch(history, batch)
+      return true
+    }
+    for (const segment of [...segments]) if ((await scanHeaders(segment, 0, visit, isOver)) === -1) return
+    if (isOver()) return
+    const later = this.history.entries().filter(([epoch, start]) => start >= endOffset && epoch > history.latestEpoch)
+    this.history.restore([...history.entries(), ...later])
+    this.store()
   }
 
   markUnsynced(): void {
@@ -88,6 +123,7 @@ export class EpochFile {
     const path = this.#log.pathOf(epochCheckpointName)
     let history: EpochHistory
     try {
+      expectSealed(this.#log.environment.disk, this.#lineage, path)
       history = new EpochHistory(readEpochCheckpoint(this.#log.environment.disk, path))
       if (history.count === 0 && this.#mustHaveEpochs()) throw new Error(`${path} is missing or has no epochs`)
       history.truncateEnd(endOffset)

@@ -1,8 +1,7 @@
 import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
-import { InvalidRecordError } from '#protocol/records/error.js'
 import { logSuffix, txnIndexSuffix } from '../file-names.js'
+import { applyMarker } from '../producers/producer-loader.js'
 import type { ProducerState } from '../producers/producer-state.js'
-import { isIntactAt } from '../segment/any-batch.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
@@ -37,8 +36,8 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
   const { unindexed, recoveryPoint, notes } = options
   const { abortedCheckpoint } = state
   const digests = abortedCheckpoint.read()
-  const isLost = ({ baseOffset, hasAbortedIndex }: Segment) =>
-    baseOffset < recoveryPoint && !hasAbortedIndex && digests?.has(baseOffset) === true
+  const isLost = ({ baseOffset, hasAbortedIndex, damage }: Segment) =>
+    baseOffset < recoveryPoint && damage.length === 0 && !hasAbortedIndex && digests?.has(baseOffset) === true
   const suspectsUnlisted = digests === null || state.segments.some(isLost)
   if (suspectsUnlisted) abortedCheckpoint.invalidate()
   /** The producer state at the end of the previous segment, if that segment was scanned. */
@@ -50,6 +49,12 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     const count = segment.hasAbortedIndex ? segment.aborted.digest.count : 0
     if (!isIntact || count !== (listed?.count ?? 0)) abortedCheckpoint.noteChange()
     abortedCheckpoint.hasAborted ||= count > 0
+    // The repair of a damaged segment rebuilds its indexes. Its batches would only mislead the producer state.
+    if (segment.damage.length > 0) {
+      abortedCheckpoint.hasAborted ||= listed !== undefined
+      producers = null
+      continue
+    }
     if (segment.baseOffset >= recoveryPoint) continue
 
     // Follow the producers through a segment that is read anyway. Loading them again might replay the whole log.
@@ -94,14 +99,4 @@ function* findAborted(
     yield
   }
   return found
-}
-
-/** Skips a damaged marker. It may be in the torn end of the log, which recovery removes next. */
-function applyMarker(producers: ProducerState, marker: Buffer) {
-  try {
-    return isIntactAt(marker, 0) ? producers.apply(marker, 0) : null
-  } catch (error) {
-    if (error instanceof InvalidRecordError) return null
-    throw error
-  }
 }

@@ -1,7 +1,9 @@
 import type { CheckpointFile } from '../directory/checkpoint-file.js'
 import { Removals } from '../directory/removals.js'
 import { ColdRead, type DirectoryIo } from '../directory-io.js'
-import { type Disk, isDiskError } from '../disk.js'
+import { type Disk, isDiskError, isMissing } from '../disk.js'
+import { DamageError } from '../integrity/damage.js'
+import type { Lineage } from '../integrity/lineage.js'
 import { Limiter } from '../queue/limiter.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { IndexPageCache } from '../segment/index-page-cache.js'
@@ -39,6 +41,9 @@ const INDEX_PAGES_MAX = 512
 /** The size of the buffer for batch headers. One read covers many small batches, and is still cheap. */
 const SCRATCH_BYTES = 8192
 
+/** Matches the files of a partition's segments. The metadata log has its own repair. */
+const SEGMENT_FILE = /(?<!__cluster_metadata-0)[/\\]\d{20}\.(log|index|timeindex|txnindex)$/
+
 /** The resources that all logs of one directory share: the disk, buffers, and the failure state. */
 export class LogEnvironment {
   readonly io: DirectoryIo
@@ -60,6 +65,11 @@ export class LogEnvironment {
   readonly backgroundSyncs = new Limiter(2)
   /** Called when a log gets a time by which `flush.ms` requires a sync, or when that time may have changed. */
   onFlushDue: ((log: TimedFlush) => void) | null = null
+  /** Null if the logs keep no integrity records. It is set before they are loaded. */
+  lineage: Lineage | null = null
+  /** The files that may be damaged, each with whether it was examined already. The listener removes them. */
+  readonly suspects = new Map<string, boolean>()
+  onSuspect: (() => void) | null = null
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
   /** The part of `bytesAppended` that was in files which have since been removed. */
@@ -93,6 +103,7 @@ export class LogEnvironment {
   /** Takes the directory offline after a disk error, and returns the error to throw. Returns other errors unchanged. */
   fail(action: string, cause: unknown): Error {
     if (cause instanceof LogError || cause instanceof ColdRead) return cause
+    if (cause instanceof DamageError) return this.#damaged(cause)
     if (!isDiskError(cause)) return cause as Error
     if (this.#failure === null) {
       const text = `${this.path}: ${action} failed (${(cause as Error).message}); the log directory is offline`
@@ -100,6 +111,53 @@ export class LogEnvironment {
       this.#onFailure(this.#failure)
     }
     return this.offlineError(cause)
+  }
+
+  /** Like `fail`, for an operation that has changed nothing. A segment file that is lost or cut is then only damage. */
+  failRead(path: string, cause: unknown): Error {
+    return this.isDamage(cause) ? this.#damaged(cause as DamageError) : this.fail(`reading ${path}`, cause)
+  }
+
+  isDamage(error: unknown): boolean {
+    if (error instanceof DamageError) return true
+    const { path = '', isShortRead } = error as { path?: string; isShortRead?: boolean }
+    return (isMissing(error) || isShortRead === true) && this.isRepaired(path)
+  }
+
+  /** Whether somebody repairs this file if it is reported with `suspect`. */
+  isRepaired(path: string): boolean {
+    return this.lineage !== null && SEGMENT_FILE.test(path)
+  }
+
+  #damaged(cause: DamageError): LogError {
+    this.suspect(cause.path)
+    return new LogError('CORRUPT_MESSAGE', cause.message, { cause })
+  }
+
+  suspect(path: string, isExamined = false): void {
+    if (!this.isRepaired(path)) return
+    this.suspects.set(path, isExamined && this.suspects.get(path) !== false)
+    this.onSuspect?.()
+  }
+
+  /** Like `guarded`, for an operation that only reads in the folder `path`. */
+  reading<T>(path: string, read: () => T): T {
+    if (this.#failure !== null) throw this.offlineError()
+    try {
+      return read()
+    } catch (error) {
+      throw this.failRead(path, error)
+    }
+  }
+
+  /** Like `reading`, for an asynchronous operation. */
+  async readingAsync<T>(path: string, read: () => Promise<T>): Promise<T> {
+    if (this.#failure !== null) throw this.offlineError()
+    try {
+      return await read()
+    } catch (error) {
+      throw this.failRead(path, error)
+    }
   }
 
   offlineError(cause: unknown = this.#failure): LogError {

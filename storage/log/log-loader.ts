@@ -10,6 +10,8 @@ import {
   timeIndexSuffix,
   txnIndexSuffix,
 } from '../file-names.js'
+import { adoptLog, alignSegments, applyRecord, loadRecord } from '../integrity/load-check.js'
+import { integrityName } from '../integrity/record-format.js'
 import { type LogPlace, Segment } from '../segment/segment.js'
 import { setAllAside } from '../set-aside/dropped-records.js'
 import { repairIndexes } from './index-repair.js'
@@ -58,6 +60,7 @@ interface FolderContent {
   readonly snapshots: number[]
   /** Files left behind by interrupted operations. */
   readonly leftovers: string[]
+  hasRecord: boolean
 }
 
 /**
@@ -74,8 +77,11 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     content = listFolder(environment, options.path)
   }
   removeOrphans(environment, options.path, content)
-  const segments = yield* openSegments(options, place, content)
-  if (segments.length === 0) segments.push(newSegment(environment, place, options.logStartOffset, options.nowMs))
+  const record = content.hasRecord ? loadRecord(environment, options.path) : null
+  const found = yield* openSegments(options, place, content)
+  const create = (baseOffset: number) => newSegment(environment, place, baseOffset, options.nowMs)
+  const segments = record === null ? found : alignSegments(found, record, create)
+  if (segments.length === 0) segments.push(create(options.logStartOffset))
   // A tiered log may start before its first local segment, so rely on the checkpoint alone. A start offset that is too
   // low is corrected later, but one that is too high would make the leader delete remote segments.
   const firstOffset = options.config.tiering == null ? segments[0]!.baseOffset : 0
@@ -92,9 +98,14 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     recoveryPoint: options.recoveryPoint,
     snapshots: content.snapshots.sort((left, right) => left - right),
   })
+  if (record !== null) applyRecord(state, record)
+  else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
   const unindexed = new Set(segments.filter(segment => segment.size > 0 && lacksIndex(content, segment)))
   yield* repairIndexes(state, { unindexed, recoveryPoint: isClean ? Infinity : options.recoveryPoint, notes })
   const recovery = yield* findLogEnd(state, options, notes)
+  if (record === null) adoptLog(state)
+  state.integrity.hasLostTail ||= state.integrity.isEnabled && state.logEndOffset < options.recoveryPoint
+  for (const segment of state.damagedSegments) environment.suspect(segment.pathOf(logSuffix), true)
   state.abortedCheckpoint.update()
   removeStraySnapshots(state)
   for (const segment of state.segments) segment.closeIdleFiles()
@@ -120,6 +131,9 @@ function* findLogEnd(
   if (from === Infinity) {
     try {
       state.logEndOffset = readEndOffset(state.active)
+      // A clean shutdown leaves the log end offset as recovery point, so one of the two is damaged if they differ.
+      const isConfirmed = [0, state.logEndOffset].includes(options.recoveryPoint) || !state.integrity.isComplete
+      if (!isConfirmed || state.active.damage.length > 0) from = state.active.baseOffset
     } catch (error) {
       if ((error as { code?: unknown }).code !== undefined) throw error
       notes.push((error as Error).message)
@@ -148,12 +162,13 @@ function emptyReport(state: LogState, notes: readonly string[]): RecoveryReport 
 }
 
 function listFolder(environment: LogEnvironment, path: string): FolderContent {
-  const content: FolderContent = { segments: new Map(), snapshots: [], leftovers: [] }
+  const content: FolderContent = { segments: new Map(), snapshots: [], leftovers: [], hasRecord: false }
   for (const { name, isDirectory } of environment.disk.list(path)) {
     const offset = offsetOfName(name)
     if (isDirectory) continue
     if (offset < 0) {
       if (name.endsWith('.tmp')) content.leftovers.push(name)
+      content.hasRecord ||= name === integrityName
       continue
     }
     const kind = name.slice(20)
@@ -295,6 +310,7 @@ function resetToStart(state: LogState, options: LoadLogOptions): void {
   const reason = `the log ended before its start offset ${options.logStartOffset}`
   setAllAside(state, { kind: 'precaution', reason, timeMs: options.nowMs }, state.segments[0]!.baseOffset)
   state.noteTruncation(options.logStartOffset)
+  state.integrity.noteTruncation(0, options.logStartOffset)
   for (const segment of state.segments) segment.removeFiles()
   state.snapshots.remove(() => true)
   state.resetSegments([newSegment(options.environment, state.place, options.logStartOffset, options.nowMs)])

@@ -1,3 +1,4 @@
+import { IntegrityRecord } from '../integrity/record.js'
 import { loadProducerState } from '../producers/producer-loader.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import { SnapshotFiles } from '../producers/snapshot-files.js'
@@ -40,6 +41,7 @@ export class LogState {
   readonly partition: number
   readonly folder: LogFolder
   readonly snapshots: SnapshotFiles
+  readonly integrity: IntegrityRecord
   readonly epochFile = new EpochFile(this)
   readonly abortedCheckpoint = new AbortedCheckpoint(this)
   /** The first offset of the log; at most `logEndOffset`. `moveStart` raises it, and only a truncation lowers it. */
@@ -55,6 +57,10 @@ export class LogState {
   checkpointedRecoveryPoint: number
   /** The last offset known to be in the object store, or -1. Local retention keeps all later records. */
   highestRemoteOffset = -1
+  /** Whether the cleaner is rewriting segments of this log. */
+  isCompacting = false
+  /** The lowest limits that the log has had in this process. A leader may have deleted records under them. */
+  readonly lowestRetention = { ms: Infinity, bytes: Infinity }
   #config: LogConfig
   /** The segments in ascending order. There is always at least one, and only the last segment changes its size. */
   #segments: Segment[] = []
@@ -77,12 +83,14 @@ export class LogState {
     this.partition = options.partition
     this.folder = new LogFolder(this, options.topicId)
     this.snapshots = new SnapshotFiles(this, options.snapshots)
+    this.integrity = new IntegrityRecord(this)
     this.logStartOffset = options.logStartOffset
     this.logEndOffset = options.logEndOffset
     this.recoveryPoint = options.recoveryPoint
     this.checkpointedRecoveryPoint = options.recoveryPoint
     this.#config = options.config
-    this.#wasTiered = this.isTiered
+    this.#wasTiered = false
+    this.setConfig(options.config)
     this.resetSegments(options.segments)
   }
 
@@ -119,6 +127,10 @@ export class LogState {
   setConfig(config: LogConfig): void {
     this.#config = config
     this.#wasTiered ||= this.isTiered
+    if (!config.cleanupPolicy.delete) return
+    const { lowestRetention: lowest } = this
+    if (config.retentionMs >= 0) lowest.ms = Math.min(lowest.ms, config.retentionMs)
+    if (config.retentionBytes >= 0) lowest.bytes = Math.min(lowest.bytes, config.retentionBytes)
   }
 
   get epochs(): EpochHistory {
@@ -222,6 +234,19 @@ export class LogState {
     return low - 1
   }
 
+  /** The offset at which a segment of this log ends: the base offset of the next segment, or the log end offset. */
+  endOffsetOf({ baseOffset }: Segment): number {
+    return this.#segments[this.segmentIndexOf(baseOffset) + 1]?.baseOffset ?? this.logEndOffset
+  }
+
+  /** The damaged segments that have records from the log start offset on. */
+  get damagedSegments(): Segment[] {
+    return this.#segments.filter(
+      segment =>
+        segment.damage.length > 0 && (segment === this.active || this.endOffsetOf(segment) > this.logStartOffset),
+    )
+  }
+
   /** Runs `scan`. If another scan is in progress, waits for that one instead, and the caller must retry. */
   scanOnce(scan: () => Promise<void>): Promise<void> {
     return (this.#scanning ??= scan().finally(() => {
@@ -237,7 +262,7 @@ export class LogState {
   get producers(): ProducerState {
     if (this.#producers !== null) return this.#producers
     const load = () => this.loadProducers(this.logEndOffset)
-    return (this.#producers = this.environment.guarded(`reading ${this.place.path}`, load))
+    return (this.#producers = this.environment.reading(this.place.path, load))
   }
 
   get areProducersLoaded(): boolean {

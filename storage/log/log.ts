@@ -1,7 +1,11 @@
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import type { DirectoryIo } from '../directory-io.js'
 import { isMissing } from '../disk.js'
+import { logSuffix } from '../file-names.js'
+import { type Damage, wholeDamage } from '../integrity/damage.js'
+import { examineSegment } from '../integrity/examine.js'
 import type { VerificationGuard, VerificationRequest } from '../producers/verification-guards.js'
+import { knownDamage, type Segment } from '../segment/segment.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
 import { Appender } from './appender.js'
 import type { EpochEntry } from './epoch-history.js'
@@ -84,7 +88,7 @@ export class PartitionLog {
   /** Runs `read` without blocking on the disk (see `DirectoryIo.read`). A disk error takes the directory offline. */
   readWithoutBlocking<T>(read: () => T): Promise<T> {
     const { environment, place } = this.state
-    return environment.guardedAsync(`reading ${place.path}`, async () => {
+    return environment.readingAsync(place.path, async () => {
       try {
         return await environment.io.read(read)
       } catch (error) {
@@ -348,7 +352,11 @@ export class PartitionLog {
   }
 
   /** Prepares an inactive segment for upload, and reads its indexes. Rejects with LogError if it does not exist. */
-  copyOf(baseOffset: number): Promise<SegmentUpload> {
+  async copyOf(baseOffset: number): Promise<SegmentUpload> {
+    // An uploaded segment is never repaired, and the replicas delete theirs. So check it first.
+    const segment = this.state.segments.find(one => one.baseOffset === baseOffset)
+    if (segment !== undefined && this.state.integrity.isEnabled) await examineSegment(this, segment)
+    if (segment?.damage[0] !== undefined) throw knownDamage(segment.damage[0])
     return copyOf(this.state, baseOffset)
   }
 
@@ -377,19 +385,60 @@ export class PartitionLog {
 
   /**
    * Raises the log start offset (for DeleteRecords, or to follow the leader). Returns whether it moved. Throws
-   * OFFSET_OUT_OF_RANGE above the log end offset. The caller checks the high watermark.
+   * OFFSET_OUT_OF_RANGE above the log end offset. The caller checks the high watermark. Somebody must have asked for
+   * the deletion of the records below `deletedBelow`. Any others are set aside unless they have expired.
    */
-  advanceStart(offset: number): boolean {
+  advanceStart(offset: number, deletedBelow = offset): boolean {
     if (offset > this.state.logEndOffset) throw outOfRange(this.state, offset)
+    this.state.integrity.noteDeleted(Math.min(offset, deletedBelow))
     if (offset <= this.state.logStartOffset) return false
     moveStart(this.state, offset)
     return true
   }
 
-  /** Applies retention and returns the deleted segments. Their files are removed after `file.delete.delay.ms`. */
-  deleteOldSegments(nowMs: number, highWatermark: number): readonly DeletedSegment[] {
+  /**
+   * Applies retention and returns the deleted segments. Their files are removed after `file.delete.delay.ms`. Ages are
+   * measured at `expiryMs`, which is -Infinity while the clock is in doubt.
+   */
+  deleteOldSegments(nowMs: number, highWatermark: number, expiryMs = nowMs): readonly DeletedSegment[] {
     this.#appender.write()
-    return deleteOldSegments(this.state, this.#appender, nowMs, highWatermark)
+    return deleteOldSegments(this.state, this.#appender, nowMs, highWatermark, expiryMs)
+  }
+
+  /** Records durably what is wrong with a segment, and asks for its repair. Throws LogError. */
+  markDamaged(segment: Segment, damage: readonly Damage[]): void {
+    const { state } = this
+    const isKnown = segment.damage[0]?.reason === damage[0]!.reason && segment.damage[0].kind === damage[0]!.kind
+    segment.damage = damage
+    // Only a closed segment can be rewritten.
+    if (segment === state.active && segment.needsRewrite) this.roll(segment.createdMs)
+    if (!isKnown) this.storeIntegrity()
+    state.environment.suspect(segment.pathOf(logSuffix), true)
+  }
+
+  /** Has the segments replaced by another replica's, although their batches are valid. Throws LogError. */
+  markOutdated(segments: readonly Segment[], reason: string, nowMs: number): void {
+    const { state } = this
+    if (segments.includes(state.active)) this.roll(nowMs)
+    const closed = segments.filter(segment => segment !== state.active)
+    for (const segment of closed) segment.damage = wholeDamage(segment, state.endOffsetOf(segment), 'outdated', reason)
+    this.storeIntegrity()
+    for (const segment of closed) state.environment.suspect(segment.pathOf(logSuffix), true)
+  }
+
+  /** Writes the integrity record before any later change of the log. Throws LogError. */
+  storeIntegrity(): void {
+    this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.store())
+  }
+
+  /** Writes the integrity record in the background, without the segments below `firstOffset`. Rejects with LogError. */
+  recordIntegrity(firstOffset = 0): Promise<void> {
+    const { environment, integrity, place } = this.state
+    return environment.guardedAsync(`writing ${place.path}`, () => integrity.releaseAsync(firstOffset))
+  }
+
+  noteGap(): void {
+    this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.noteGap())
   }
 
   /** Rolls the active segment, unless it is empty. */
@@ -419,7 +468,7 @@ export class PartitionLog {
   /** Loads the state that readers need: producer state and leader epochs. May throw ColdRead. */
   loadHistory(): void {
     const { state } = this
-    state.environment.guarded(`reading ${state.place.path}`, () => void [state.epochs, state.producers])
+    state.environment.reading(state.place.path, () => void [state.epochs, state.producers])
   }
 
   /** The last stable offset: the first record of the earliest open transaction, or the high watermark. */
@@ -442,8 +491,11 @@ export class PartitionLog {
   abortedTransactions(from: number, to: number): readonly AbortedTransaction[] {
     const { segments, environment } = this.state
     const found: AbortedTransaction[] = []
-    environment.guarded('reading aborted transactions', () => {
+    environment.reading(this.state.place.path, () => {
       for (let index = Math.max(0, this.state.segmentIndexOf(from)); index < segments.length; index++) {
+        // A damaged segment may have the marker that aborts records before it.
+        const [damage] = segments[index]!.damage
+        if (damage !== undefined && this.state.abortedCheckpoint.hasAborted) throw knownDamage(damage)
         if (segments[index]!.collectAborted(from, to, found)) break
       }
     })
@@ -505,6 +557,7 @@ export class PartitionLog {
     this.#appender.write()
     if (state.isModified || state.environment.failure !== null) {
       state.environment.guarded(`closing ${state.place.path}`, () => {
+        if (state.active.needsRewrite) return
         state.active.seal()
         state.snapshots.take(state.logEndOffset)
       })

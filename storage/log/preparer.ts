@@ -50,7 +50,8 @@ export class Preparer {
     }
     const loading = this.#load(() => {
       void state.epochs
-      if (offset < state.logEndOffset) state.segments[state.segmentIndexOf(offset)]?.loadForTruncation(offset)
+      const segment = offset < state.logEndOffset ? state.segments[state.segmentIndexOf(offset)] : undefined
+      if (segment?.damage.length === 0) segment.loadForTruncation(offset)
     })
     if (loading === null) return null
     return loading.then(() => {
@@ -64,19 +65,18 @@ export class Preparer {
     const { io } = environment
     // Ignore a closed log or an offline directory here. The following append or read reports the error.
     if (io.mode === 'inline' || state.isClosed || environment.failure !== null) return null
-    const action = `reading ${state.place.path}`
     try {
       io.withoutWaiting(read)
       return null
     } catch (error) {
-      if (!(error instanceof ColdRead)) return Promise.reject(environment.fail(action, error))
+      if (!(error instanceof ColdRead)) return Promise.reject(environment.failRead(state.place.path, error))
     }
     const readIfOpen = (): void => {
       if (!state.isClosed) read()
     }
     return io.read(readIfOpen).catch(error => {
       if (state.isClosed) throw state.closedError()
-      throw environment.fail(action, error)
+      throw environment.failRead(state.place.path, error)
     })
   }
 }

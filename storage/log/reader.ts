@@ -1,5 +1,6 @@
 import { ColdRead } from '../directory-io.js'
 import { type File, isMissing } from '../disk.js'
+import { logSuffix } from '../file-names.js'
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../segment/any-batch.js'
 import type { FoundBatch, Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
@@ -108,7 +109,8 @@ export class LogReader {
     if (segment.size - position > maxBytes) {
       this.#known = { segment, truncations: segment.truncations, position, size, baseOffset, lastOffset: offset }
     }
-    const end = this.#endPosition(index, limit)
+    const damage = segment.damage.length === 0 ? undefined : segment.damage.find(next => next.position > position)
+    const end = damage !== undefined && damage.fromOffset <= limit ? damage.position : this.#endPosition(index, limit)
     const wanted = minOneBatch ? Math.max(maxBytes, size) : maxBytes
     const length = Math.min(wanted, end - position)
     if (length <= 0) return false
@@ -131,6 +133,7 @@ export class LogReader {
 
   /** Finds the first batch whose last offset is at least `offset`. */
   #find(segment: Segment, offset: number, into: FoundBatch): boolean {
+    if (segment.damage.length > 0) return segment.find(offset, into)
     if (segment === this.#state.active) {
       const { recent } = this.#appender
       const slot = recent.slotOf(offset)
@@ -142,7 +145,7 @@ export class LogReader {
       }
     }
     const known = this.#knownBatch(segment, offset)
-    if (known === null) return segment.find(offset, into)
+    if (known === null) return segment.find(offset, into, this.#state.endOffsetOf(segment))
     into.position = known.position
     into.size = known.size
     into.baseOffset = known.baseOffset
@@ -177,14 +180,22 @@ export class LogReader {
   readInto(location: ReadLocation, target: Buffer, at: number): number {
     if (isOutdated(location)) throw outdatedError(this.#state)
     try {
-      return location.segment!.file.readInto(target, at, location.length, location.position)
+      return this.#whole(location, location.segment!.file.readInto(target, at, location.length, location.position))
     } catch (error) {
       throw this.#failed(error, location.segment)
     }
   }
 
   readIntoAsync(location: ReadLocation, target: Buffer, at: number): Promise<number> {
-    return this.#readOffLoop(location, file => file.readIntoAsync(target, at, location.length, location.position))
+    return this.#readOffLoop(location, file => file.readIntoAsync(target, at, location.length, location.position)).then(
+      count => this.#whole(location, count),
+    )
+  }
+
+  /** Returns the number of bytes that were read. If that is too few, another program has cut the file. */
+  #whole({ segment, length }: ReadLocation, count: number): number {
+    if (count < length && !segment!.isRemoved) this.#state.environment.suspect(segment!.pathOf(logSuffix))
+    return count
   }
 
   prefetch(location: ReadLocation): Promise<boolean> {
@@ -219,7 +230,7 @@ export class LogReader {
   #failed(error: unknown, segment: Segment | null = null): Error {
     const state = this.#state
     if (isMissing(error) && (state.isClosed || segment?.isRemoved === true)) return outdatedError(state)
-    return state.environment.fail(`reading ${state.place.path}`, error)
+    return state.environment.failRead(state.place.path, error)
   }
 }
 

@@ -1,6 +1,7 @@
 import { CURRENT_MAGIC, hasProducerId, isControl, magic } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { logSuffix } from '../file-names.js'
+import { logSuffix, offsetName } from '../file-names.js'
+import { NO_DAMAGE } from '../integrity/damage.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import {
   baseOffsetAt,
@@ -44,6 +45,9 @@ interface Damage {
  * ```
  *
  * Indexes, leader epochs and aborted transactions are rebuilt from the checked batches.
+ *
+ * A crash cannot damage what was synced. If the log keeps an integrity record, such damage is skipped and marked for
+ * repair, so that the intact batches after it stay.
  */
 export class LogRecovery {
   readonly #state: LogState
@@ -87,6 +91,7 @@ export class LogRecovery {
       segment.markUnsynced()
       const gap = index > first ? this.#gapBefore(segment) : null
       if (gap === null && index > first) previousEnd = state.logEndOffset
+      if (gap === null && this.#skipsKnownDamage(segment)) continue
       const damage = gap ?? (yield* this.#scan(segment, index === first))
       if (damage !== null) {
         const at = gap === null ? index : index - 1
@@ -95,7 +100,7 @@ export class LogRecovery {
         truncated = this.#cut(at, damage)
         break
       }
-      if (index < state.segments.length - 1) segment.seal()
+      if (index < state.segments.length - 1 && !segment.needsRewrite) segment.seal()
     }
     this.#undoJump(previousEnd)
     if (state.segments.slice(first).some(segment => segment.hasAbortedIndex)) state.abortedCheckpoint.noteChange()
@@ -117,6 +122,45 @@ export class LogRecovery {
     }
   }
 
+  /** Leaves a closed segment alone that is marked for repair. */
+  #skipsKnownDamage(segment: Segment): boolean {
+    const state = this.#state
+    if (segment === state.active) segment.damage = NO_DAMAGE
+    if (segment.damage.length === 0) return false
+    state.logEndOffset = state.endOffsetOf(segment)
+    this.#producers = null
+    return true
+  }
+
+  /** Marks damage among synced batches. Returns the position of the next intact batch, or null to truncate the log. */
+  #skipSynced(segment: Segment, { position, reason }: Damage): number | null {
+    const state = this.#state
+    const nextBase = segment === state.active ? Infinity : state.endOffsetOf(segment)
+    const syncedEnd = Math.max(state.checkpointedRecoveryPoint, segment.recorded === null ? 0 : nextBase)
+    if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
+    const intact = this.#findIntact(segment, position, Math.min(syncedEnd, nextBase - 1))
+    if (intact === null && nextBase > syncedEnd) return null
+
+    const { position: endPosition, offset: toOffset } = intact ?? { position: segment.size, offset: nextBase }
+    const text = `${offsetName(segment.baseOffset)}${logSuffix} is damaged at byte ${position}: ${reason}`
+    const damage = { kind: 'unexamined', fromOffset: state.logEndOffset, toOffset, position, endPosition } as const
+    segment.damage = [...segment.damage, { ...damage, reason: text }]
+    state.logEndOffset = toOffset
+    return endPosition
+  }
+
+  /** Searches the bytes after `position` for an intact batch that begins between the log end offset and `offsetMax`. */
+  #findIntact(segment: Segment, position: number, offsetMax: number): { position: number; offset: number } | null {
+    const rest = segment.file.read(position, Math.min(segment.size - position, SEARCHED_BYTES_MAX))
+    for (let at = 1; at + HEADER_BYTES_MAX <= rest.length; at++) {
+      if (magic(rest, at) !== CURRENT_MAGIC || completeSizeAt(rest, at, rest.length - at) === 0) continue
+      const offset = baseOffsetAt(rest, at)
+      const isInRange = offset >= this.#state.logEndOffset && offset <= offsetMax
+      if (isInRange && isIntactAt(rest, at)) return { position: position + at, offset }
+    }
+    return null
+  }
+
   /**
    * Checks that a segment starts where the previous segment ends, and returns the damage if not. A gap means that the
    * end of the previous segment was lost. Gaps are allowed only in compacted logs, and after wide segments.
@@ -124,8 +168,12 @@ export class LogRecovery {
   #gapBefore(segment: Segment): Damage | null {
     const expected = this.#state.logEndOffset
     if (segment.baseOffset === expected) return null
-    const mayHaveGap = this.#state.config.cleanupPolicy.compact || segment.baseOffset <= this.#state.cleanedOffset
-    const previous = this.#state.segments[this.#state.segments.indexOf(segment) - 1]!
+    const { config, integrity, cleanedOffset, segments } = this.#state
+    const previous = segments[segments.indexOf(segment) - 1]!
+    // Without an integrity record, nothing tells how far an interrupted compaction has come.
+    const isUnknown = config.cleanupPolicy.compact && !integrity.isComplete
+    const isCompacted = isUnknown || segment.baseOffset <= Math.max(cleanedOffset, integrity.compactedBelow)
+    const mayHaveGap = isCompacted || previous.recorded?.size === previous.size
     if (segment.baseOffset > expected && (mayHaveGap || previous.isWide(segment.baseOffset))) return null
     const reason = `the next segment begins at offset ${segment.baseOffset}, not at ${expected}`
     return { position: previous.size, reason }
@@ -168,7 +216,10 @@ export class LogRecovery {
       const step = this.#checkChunk(segment, position, length)
       if (typeof step !== 'number') {
         this.#scannedBytes += step.position - position
-        return step
+        const next = this.#skipSynced(segment, step)
+        if (next === null) return step
+        position = next
+        continue
       }
       position += step
       this.#scannedBytes += step
@@ -231,6 +282,8 @@ export class LogRecovery {
       return `a batch has offsets ${first} to ${last}, expected ${state.logEndOffset}`
     }
     if (!segment.canHold(last)) return `offset ${last} is too far from the base offset of the segment`
+    const doubt = this.#doubtHeader(segment, at, position + size)
+    if (doubt !== null) return doubt
     if (magic(buffer, at) === 2 && hasProducerId(buffer, at)) {
       const reason = this.#noteProducer(segment, at, first)
       if (reason !== null) return reason
@@ -239,6 +292,36 @@ export class LogRecovery {
     const epoch = leaderEpochAt(buffer, at)
     if (epoch > state.epochs.latestEpoch) state.epochs.assign(epoch, this.#startOfEpoch(epoch, first))
     state.logEndOffset = last + 1
+    return null
+  }
+
+  /**
+   * The checksum omits the base offset and the leader epoch. If one of them jumps ahead, it must fit the next batch. For
+   * the last batch, the integrity record and the metadata decide. Returns what is wrong, or null.
+   */
+  #doubtHeader(segment: Segment, at: number, nextPosition: number): string | null {
+    const { integrity, environment, folder, partition, epochs, logEndOffset, checkpointedRecoveryPoint } = this.#state
+    const [first, last] = [baseOffsetAt(this.#buffer, at), lastOffsetAt(this.#buffer, at)]
+    const epoch = leaderEpochAt(this.#buffer, at)
+    if (first === logEndOffset && epoch <= epochs.latestEpoch) return null
+    const next = segment.file.read(nextPosition, HEADER_BYTES_MAX)
+    const hasNext = completeSizeAt(next, 0, segment.size - nextPosition) > 0 && magic(next, 0) === CURRENT_MAGIC
+    const nextEpoch = hasNext ? leaderEpochAt(next, 0) : -1
+    const epochMax = environment.lineage?.leaderEpochOf(folder.topicId, partition) ?? Infinity
+    const isEpochWrong = hasNext ? nextEpoch < epoch && nextEpoch >= epochs.latestEpoch : epoch > epochMax
+    if (epoch > epochs.latestEpoch && isEpochWrong && integrity.isEnabled)
+      return `a batch has the leader epoch ${epoch}`
+    if (first === logEndOffset) return null
+
+    const nextFirst = hasNext ? baseOffsetAt(next, 0) : Infinity
+    const isExplained = !integrity.isComplete || integrity.hasGaps || first <= integrity.compactedBelow
+    const isPlausible = hasNext
+      ? nextFirst > last || nextFirst < logEndOffset
+      : isExplained || last < checkpointedRecoveryPoint
+    const isInSegment =
+      segment === this.#state.active || last < this.#state.endOffsetOf(segment) || !integrity.isEnabled
+    if (!isPlausible || !isInSegment) return `a batch has offsets ${first} to ${last}, expected ${logEndOffset}`
+    if (first > integrity.compactedBelow) integrity.noteGap()
     return null
   }
 
@@ -299,15 +382,8 @@ export class LogRecovery {
 
   /** Whether the corruption in segment `index` is at the log's end, with no intact batch or segment after it. */
   #isEnd(index: number, position: number): boolean {
-    const { segments, logEndOffset } = this.#state
-    const segment = segments[index]!
-    const rest = segment.file.read(position, Math.min(segment.size - position, SEARCHED_BYTES_MAX))
-    let isEnd = index === segments.length - 1
-    for (let at = 1; isEnd && at + HEADER_BYTES_MAX <= rest.length; at++) {
-      if (magic(rest, at) !== CURRENT_MAGIC || completeSizeAt(rest, at, rest.length - at) === 0) continue
-      isEnd = baseOffsetAt(rest, at) < logEndOffset || !isIntactAt(rest, at)
-    }
-    return isEnd
+    const { segments } = this.#state
+    return index === segments.length - 1 && this.#findIntact(segments[index]!, position, Infinity) === null
   }
 
   /** Sets the bytes after the damage aside, unless they are only an incomplete last write. */
@@ -320,6 +396,7 @@ export class LogRecovery {
       size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
     const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint
     if (!wasSynced && isSearched && this.#isEnd(index, position)) return
+    state.integrity.hasLostTail = state.integrity.isEnabled
     const cut = { index, position, startOffset: state.logEndOffset, endOffset: null }
     setEndAside(state, cut, { kind: 'loss', reason: `the log was damaged: ${reason}`, timeMs: this.#nowMs })
   }
@@ -342,6 +419,7 @@ export class LogRecovery {
     const removed = state.segments.slice(index + 1)
     let bytes = segment.size - damage.position
     state.noteTruncation(state.logEndOffset)
+    state.integrity.noteTruncation(segment.baseOffset, state.logEndOffset)
     for (const later of removed) {
       bytes += later.size
       later.removeFiles()

@@ -1,5 +1,6 @@
 import { deletedSuffix } from '../file-names.js'
 import type { Segment } from '../segment/segment.js'
+import { setSegmentsAside } from '../set-aside/dropped-records.js'
 import type { Appender } from './appender.js'
 import { expectOrderedBounds } from './invariants.js'
 import type { LogState } from './log-state.js'
@@ -18,6 +19,8 @@ export interface RetentionPlan {
   rolls: boolean
   /** Whether an uploaded segment cannot be deleted until `repairSnapshots` has run and the log is synced. */
   needsSync: boolean
+  /** The segments below the log start offset that nobody has asked to delete, and that have not expired. */
+  doubted: Segment[]
 }
 
 /**
@@ -33,15 +36,25 @@ export function deleteOldSegments(
   appender: Appender,
   nowMs: number,
   highWatermark: number,
+  expiryMs: number,
 ): readonly DeletedSegment[] {
   const deleted: DeletedSegment[] = []
-  const { sweeps, count: total, rolls } = planRetention(state, nowMs, highWatermark)
+  const { sweeps, count: total, rolls, doubted } = planRetention(state, expiryMs, highWatermark)
   if (total === 0 && !rolls) return deleted
   state.environment.guarded(`deleting segments of ${state.place.path}`, () => {
     // Sync the leader epochs first, because they cannot be rebuilt once the local batches are deleted.
     if (total > 0 && isCopying(state) && (state.epochs.isDirty || !state.epochFile.isDurable)) state.epochFile.store()
     // Roll first, so that the log always has an active segment.
     if (rolls) appender.roll(nowMs)
+    if (doubted.length > 0) {
+      const reason = `the leader's log starts at offset ${state.logStartOffset}, but they have not expired here`
+      setSegmentsAside(state, doubted, state.endOffsetOf(doubted.at(-1)!), {
+        kind: 'precaution',
+        reason,
+        timeMs: nowMs,
+      })
+    }
+    if (total > 0) state.integrity.release(state.segments[Math.min(total, state.segments.length - 1)]!.baseOffset)
     for (const { reason, count } of sweeps) {
       deleted.push(...removeFirst(state, Math.min(count, state.segments.length - 1), nowMs, reason))
     }
@@ -52,7 +65,7 @@ export function deleteOldSegments(
 /** Plans which segments `deleteOldSegments` deletes. Changes no file, and caches the data that it reads. */
 export function planRetention(state: LogState, nowMs: number, highWatermark: number): RetentionPlan {
   const { config, environment, segments } = state
-  const plan: RetentionPlan = { sweeps: [], count: 0, rolls: false, needsSync: false }
+  const plan: RetentionPlan = { sweeps: [], count: 0, rolls: false, needsSync: false, doubted: [] }
   // Return early for an empty log, to avoid reading its files.
   if (segments.length === 1 && state.active.size === 0) return plan
   const tiering = isCopying(state) ? config.tiering! : null
@@ -78,21 +91,40 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     }
     if (plan.count > first) plan.sweeps.push({ reason, count: plan.count - first })
   }
-  environment.guarded(`deleting segments of ${state.place.path}`, () => {
+  environment.reading(state.place.path, () => {
     sweep('log start offset', (_, next) => next !== undefined && next.baseOffset <= state.logStartOffset)
+    plan.doubted = segments.slice(0, plan.count).filter(segment => isDoubted(state, segment, bytesLeft, nowMs))
     if (tiering === null && !config.cleanupPolicy.delete) return
     const kind = tiering === null ? '' : 'local.'
     const bytes = tiering?.localRetentionBytes ?? config.retentionBytes
     const ms = tiering?.localRetentionMs ?? config.retentionMs
     if (bytes >= 0) sweep(`${kind}retention.bytes`, segment => bytesLeft - bytes >= segment.size)
+    // The object store has an intact copy of a damaged segment, so drop it instead of repairing it.
+    const dropsBelow = tiering === null ? 0 : endOfUploadedDamage(state)
+    sweep('local.retention.bytes', segment => segment.baseOffset < dropsBelow)
     const timeOf = (segment: Segment): number =>
       // If a tiered segment's timestamp is in the future, use its modification time so that it still expires locally.
-      tiering !== null && segment.largestTimestamp > nowMs ? segment.modifiedMs : segment.largestTimestamp
+      tiering !== null && !segment.needsRewrite && segment.largestTimestamp > nowMs
+        ? segment.modifiedMs
+        : segment.largestTimestamp
     if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, segment => nowMs - timeOf(segment) > ms)
     if (tiering !== null && plan.count > 0) void state.epochs
   })
   if (plan.count === segments.length) plan.rolls = true
   return plan
+}
+
+/** Whether only the leader's word justifies the deletion of a segment below the log start offset. */
+function isDoubted(state: LogState, segment: Segment, bytesLeft: number, nowMs: number): boolean {
+  const { integrity, lowestRetention } = state
+  if (!integrity.isEnabled || segment.size === 0 || segment.needsRewrite) return false
+  if (state.endOffsetOf(segment) <= integrity.deletedBelow || bytesLeft >= lowestRetention.bytes) return false
+  return lowestRetention.ms === Infinity || nowMs - segment.largestTimestamp <= lowestRetention.ms
+}
+
+function endOfUploadedDamage(state: LogState): number {
+  const ends = state.segments.flatMap(segment => (segment.needsRewrite ? [state.endOffsetOf(segment)] : []))
+  return ends.findLast(end => end - 1 <= state.highestRemoteOffset) ?? 0
 }
 
 function isCopying({ config }: LogState): boolean {

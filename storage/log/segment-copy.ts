@@ -17,7 +17,7 @@ export function closedSegments(state: LogState, fromOffset: number): ClosedSegme
   // Return nothing for a closed log, because reading its timestamps would reopen its files.
   if (state.isClosed) return []
   const first = Math.max(0, state.segmentIndexOf(fromOffset))
-  return environment.guarded(`reading ${state.place.path}`, () =>
+  return environment.reading(state.place.path, () =>
     segments.slice(first, -1).map((segment, index) => describe(segment, segments[first + index + 1]!.baseOffset)),
   )
 }
@@ -165,7 +165,7 @@ class GuardedSegment {
     } catch (error) {
       // Check for removal first, so that a removed segment's missing files are not treated as a disk failure.
       this.#expectIntact()
-      throw environment.fail(`reading ${place.path}`, error)
+      throw environment.failRead(place.path, error)
     }
   }
 

@@ -146,6 +146,7 @@ export class Syncer {
     state.snapshots.endSync()
     // Sync the leader epochs only if the recovery point advances. Recovery rebuilds the epochs beyond that point.
     if (this.#target > state.recoveryPoint) await state.epochFile.sync()
+    if (state.integrity.isDirty) await state.integrity.sync(() => Math.max(this.#target, state.recoveryPoint))
     const target = Math.min(this.#target, state.logEndOffset)
     if (target > state.recoveryPoint) state.recoveryPoint = target
     this.#noteSync(isWhole)
@@ -162,8 +163,14 @@ export class Syncer {
   }
 
   #hasUnsyncedFiles(): boolean {
-    const { folder, snapshots } = this.#state
-    return folder.areNamesDirty || folder.isFolderDirty || !folder.isTopicIdSynced || snapshots.needsSync
+    const { folder, snapshots, integrity } = this.#state
+    return (
+      integrity.isDirty ||
+      folder.areNamesDirty ||
+      folder.isFolderDirty ||
+      !folder.isTopicIdSynced ||
+      snapshots.needsSync
+    )
   }
 
   async #syncSmallFiles(): Promise<void> {

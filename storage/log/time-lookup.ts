@@ -5,7 +5,7 @@ import { SEARCHED_ON_LOOP_BYTES_MAX } from '#protocol/records/loop-limits.js'
 import { isMissing } from '../disk.js'
 import { lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
 import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
-import type { Segment } from '../segment/segment.js'
+import { knownDamage, type Segment } from '../segment/segment.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { TimestampOffset } from './log-types.js'
@@ -26,6 +26,7 @@ export function offsetForTime(
     const wanted = { timestamp, isExact: false, offsetMin: logStartOffset }
     const startIn = (segment: Segment): number => {
       if (segment.isRemoved || state.isClosed || segment.largestTimestamp < timestamp) return -1
+      if (segment.needsRewrite) throw knownDamage(segment.damage[0]!)
       return segment.positionForTime(timestamp, logStartOffset)
     }
     for (const segment of [...state.segments]) {

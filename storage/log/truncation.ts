@@ -1,3 +1,5 @@
+import { logSuffix } from '../file-names.js'
+import { wholeDamage } from '../integrity/damage.js'
 import type { FoundBatch } from '../segment/segment.js'
 import { setAllAside, setEndAside } from '../set-aside/dropped-records.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
@@ -43,19 +45,29 @@ export function truncateTo(
     truncateFullyAndStartAt(state, appender, syncer, start, start, null, cause)
     return
   }
+  const index = state.segmentIndexOf(offset)
+  const active = state.segments[index]!
+  if (active.damage.length > 0) {
+    truncateDamaged(state, appender, syncer, offset, cause)
+    return
+  }
+  const found: FoundBatch = { position: active.size, size: 0, baseOffset: offset }
+  const isFound = state.environment.reading(state.place.path, () => {
+    active.checkAborted()
+    return active.find(offset, found)
+  })
   state.environment.guarded(`truncating ${state.place.path}`, () => {
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
-    const index = state.segmentIndexOf(offset)
-    const active = state.segments[index]!
-    const found: FoundBatch = { position: active.size, size: 0, baseOffset: offset }
-    const isFound = active.find(offset, found)
+    state.integrity.noteTruncation(active.baseOffset, offset)
+    if (found.baseOffset !== offset) state.integrity.noteGap()
     if (cause !== null) {
       const startOffset = Math.min(offset, found.baseOffset)
       setEndAside(state, { index, position: found.position, startOffset, endOffset: state.logEndOffset }, cause)
     }
     removeSegmentsAbove(state, offset)
     if (isFound) active.truncate(found.position, offset)
+    active.recorded = null
     state.logEndOffset = offset
     state.logStartOffset = Math.min(offset, state.logStartOffset)
     state.highestRemoteOffset = Math.min(offset - 1, state.highestRemoteOffset)
@@ -69,6 +81,45 @@ export function truncateTo(
   finishTruncation(state, appender)
   // Sync the truncated segment in the background now. Otherwise the next roll has to wait for it.
   if (state.active.isTruncationUnsynced) syncer.syncRolled()
+}
+
+/**
+ * Truncates a log within a damaged segment. The position of `offset` may be unknown, and the segment's intact records
+ * must stay. So its file is kept as it is, and a new segment begins at `offset`. The repair drops the later batches.
+ */
+function truncateDamaged(
+  state: LogState,
+  appender: Appender,
+  syncer: Syncer,
+  offset: number,
+  cause: SetAsideCause | null,
+): void {
+  const index = state.segmentIndexOf(offset)
+  const damaged = state.segments[index]!
+  if (index === 0 && offset === damaged.baseOffset) {
+    truncateFullyAndStartAt(state, appender, syncer, offset, Math.min(offset, state.logStartOffset), null, cause)
+    return
+  }
+  const { epochs, environment } = state
+  environment.guarded(`truncating ${state.place.path}`, () => {
+    lowerCheckpoints(state, syncer, offset)
+    expectReadyToTruncate(state, offset, appender.bytes)
+    const { kind, reason } = damaged.damage[0]!
+    damaged.damage = wholeDamage(damaged, offset, kind === 'outdated' ? kind : 'unexamined', reason)
+    state.integrity.noteTruncation(damaged.baseOffset, offset)
+    state.integrity.store(damaged.baseOffset)
+    const cut = { index: index - 1, position: Infinity, startOffset: offset, endOffset: state.logEndOffset }
+    if (cause !== null) setEndAside(state, cut, cause)
+    removeSegmentsAbove(state, offset - 1)
+    state.spliceSegments(state.segments.length, 0, newSegment(environment, state.place, offset, damaged.createdMs))
+    environment.disk.syncDirectory(state.place.path)
+    state.logEndOffset = offset
+    state.logStartOffset = Math.min(offset, state.logStartOffset)
+    state.highestRemoteOffset = Math.min(offset - 1, state.highestRemoteOffset)
+    if (epochs.truncateEnd(offset)) state.epochFile.write()
+  })
+  finishTruncation(state, appender)
+  if (!damaged.isRemoved) environment.suspect(damaged.pathOf(logSuffix))
 }
 
 /**
@@ -92,6 +143,7 @@ export function truncateFullyAndStartAt(
   state.environment.guarded(`truncating ${state.place.path}`, () => {
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
+    state.integrity.noteTruncation(0, offset)
     if (cause !== null) setAllAside(state, cause)
     for (const segment of [...state.segments].reverse()) segment.removeFiles()
     state.snapshots.remove(() => true)

@@ -23,7 +23,7 @@ export function lookUp<T>(log: PartitionLog, read: () => T): T | Promise<T> {
  * attempts, so `read` must keep its progress between them.
  */
 export function readInSteps<T>(log: PartitionLog, read: () => T): Promise<T> {
-  return log.state.environment.guardedAsync(`reading ${log.directoryPath}`, async () => {
+  return log.state.environment.readingAsync(log.directoryPath, async () => {
     for (;;) {
       try {
         return log.io.withoutWaiting(read)

@@ -1,8 +1,9 @@
 import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
 import { ColdRead } from '../directory-io.js'
-import { metadataTopic } from '../file-names.js'
+import { logSuffix, metadataTopic } from '../file-names.js'
 import type { LogState } from '../log/log-state.js'
-import { lastOffsetAt } from '../segment/any-batch.js'
+import { isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
@@ -63,7 +64,7 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
   log.markModified()
   const parts = log.segments
     .slice(Math.max(0, log.segmentIndexOf(state.endOffset)))
-    .filter(segment => segment.baseOffset < endOffset)
+    .filter(segment => segment.baseOffset < endOffset && !segment.isLost)
     .map(segment => ({
       segment,
       position: segment.baseOffset < state.endOffset ? segment.positionBefore(state.endOffset) : 0,
@@ -81,6 +82,7 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
     cursor.start(segment.file, position, segment.size)
     while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < endOffset)
       apply(state, from, segment, cursor, false)
+    if (cursor.isDamaged) log.environment.suspect(segment.pathOf(logSuffix))
   }
   state.endOffset = endOffset
   return state
@@ -100,7 +102,9 @@ async function replayOffLoop(
       apply(state, from, segment, batch, batch.size <= WHOLE_BATCH_BYTES_MAX)
       return true
     }
-    if ((await scanHeaders(segment, position, visit, isOver)) === -1) return
+    const reached = await scanHeaders(segment, position, visit, isOver)
+    if (reached === -1) return
+    if (reached < segment.size) log.environment.suspect(segment.pathOf(logSuffix))
   }
   if (isOver()) return
   state.endOffset = log.logEndOffset
@@ -111,8 +115,18 @@ async function replayOffLoop(
 function apply(state: ProducerState, from: number, segment: Segment, batch: ScannedBatch, isWhole: boolean): void {
   const { buffer, at, position, size } = batch
   if (lastOffsetAt(buffer, at) < from || magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) return
-  if (isControl(buffer, at) && !isWhole) state.apply(segment.file.read(position, size), 0)
-  else state.apply(buffer, at)
+  if (!isControl(buffer, at)) state.apply(buffer, at)
+  else applyMarker(state, isWhole ? buffer.subarray(at, at + size) : segment.file.read(position, size))
+}
+
+/** Skips a damaged marker. Recovery removes it if it is in the torn end of the log, and a repair rebuilds the state. */
+export function applyMarker(producers: ProducerState, marker: Buffer) {
+  try {
+    return isIntactAt(marker, 0) ? producers.apply(marker, 0) : null
+  } catch (error) {
+    if (error instanceof InvalidRecordError) return null
+    throw error
+  }
 }
 
 /**
@@ -122,7 +136,7 @@ function apply(state: ProducerState, from: number, segment: Segment, batch: Scan
 function recallBatches(log: LogState, state: ProducerState): void {
   const end = state.endOffset
   const segment = log.segments[log.segmentIndexOf(end - 1)]
-  if (state.count === 0 || segment === undefined || end <= segment.baseOffset) return
+  if (state.count === 0 || segment === undefined || end <= segment.baseOffset || segment.needsRewrite) return
   const known = new ProducerState(segment.baseOffset)
   const endPosition = segment.positionBefore(end)
   let position = endPosition

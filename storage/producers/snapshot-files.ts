@@ -84,8 +84,8 @@ export class SnapshotFiles {
    * from that snapshot would keep the transaction open for ever.
    */
   #mayMissMarkers(snapshot: ProducerState, endOffset: number): boolean {
-    const { cleanedOffset, hasRemotePart, segments } = this.#log
-    const completeFrom = Math.max(segments[0]!.baseOffset, hasRemotePart ? 0 : cleanedOffset)
+    const { cleanedOffset, hasRemotePart, segments, integrity } = this.#log
+    const completeFrom = Math.max(segments[0]!.baseOffset, hasRemotePart ? 0 : cleanedOffset, integrity.purgedBelow)
     return snapshot.endOffset < Math.min(completeFrom, endOffset) && snapshot.firstUnstableOffset(Infinity) !== Infinity
   }
 

@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert'
 import { type File, type GroupWriter, isMissing } from '../disk.js'
-import { deletedSuffix, logSuffix } from '../file-names.js'
+import { deletedSuffix } from '../file-names.js'
 import { type QueueContext, systemError } from './queue-context.js'
 import { StoredFile } from './stored-file.js'
 import type { StoredName } from './stored-name.js'
@@ -281,8 +281,8 @@ export class FileState {
   /** Queues a rename within the folder. `replaced` is an existing file with the new name, which is overwritten. */
   rename(to: string, replaced: FileState | undefined): void {
     const { name } = this.stored
-    // Tolerate a missing index or snapshot that is being deleted: an operator may have removed it.
-    const mayBeMissing = to.endsWith(deletedSuffix) && !to.endsWith(logSuffix + deletedSuffix)
+    // Tolerate a missing file that is being deleted: an operator may have removed it.
+    const mayBeMissing = to.endsWith(deletedSuffix)
     this.#change('write', async () => {
       replaced?.stored.name.lose()
       await name.move(to, () =>

@@ -27,7 +27,7 @@ export interface QueueContext {
 
 /** Creates an error in the format of `node:fs`, for failures that the queue detects without a system call. */
 export function systemError(code: string, reason: string, path: string): Error {
-  return Object.assign(new Error(`${code}: ${reason}, '${path}'`), { code })
+  return Object.assign(new Error(`${code}: ${reason}, '${path}'`), { code, path })
 }
 
 export function missingError(path: string): Error {

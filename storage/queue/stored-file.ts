@@ -264,7 +264,8 @@ export class StoredFile {
     const count = await this.readAsync(bytes, 0, length, position)
     if (truncations !== this.#truncations) return
     if (count < length) {
-      throw systemError('EIO', `another program has shortened the file to ${position + count} bytes`, this.name.path)
+      const reason = `another program has shortened the file to ${position + count} bytes`
+      throw Object.assign(systemError('EIO', reason, this.name.path), { isShortRead: true })
     }
     this.#context.cache.add({ siblings, position, bytes })
   }

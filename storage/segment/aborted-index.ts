@@ -2,6 +2,7 @@ import { readInt16, readInt64, writeInt16, writeInt64 } from '#protocol/records/
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import type { File } from '../disk.js'
 import { txnIndexSuffix } from '../file-names.js'
+import { DamageError } from '../integrity/damage.js'
 import type { AbortedTransaction } from '../log/log-types.js'
 import type { IndexOwner } from './index-file.js'
 
@@ -9,6 +10,7 @@ const ENTRY_BYTES = 34
 const VERSION = 0
 /** How many entries are read at a time. */
 const CHUNK_ENTRIES = 256
+const CHUNK_BYTES = CHUNK_ENTRIES * ENTRY_BYTES
 
 /** Describes the first `count` entries of an index. `checksum` is the sum of their CRC-32Cs, modulo 2^32. */
 export interface AbortedDigest {
@@ -33,6 +35,8 @@ export class AbortedIndex {
   readonly #baseOffset: number
   #file: File | null = null
   #isDirty = false
+  /** The checksum of the digest after each chunk, with which reads notice a change. Null until the digest is known. */
+  #checksums: number[] | null = null
 
   constructor(home: IndexOwner, baseOffset: number) {
     this.#home = home
@@ -41,8 +45,9 @@ export class AbortedIndex {
 
   append(transaction: AbortedTransaction): void {
     const entry = encodeEntry(transaction)
+    if (this.#open().size === 0) this.#restart()
     this.#open().appendFrom(entry, 0, ENTRY_BYTES)
-    this.digest = withEntry(this.digest, entry, 0)
+    this.#count(entry, 0)
     this.#isDirty = true
   }
 
@@ -62,30 +67,24 @@ export class AbortedIndex {
 
   /** Removes the transactions whose marker is at or after `offset`. */
   truncateTo(offset: number): void {
-    let kept = EMPTY
-    this.#forEach((transaction, chunk, at) => {
-      if (transaction.lastOffset >= offset) return false
-      kept = withEntry(kept, chunk, at)
-      return true
-    })
-    this.digest = kept
+    const kept: Buffer[] = []
+    this.#forEach(({ lastOffset }, chunk, at) => lastOffset < offset && kept.push(chunk.subarray(at)) > 0)
+    this.#restart(kept)
     const file = this.#open()
-    if (kept.count * ENTRY_BYTES === file.size) return
-    file.truncate(kept.count * ENTRY_BYTES)
+    if (kept.length * ENTRY_BYTES === file.size) return
+    file.truncate(kept.length * ENTRY_BYTES)
     this.#isDirty = true
   }
 
   /** Reads the whole file. Returns whether all entries are valid, and begin with those that `expected` describes. */
   verify(expected = EMPTY): boolean {
-    let digest = EMPTY
-    let isMatch = expected.count === 0
-    this.#forEach((_, chunk, at) => {
-      digest = withEntry(digest, chunk, at)
-      if (digest.count === expected.count) isMatch = digest.checksum === expected.checksum
-      return true
-    })
-    this.digest = digest
-    return isMatch && digest.count * ENTRY_BYTES === this.#open().size
+    const entries: Buffer[] = []
+    this.#checksums = null
+    this.#forEach((_, chunk, at) => entries.push(chunk.subarray(at)) > 0)
+    this.#restart(entries.slice(0, expected.count))
+    const isMatch = this.digest.count === expected.count && this.digest.checksum === expected.checksum
+    for (const entry of entries.slice(expected.count)) this.#count(entry, 0)
+    return isMatch && entries.length * ENTRY_BYTES === this.#open().size
   }
 
   /** Replaces the file atomically and durably, unless it has exactly these entries. Returns whether it did. */
@@ -93,12 +92,41 @@ export class AbortedIndex {
     const { disk } = this.#home
     const path = this.#home.pathOf(txnIndexSuffix)
     const entries = transactions.map(encodeEntry)
-    const content = Buffer.concat(entries)
-    this.digest = entries.reduce((digest, entry) => withEntry(digest, entry, 0), EMPTY)
+    const isSame = disk.exists(path) && disk.readFile(path).equals(Buffer.concat(entries))
+    if (isSame) this.#restart(entries)
+    else this.rewrite(transactions)
+    return !isSame
+  }
+
+  /** Like `replace`, but without reading the old file. */
+  rewrite(transactions: readonly AbortedTransaction[]): void {
+    const entries = transactions.map(encodeEntry)
+    this.#restart(entries)
     this.close()
-    if (disk.exists(path) && disk.readFile(path).equals(content)) return false
-    disk.replaceFile(path, content)
-    return true
+    this.#home.disk.replaceFile(this.#home.pathOf(txnIndexSuffix), Buffer.concat(entries))
+  }
+
+  /** Computes the digest anew, from buffers that each begin with an entry. */
+  #restart(entries: readonly Buffer[] = []): void {
+    this.digest = EMPTY
+    this.#checksums = []
+    for (const entry of entries) this.#count(entry, 0)
+  }
+
+  #count(buffer: Buffer, at: number): void {
+    if (this.#checksums === null) return
+    const chunk = Math.floor(this.digest.count / CHUNK_ENTRIES)
+    this.digest = withEntry(this.digest, buffer, at)
+    this.#checksums[chunk] = this.digest.checksum
+  }
+
+  /** Throws DamageError unless the chunk has the entries that were written or verified. */
+  #expectUnchanged(chunk: Buffer, number: number, bytes: number): void {
+    if (this.#checksums === null) return
+    let checksum = this.#checksums[number - 1] ?? 0
+    for (let at = 0; at + ENTRY_BYTES <= chunk.length; at += ENTRY_BYTES) checksum = addEntry(checksum, chunk, at)
+    if (chunk.length === bytes && checksum === this.#checksums[number]) return
+    throw new DamageError(this.#home.pathOf(txnIndexSuffix), 'does not have the entries that were written')
   }
 
   get size(): number {
@@ -141,8 +169,11 @@ export class AbortedIndex {
   #forEach(visit: (transaction: AbortedTransaction, chunk: Buffer, at: number) => boolean): void {
     const file = this.#open()
     let last = this.#baseOffset - 1
-    for (let position = 0; position + ENTRY_BYTES <= file.size; position += CHUNK_ENTRIES * ENTRY_BYTES) {
-      const chunk = file.read(position, Math.min(CHUNK_ENTRIES * ENTRY_BYTES, file.size - position))
+    const size = this.#checksums === null ? file.size : this.digest.count * ENTRY_BYTES
+    for (let position = 0; position + ENTRY_BYTES <= size; position += CHUNK_BYTES) {
+      const bytes = Math.min(CHUNK_BYTES, size - position)
+      const chunk = file.read(position, bytes)
+      this.#expectUnchanged(chunk, position / CHUNK_BYTES, bytes)
       for (let at = 0; at + ENTRY_BYTES <= chunk.length; at += ENTRY_BYTES) {
         const transaction = {
           producerId: readInt64(chunk, at + 2),
@@ -170,5 +201,9 @@ function encodeEntry(transaction: AbortedTransaction): Buffer {
 }
 
 function withEntry({ count, checksum }: AbortedDigest, buffer: Buffer, at: number): AbortedDigest {
-  return { count: count + 1, checksum: (checksum + crc32c(buffer, at, at + ENTRY_BYTES)) >>> 0 }
+  return { count: count + 1, checksum: addEntry(checksum, buffer, at) }
+}
+
+function addEntry(checksum: number, buffer: Buffer, at: number): number {
+  return (checksum + crc32c(buffer, at, at + ENTRY_BYTES)) >>> 0
 }

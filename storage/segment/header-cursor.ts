@@ -1,5 +1,5 @@
 import type { File } from '../disk.js'
-import { completeSizeAt, HEADER_BYTES_MAX } from './any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from './any-batch.js'
 
 /**
  * Reads the batch headers of a segment file, some KiB at a time. It skips the records of large batches. The object is
@@ -16,10 +16,13 @@ export class HeaderCursor {
   position = 0
   /** The size of the whole batch. */
   size = 0
-  /** Whether `next` stopped at bytes that are not a complete batch. */
+  /** Whether `next` stopped at bytes that are not a complete batch, or at a batch whose offsets go backwards. */
   isDamaged = false
   #file: File | null = null
   #end = 0
+  /** The lowest offset that the current batch, and the next one, may have. */
+  #offsetMin = 0
+  #nextOffsetMin = 0
   #chunkStart = 0
   #chunkEnd = 0
 
@@ -29,7 +32,8 @@ export class HeaderCursor {
   }
 
   /** Prepares to read the batches in `[position, end)` of the file. Call `next` to get the first batch. */
-  start(file: File, position: number, end: number): void {
+  start(file: File, position: number, end: number, offsetMin = 0): void {
+    this.#nextOffsetMin = offsetMin
     this.#file = file
     this.#end = end
     this.#chunkStart = 0
@@ -41,6 +45,7 @@ export class HeaderCursor {
 
   /** Makes `next` return the current batch again, without reading it again. */
   stepBack(): void {
+    this.#nextOffsetMin = this.#offsetMin
     this.size = 0
   }
 
@@ -54,9 +59,12 @@ export class HeaderCursor {
     if (position < this.#chunkStart || position + needed > this.#chunkEnd) this.#read(position, left)
     this.at = position - this.#chunkStart
     const size = this.#chunkEnd - position < needed ? 0 : completeSizeAt(this.buffer, this.at, left)
+    this.isDamaged = size === 0 || baseOffsetAt(this.buffer, this.at) < this.#nextOffsetMin
+    if (this.isDamaged) return false
     this.size = size
-    this.isDamaged = size === 0
-    return size > 0
+    this.#offsetMin = this.#nextOffsetMin
+    this.#nextOffsetMin = lastOffsetAt(this.buffer, this.at) + 1
+    return true
   }
 
   #read(position: number, left: number): void {

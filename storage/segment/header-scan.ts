@@ -1,5 +1,5 @@
 import type { File } from '../disk.js'
-import { completeSizeAt, HEADER_BYTES_MAX } from './any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from './any-batch.js'
 
 /** Read sizes start small, because many scans stop early, and double with each read up to the maximum. */
 const CHUNK_BYTES_MIN = 8192
@@ -38,6 +38,7 @@ export async function scanHeaders(
   const { truncations } = segment
   const isStale = (): boolean => segment.isRemoved || segment.truncations !== truncations || isOver()
   const batch = { buffer: Buffer.allocUnsafe(0), at: 0, position, size: 0 }
+  let nextOffset = 0
   while (!isStale() && batch.position < segment.size) {
     const end = segment.size
     const wanted = Math.min(Math.max(CHUNK_BYTES_MIN, 2 * batch.buffer.length), CHUNK_BYTES_MAX, end - batch.position)
@@ -55,9 +56,10 @@ export async function scanHeaders(
       const left = end - batch.position
       if (length - batch.at < Math.min(left, HEADER_BYTES_MAX)) break
       batch.size = completeSizeAt(batch.buffer, batch.at, left)
-      if (batch.size === 0) return batch.position
+      if (batch.size === 0 || baseOffsetAt(batch.buffer, batch.at) < nextOffset) return batch.position
       if (batch.size <= WHOLE_BATCH_BYTES_MAX && batch.at + batch.size > length) break
       if (!visit(batch)) return batch.position
+      nextOffset = lastOffsetAt(batch.buffer, batch.at) + 1
       batch.position += batch.size
     }
   }

@@ -1,5 +1,6 @@
 import { readInt32, readInt64 } from '#protocol/records/batch.js'
 import type { Disk, File } from '../disk.js'
+import { DamageError } from '../integrity/damage.js'
 import type { IndexPageCache } from './index-page-cache.js'
 
 /** Tells an index where its file is. The segment implements this, because the path changes with each rename. */
@@ -181,7 +182,7 @@ export class IndexFile {
 
   readonly #readPage = (target: Buffer, position: number): void => {
     const length = this.#open().readInto(target, 0, target.length, position)
-    if (length < target.length) throw new Error(`${this.#path} ends after ${position + length} bytes`)
+    if (length < target.length) throw new DamageError(this.#path, `ends after ${position + length} bytes`)
   }
 
   #open(): File {

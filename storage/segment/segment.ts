@@ -1,7 +1,11 @@
+import { runToEnd } from '../control-flow.js'
 import { ColdRead } from '../directory-io.js'
 import { type Disk, type File, isMissing } from '../disk.js'
-import { indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
+import { deletedSuffix, indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
+import { type Damage, DamageError, NO_DAMAGE, wholeDamage } from '../integrity/damage.js'
+import type { RecordedSegment } from '../integrity/record-format.js'
 import type { LogEnvironment } from '../log/log-environment.js'
+import { LogError } from '../log/log-error.js'
 import type { AbortedTransaction } from '../log/log-types.js'
 import { movedError } from '../system/path-steps.js'
 import { AbortedIndex } from './aborted-index.js'
@@ -72,6 +76,12 @@ export class Segment implements IndexOwner {
   appendedBytes = 0
   /** Whether the segment was removed from the log. Reads already under way still work until `giveUpFiles`. */
   isRemoved = false
+  /** The parts that are known to be damaged, in order. Reads of them fail until the segment is repaired. */
+  damage = NO_DAMAGE
+  /** Whether another program has removed the log file. */
+  isLost = false
+  /** What the integrity record says, or will say, about this segment. Null while the segment can still change. */
+  recorded: RecordedSegment | null = null
   readonly #environment: LogEnvironment
   readonly #place: LogPlace
   #suffix: string
@@ -146,6 +156,25 @@ export class Segment implements IndexOwner {
     this.#maxTimestamp = -1
   }
 
+  /** Creates the files of an empty segment again, after another program has removed them. */
+  recreateFiles(): void {
+    this.close()
+    for (const path of this.paths()) this.disk.remove(path)
+    this.#hasAbortedIndex = false
+    this.createFiles()
+  }
+
+  /** Whether the log file is damaged, and not only what is derived from it. */
+  get needsRewrite(): boolean {
+    return this.damage.length > 0 && this.damage[0]!.kind !== 'derived'
+  }
+
+  /** Returns `recorded`, and sets it if necessary. Call this only for a closed segment. Never reads. */
+  record(): RecordedSegment {
+    const isKnown = this.damage.length === 0 && !Number.isNaN(this.#maxTimestamp)
+    return (this.recorded ??= { size: this.size, maxTimestamp: isKnown ? this.#maxTimestamp : null, digest: null })
+  }
+
   /** Loads the sizes and timestamps that an append needs. Can be repeated after a ColdRead. */
   loadEnds(): void {
     void [this.file.size, this.offsetIndex.count, this.timeIndex.lastTimestamp, this.maxTimestamp, this.firstTimestamp]
@@ -155,7 +184,7 @@ export class Segment implements IndexOwner {
   loadForTruncation(offset: number): void {
     if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
     this.offsetIndex.slotOf(offset - 1)
-    if (this.#hasAbortedIndex) this.aborted.verify()
+    this.checkAborted()
     const kept = this.timeIndex.countBelow(offset)
     const cursor = this.#cursorAt(kept === 0 ? 0 : this.positionBefore(this.timeIndex.offsetAt(kept - 1)))
     while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset);
@@ -198,8 +227,10 @@ export class Segment implements IndexOwner {
 
   /** The timestamp that `retention.ms` checks: the max record timestamp, or else the file's modification time. */
   get largestTimestamp(): number {
-    const timestamp = this.maxTimestamp
-    return timestamp >= 0 ? timestamp : this.modifiedMs
+    // The record has a checksum, so it decides. What is left of a damaged segment may look older than the whole was.
+    const timestamp = this.recorded?.maxTimestamp ?? (this.needsRewrite ? Infinity : this.maxTimestamp)
+    if (timestamp >= 0) return timestamp
+    return this.needsRewrite ? Infinity : this.modifiedMs
   }
 
   /** When the log file was last written, ms since 1970. */
@@ -233,20 +264,37 @@ export class Segment implements IndexOwner {
 
   /**
    * Finds the first batch whose last offset is at least `offset`, and stores it in `into`. Returns false if there is
-   * none. Throws an Error if the file is damaged there.
+   * none. Throws DamageError if it meets damage, and LogError if that was known. No batch may reach `endOffset`.
    */
-  find(offset: number, into: FoundBatch): boolean {
-    if (this.size === 0) return false
-    const cursor = this.#cursorNear(offset)
+  find(offset: number, into: FoundBatch, endOffset = Infinity): boolean {
+    const damage = this.damage.length === 0 ? undefined : this.damage.find(({ toOffset }) => toOffset > offset)
+    if (damage !== undefined && damage.fromOffset <= offset) throw knownDamage(damage)
+    if (this.size === 0 && damage === undefined) return false
+    const cursor = this.damage.length === 0 ? this.#cursorNear(offset) : this.#cursorBefore(damage, offset)
     while (cursor.next()) {
       if (lastOffsetAt(cursor.buffer, cursor.at) < offset) continue
       into.position = cursor.position
       into.size = cursor.size
       into.baseOffset = baseOffsetAt(cursor.buffer, cursor.at)
+      if (into.baseOffset <= offset) return true
+      // A damaged base offset looks like a gap, but the batch then overlaps what follows it.
+      const isTooLate = lastOffsetAt(cursor.buffer, cursor.at) >= endOffset
+      if (isTooLate || (!cursor.next() && cursor.isDamaged)) throw this.damaged(into.position)
       return true
     }
     if (cursor.isDamaged) throw this.damaged(cursor.position)
+    if (damage !== undefined && damage.fromOffset < damage.toOffset) throw knownDamage(damage)
     return false
+  }
+
+  /** Returns a cursor over the intact batches around `offset`, which end at the damage `next`. */
+  #cursorBefore(next: Damage | undefined, offset: number): HeaderCursor {
+    const start = this.damage.findLast(({ toOffset }) => toOffset <= offset)?.endPosition ?? 0
+    const end = next?.position ?? this.size
+    const indexed = start < end ? this.positionBefore(offset) : start
+    const cursor = this.#environment.cursor
+    cursor.start(this.file, indexed > start && indexed < end ? indexed : start, end, this.baseOffset)
+    return cursor
   }
 
   /** The offset after the last batch; the base offset if there is none. Reads from the last index entry on. */
@@ -351,12 +399,17 @@ export class Segment implements IndexOwner {
       void [this.offsetIndex.count, this.timeIndex.count]
       throw new ColdRead(path, () => this.rebuildOffLoop(suffix))
     }
-    for (const _ of this.rebuildIndexes(DEFAULT_INDEX_INTERVAL_BYTES));
-    this.#finishRepair(suffix)
+    this.#finishRepair(suffix, runToEnd(this.rebuildIndexes(DEFAULT_INDEX_INTERVAL_BYTES)))
   }
 
-  #finishRepair(suffix: string): void {
+  /** `end` is where the batches ended for the rebuild. The indexes lack everything after damage. */
+  #finishRepair(suffix: string, end: number): void {
     this.seal()
+    if (end < this.size && this.#environment.isRepaired(this.pathOf(logSuffix)) && this.damage.length === 0) {
+      const { message, path } = this.damaged(end)
+      this.damage = wholeDamage(this, Infinity, 'unexamined', message)
+      this.#environment.suspect(path)
+    }
     this.#environment.onRestored(this.pathOf(suffix), 'it does not match the batches')
   }
 
@@ -370,7 +423,7 @@ export class Segment implements IndexOwner {
     this.setTimestamps(-1, this.baseOffset, 0)
     this.#isIndexOwn = true
     const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(REBUILD_BYTES))
-    cursor.start(this.file, 0, this.size)
+    cursor.start(this.file, 0, this.size, this.baseOffset)
     for (let yieldAt = REBUILD_STEP_BYTES; cursor.next(); ) {
       const { buffer, at } = cursor
       this.noteBatch(cursor.position, cursor.size, lastOffsetAt(buffer, at), maxTimestampAt(buffer, at), intervalBytes)
@@ -393,11 +446,15 @@ export class Segment implements IndexOwner {
       const end = await scanHeaders(this, 0, add)
       if (end === -1 || truncations !== this.#truncations || this.isRemoved) return
       // Add the batches that were appended after the scan ended.
-      for (const cursor = this.#cursorAt(end); cursor.next(); ) draft.add(cursor)
+      const cursor = this.#cursorAt(end)
+      while (cursor.next()) draft.add(cursor)
+      // Write new files, because another program may have removed or replaced the old ones.
+      this.#closeIndexes()
+      for (const kind of [indexSuffix, timeIndexSuffix]) this.disk.remove(this.pathOf(kind))
       draft.writeTo(this.offsetIndex, this.timeIndex)
       this.setTimestamps(draft.maxTimestamp, draft.maxTimestampOffset, draft.bytesSinceEntry)
       this.#isIndexOwn = true
-      this.#finishRepair(suffix)
+      this.#finishRepair(suffix, cursor.position)
     }
     return (this.#rebuilding ??= rebuild().finally(() => {
       this.#rebuilding = null
@@ -407,12 +464,12 @@ export class Segment implements IndexOwner {
   /** Returns a cursor over the batch headers from `position` on. All synchronous reads share its buffer. */
   #cursorAt(position: number): HeaderCursor {
     const cursor = this.#environment.cursor
-    cursor.start(this.file, position, this.size)
+    cursor.start(this.file, position, this.size, this.baseOffset)
     return cursor
   }
 
-  damaged(position: number): Error {
-    return new Error(`${this.pathOf(logSuffix)} has no complete batch at byte ${position}`)
+  damaged(position: number): DamageError {
+    return new DamageError(this.pathOf(logSuffix), `has no complete batch at byte ${position}`)
   }
 
   /** Truncates the log file at `position`. The first removed batch contains `offset`. */
@@ -421,6 +478,8 @@ export class Segment implements IndexOwner {
     this.timeIndex.truncateTo(offset)
     if (this.#hasAbortedIndex) this.aborted.truncateTo(offset)
     this.#truncations++
+    this.recorded = null
+    this.damage = this.damage.filter(damage => damage.endPosition <= position && damage.toOffset <= offset)
     if (position < this.file.size) this.file.truncate(position)
     this.size = position
     // Keep `syncedSize` below the new size, so that the next sync does not skip the truncated file.
@@ -472,6 +531,11 @@ export class Segment implements IndexOwner {
     return this.#hasAbortedIndex
   }
 
+  /** Reads the transaction index, and throws DamageError if it has changed. */
+  checkAborted(): void {
+    if (this.#hasAbortedIndex) this.aborted.collect(Infinity, Infinity, [])
+  }
+
   /** Adds the aborted transactions in [from, to) to `found`. Returns true if later segments can be skipped. */
   collectAborted(from: number, to: number, found: AbortedTransaction[]): boolean {
     return this.#hasAbortedIndex && this.aborted.collect(from, to, found)
@@ -510,8 +574,8 @@ export class Segment implements IndexOwner {
       if (withIndexes && this.#timeIndex !== null) runs.push(() => this.timeIndex.file.sync())
       await Promise.all(runs.map(async run => run()))
     } catch (error) {
-      // A removed segment needs no sync.
-      if (this.isRemoved) return
+      // A removed segment needs no sync. Neither does a lost file, which its repair replaces.
+      if (this.isRemoved || (this.needsRewrite && isMissing(error))) return
       throw error
     }
     // Do not record the sync if the segment was truncated meanwhile: the synced bytes may have been replaced.
@@ -527,7 +591,7 @@ export class Segment implements IndexOwner {
       try {
         rename(target(kind))
       } catch (error) {
-        if (!isMissing(error) || kind === logSuffix) throw error
+        if (!isMissing(error) || (kind === logSuffix && suffix !== deletedSuffix)) throw error
       }
     }
     move(logSuffix, to => this.file.rename(to))
@@ -572,11 +636,15 @@ export class Segment implements IndexOwner {
   close(): void {
     this.#file?.close()
     this.#file = null
+    this.#closeIndexes()
+    this.#abortedIndex?.close()
+  }
+
+  #closeIndexes(): void {
     this.#offsetIndex?.file.close()
     this.#offsetIndex = null
     this.#timeIndex?.file.close()
     this.#timeIndex = null
-    this.#abortedIndex?.close()
   }
 
   /** Reads the max timestamp from the time index's last entry, which is written when the segment rolls or closes. */
@@ -605,4 +673,8 @@ export class Segment implements IndexOwner {
     }
     this.setTimestamps(timestamp, offset, 0)
   }
+}
+
+export function knownDamage({ reason }: Damage): LogError {
+  return new LogError('CORRUPT_MESSAGE', reason)
 }

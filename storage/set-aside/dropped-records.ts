@@ -1,5 +1,6 @@
 import { logSuffix, offsetName } from '../file-names.js'
 import type { LogState } from '../log/log-state.js'
+import type { Segment } from '../segment/segment.js'
 import type { SetAsideCause } from './entry.js'
 import type { KeptFile } from './write-entry.js'
 
@@ -21,7 +22,7 @@ const snapshotName = /^\d{20}-\d{10}\.checkpoint$/
  * must delete the originals: a later write to them would also change the saved files.
  */
 export function setEndAside(state: LogState, cut: TruncationPoint, cause: SetAsideCause): void {
-  const { baseOffset, size } = state.segments[cut.index]!
+  const { baseOffset = 0, size = 0 } = state.segments[cut.index] ?? {}
   const files = segmentFiles(state, cut.index + 1)
   if (cut.position < size) {
     // Name the copy after an offset below the next segment's base offset. In a corrupt log, offsets may overlap, and
@@ -39,8 +40,19 @@ export function setAllAside(state: LogState, cause: SetAsideCause, startOffset =
   add(state, files, startOffset, state.logEndOffset, cause)
 }
 
+/** Sets closed segments aside that are about to be deleted or replaced. The last one ends at or before `endOffset`. */
+export function setSegmentsAside(
+  state: LogState,
+  segments: readonly Segment[],
+  endOffset: number,
+  cause: SetAsideCause,
+): void {
+  const files = segments.map(({ baseOffset }) => ({ name: offsetName(baseOffset) + logSuffix }))
+  if (files.length > 0) add(state, files, segments[0]!.baseOffset, endOffset, cause)
+}
+
 function segmentFiles(state: LogState, first: number): KeptFile[] {
-  const segments = state.segments.slice(first).filter(({ size }) => size > 0)
+  const segments = state.segments.slice(first).filter(({ size, isLost }) => size > 0 && !isLost)
   return segments.map(({ baseOffset }) => ({ name: offsetName(baseOffset) + logSuffix }))
 }
 

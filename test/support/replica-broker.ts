@@ -90,6 +90,8 @@ const TEST_CONFIG: ReplicationConfig = {
   quotaWindowMs: 1000,
   replicaLagMsMax: 30_000,
   initialTaskDelayMs: 30_000,
+  scrubBytesPerSecond: 0,
+  scrubIntervalMs: 600_000,
   retentionCheckMs: 300_000,
   flushCheckMs: Infinity,
   recoveryPointCheckpointMs: 60_000,

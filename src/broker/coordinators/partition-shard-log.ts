@@ -1,8 +1,8 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
+import { readChecked } from '#storage/integrity/checked-batches.js'
 import { LogError } from '#storage/log/log-error.js'
 import type { ReadResult } from '#storage/log/log-types.js'
-import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { ShardLog } from '../../coordinator/shard-log.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import { errorCodeOf } from '../../replication/replication-error.js'
@@ -25,6 +25,9 @@ export function createShardLog(partition: Partition, wallTime: () => number): Sh
       return excessBytes >= EXCESS_BYTES_MAX && isBehind()
     },
     prepare: () => partition.log.prepare(),
+    get isExpirySuspended() {
+      return partition.isExpirySuspended
+    },
     get batchBytesMax() {
       return partition.config.maxMessageBytes
     },
@@ -39,7 +42,7 @@ export function createShardLog(partition: Partition, wallTime: () => number): Sh
     },
     read: (offset, bytesMax) => {
       const bytesOf = (found: ReadResult | null): Uint8Array => found?.buffer ?? new Uint8Array(0)
-      const found = readRecordsUnblocked(partition.log, offset, bytesMax, partition.log.logEndOffset)
+      const found = readChecked(partition.log, offset, bytesMax)
       return found instanceof Promise ? found.then(bytesOf) : bytesOf(found)
     },
     append: (batch, { transactionVersion, guard, isUnlimited } = {}) => {

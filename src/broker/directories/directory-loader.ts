@@ -1,4 +1,5 @@
 import type { LoadReport, LogDirectory } from '#storage/directory/log-directory.js'
+import type { Lineage } from '#storage/integrity/lineage.js'
 import { LogError } from '#storage/log/log-error.js'
 import { inSlices } from '../../base/slices.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
@@ -19,9 +20,17 @@ export class DirectoryLoader implements MetadataSubscriber {
   readonly #config: DynamicConfig
   readonly #clock: Clock
   readonly #logger: Logger
+  readonly #lineage: () => Lineage | null
   #isLoaded = false
 
-  constructor(directories: readonly LogDirectory[], config: DynamicConfig, clock: Clock, logger: Logger) {
+  constructor(
+    directories: readonly LogDirectory[],
+    config: DynamicConfig,
+    clock: Clock,
+    logger: Logger,
+    lineage: () => Lineage | null = () => null,
+  ) {
+    this.#lineage = lineage
     this.#directories = directories
     this.#config = config
     this.#clock = clock
@@ -31,14 +40,14 @@ export class DirectoryLoader implements MetadataSubscriber {
   onMetadata(): void | Promise<void> {
     if (this.#isLoaded) return
     this.#isLoaded = true
-    return this.#load()
+    return this.#load(this.#lineage())
   }
 
-  async #load(): Promise<void> {
+  async #load(lineage: Lineage | null): Promise<void> {
     for (const directory of this.#directories) {
       if (directory.offline !== null) continue
       try {
-        await this.#loadOne(directory)
+        await this.#loadOne(directory, lineage)
       } catch (error) {
         // After a LogError the directory has taken itself offline. Continue with the other directories.
         if (!(error instanceof LogError)) throw error
@@ -47,8 +56,8 @@ export class DirectoryLoader implements MetadataSubscriber {
     }
   }
 
-  async #loadOne(directory: LogDirectory): Promise<void> {
-    const work = directory.load(topic => this.#config.ofTopic(topic), this.#clock.wallTime())
+  async #loadOne(directory: LogDirectory, lineage: Lineage | null): Promise<void> {
+    const work = directory.load(topic => this.#config.ofTopic(topic), this.#clock.wallTime(), lineage)
     // Stop loading if the node was stopped meanwhile, because another process may already use the files.
     const isOver = (): boolean => directory.isClosed
     const report = await inSlices(work, { clock: this.#clock, sliceMs: SLICE_MS, isOver })

@@ -104,6 +104,27 @@ export const logOptions = {
       'deleted when the disk is nearly full. Not in Kafka.',
     { rule: atLeast(-1), importance: 'MEDIUM', internal: true },
   ),
+  'log.scrub.bytes.per.second': long(
+    4_194_304,
+    'Rate at which this node reads its segments in the background to find damage; 0: no background scrubbing, the ' +
+      'default of embedded brokers. Not in Kafka.',
+    { rule: atLeast(0), importance: 'MEDIUM', internal: true },
+  ),
+  'log.scrub.interval.ms': long(
+    600_000,
+    'Shortest time between the starts of two scrubs of a log directory. Not in Kafka.',
+    {
+      rule: atLeast(1),
+      importance: 'LOW',
+      internal: true,
+    },
+  ),
+  'clock.skew.max.ms': long(
+    60_000,
+    'Largest difference at which the wall clocks of two brokers agree. A node that is outvoted uses the time of the ' +
+      'others; -1: clocks are not compared, the default of embedded brokers. Not in Kafka.',
+    { rule: atLeast(-1), importance: 'MEDIUM', internal: true },
+  ),
   'cordoned.log.dirs': list('', 'Directories that receive no new partitions; * means all.', {
     rule: ANY_LIST,
     importance: 'MEDIUM',

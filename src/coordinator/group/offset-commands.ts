@@ -309,6 +309,7 @@ export function expire(turn: GroupTurn): void {
 function expireOffsets(turn: GroupTurn, group: Group, records: GroupRecord[]): boolean {
   const offsets = turn.offsets.of(group.groupId)
   if (offsets.size === 0) return true
+  if (turn.limits.isExpirySuspended === true) return false
   const rules = rulesOf(group)
   let isBare = true
   for (const [topic, partitions] of offsets) {

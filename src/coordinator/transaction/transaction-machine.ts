@@ -75,7 +75,7 @@ export class TransactionMachine implements ShardMachine<TransactionCommand, Tran
       nextOffset: this.#nextOffset,
     }
     if (event.type === 'tick') {
-      const isOver = expire(turn)
+      const isOver = this.#parts.log.isExpirySuspended === true || expire(turn)
       this.#expiryAt = now + (isOver ? this.#parts.config.idExpirationCheckIntervalMs : 0)
     } else {
       turn.effects.push({ type: 'response', ticket: event.ticket, response: carryOut(turn, event.command) })

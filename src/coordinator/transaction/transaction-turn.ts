@@ -12,7 +12,7 @@ export interface TransactionParts {
   readonly config: TransactionConfig
   /** The partition of `__transaction_state`. */
   readonly partition: number
-  readonly log: Pick<ShardLog, 'batchBytesMax' | 'endOffset' | 'leaderEpoch'>
+  readonly log: Pick<ShardLog, 'batchBytesMax' | 'endOffset' | 'leaderEpoch' | 'isExpirySuspended'>
   /** The finalized level of the feature `transaction.version`. */
   readonly transactionVersion: () => number
   readonly account: StateAccount

@@ -15,7 +15,6 @@ import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { FetchChecks } from '../permission-checks.js'
 import type { ReplicationConfig } from '../replication-config.js'
-import { errorCodeOf } from '../replication-error.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
 import { FetchOperation, type FetchOutcome } from './fetch-operation.js'
 import type { FetchPartition } from './fetch-partition.js'
@@ -26,6 +25,7 @@ import {
   isOnOlderSegment,
   presenceCode,
   readBound,
+  readErrorCode,
   sliceLocation,
 } from './fetch-reading.js'
 import { type FetchRequestData, readFetchRequest } from './fetch-request.js'
@@ -404,7 +404,7 @@ export class FetchHandler {
       return
     }
     if (!(error instanceof LogError)) this.#options.logger.error({ err: error }, 'reading records failed')
-    asked.fail(errorCodeOf(error))
+    asked.fail(readErrorCode(error, asked.topic?.hosted[asked.index]))
     this.#addLeaderHint(operation, asked)
   }
 

@@ -3,6 +3,7 @@ import type { AbortedTransaction, ReadLocation } from '#storage/log/log-types.js
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { WaitingFetch } from '../partition/waiting-requests.js'
+import type { DeletionNotes } from '../repair/deletion-notes.js'
 import type { RemoteLoad } from '../tiered/reading/remote-load.js'
 import type { HostedTopic } from '../topic-index.js'
 import type { FetchOperation } from './fetch-operation.js'
@@ -41,6 +42,7 @@ export class FetchPartition implements WaitingFetch {
   /** The aborted transactions in the returned records. It is null unless the isolation level is read_committed. */
   abortedTransactions: readonly AbortedTransaction[] | null = null
   hint: LeaderHint | null = null
+  deletionNotes: DeletionNotes | null = null
   /** The replica that the consumer should read from; -1 for this broker. */
   preferredReadReplica = -1
   /** The size of the records to return. `location` is their position in the log. */
@@ -110,6 +112,7 @@ export class FetchPartition implements WaitingFetch {
     this.divergingEndOffset = -1
     this.abortedTransactions = null
     this.hint = null
+    this.deletionNotes = null
     this.preferredReadReplica = -1
     this.bytes = 0
     this.load = null

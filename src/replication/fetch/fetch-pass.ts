@@ -2,9 +2,16 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ColdRead, type DirectoryIo } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { Partition } from '../partition/partition.js'
-import { apiError, errorCodeOf, isExpectedError } from '../replication-error.js'
+import { apiError, isExpectedError } from '../replication-error.js'
 import type { FetchPartition } from './fetch-partition.js'
-import { type FetchParameters, isConsumer, locateRecords, readOffsets, requireReader } from './fetch-reading.js'
+import {
+  type FetchParameters,
+  isConsumer,
+  locateRecords,
+  readErrorCode,
+  readOffsets,
+  requireReader,
+} from './fetch-reading.js'
 import type { FetchLoad, RecordLoad } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
@@ -65,7 +72,7 @@ export class FetchPass {
       }
     } catch (error) {
       if (!isExpectedError(error)) this.#onUnexpected(error)
-      asked.fail(errorCodeOf(error))
+      asked.fail(readErrorCode(error, partition))
     }
     this.bytes += asked.bytes
     this.#room = Math.max(0, this.#room - asked.bytes)

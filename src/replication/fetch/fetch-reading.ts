@@ -3,7 +3,8 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import { readLocation } from '#storage/log/reader.js'
 import type { Partition } from '../partition/partition.js'
-import { apiError } from '../replication-error.js'
+import { deletionNotesFor } from '../repair/deletion-notes.js'
+import { apiError, errorCodeOf } from '../replication-error.js'
 import type { FetchPartition } from './fetch-partition.js'
 
 /** Returns the offset up to which a fetch may read: the log end offset, high watermark or last stable offset. */
@@ -57,6 +58,8 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
   asked.boundOffset = bound
   asked.activeBaseOffset = log.activeBaseOffset
   if (isDiverging) return false
+  if (parameters.replicaId >= 0)
+    asked.deletionNotes = deletionNotesFor(partition, fetchOffset, asked.followerLogStartOffset)
   if (parameters.isReadCommitted) asked.abortedTransactions = []
   return fetchOffset < bound
 }
@@ -152,4 +155,11 @@ export interface FetchParameters {
   readonly rackId: string
   readonly minBytes: number
   readonly maxBytes: number
+}
+
+/** The error code of a failed read. Clients give up on CORRUPT_MESSAGE, so they get it only if no repair is possible. */
+export function readErrorCode(error: unknown, partition: Partition | undefined): ErrorCode {
+  const code = errorCodeOf(error)
+  const isRepairable = partition?.log.state.integrity.isEnabled === true && !partition.isBeyondRepair
+  return code === ErrorCode.CORRUPT_MESSAGE && isRepairable ? ErrorCode.KAFKA_STORAGE_ERROR : code
 }

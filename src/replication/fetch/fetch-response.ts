@@ -4,6 +4,7 @@ import { LogFileRange } from '#storage/log/log-range.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { FileRange } from '../../runtime/ports.js'
 import { CURRENT_LEADER_BYTES, encodeEndpoints, writeCurrentLeader, writeEndpoints } from '../partition/leader-hint.js'
+import { DELETION_NOTES_BYTES, writeDeletionNotes } from '../repair/deletion-notes.js'
 import type { Loan } from '../tiered/reading/chunk-cache.js'
 import { writeCount, writeText } from '../wire.js'
 import type { FetchPartition } from './fetch-partition.js'
@@ -30,6 +31,7 @@ const VARINT_BYTES_MAX = 5
 const DIVERGING_EPOCH_TAG = 0
 const CURRENT_LEADER_TAG = 1
 const DIVERGING_EPOCH_BYTES = 13
+const TAGS_BYTES = 1 + 2 + DIVERGING_EPOCH_BYTES + 2 + CURRENT_LEADER_BYTES
 
 type Loans = Map<FetchPartition, Loan>
 
@@ -259,7 +261,8 @@ export class FetchResponseWriter {
 
   #writeTags(partition: FetchPartition, version: number): void {
     const hint = version >= LEADER_FROM ? partition.hint : null
-    let at = this.#need(1 + 2 + DIVERGING_EPOCH_BYTES + 2 + CURRENT_LEADER_BYTES)
+    const notes = partition.deletionNotes
+    let at = this.#need(TAGS_BYTES + (notes === null ? 0 : DELETION_NOTES_BYTES))
     const target = this.#chunk
     const countAt = at++
     let count = 0
@@ -275,6 +278,10 @@ export class FetchResponseWriter {
     if (hint !== null) {
       count++
       at = writeCurrentLeader(target, at, CURRENT_LEADER_TAG, hint)
+    }
+    if (notes !== null) {
+      count++
+      at = writeDeletionNotes(target, at, notes)
     }
     target[countAt] = count
     this.#at = at
@@ -340,6 +347,7 @@ function bytesMax(
       bytes += TOPIC_BYTES + 3 * partition.topicName.length
     }
     bytes += PARTITION_BYTES + (partition.abortedTransactions?.length ?? 0) * ABORTED_BYTES
+    if (partition.deletionNotes !== null) bytes += DELETION_NOTES_BYTES
     if (!isInserted(partition, rangeBytesMin, loans)) bytes += partition.bytes
   }
   const endpoints = encodeHints(partitions, head.version)

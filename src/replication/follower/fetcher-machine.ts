@@ -5,6 +5,7 @@ import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import { truncationTarget } from '../partition/truncation-target.js'
+import type { DeletionNotes } from '../repair/deletion-notes.js'
 import { FollowerFetchState, type FollowerReplica } from './follower-replica.js'
 import { FollowerSession, type SessionRequest } from './follower-session.js'
 import { afterMovedToStore, afterOutOfRange, type LookupResult, type OffsetLookup, type RemoteTarget } from './reset.js'
@@ -18,6 +19,7 @@ export interface FetchedPart {
   readonly diverging: EpochEnd | null
   /** The fetched batches; null or empty if there are none. The last batch may be incomplete. */
   readonly records: Buffer | null
+  readonly deletionNotes?: DeletionNotes
 }
 
 export interface FollowerFetchResponse {

@@ -50,6 +50,12 @@ export class FetcherManager {
     return place?.fetcher?.lagOf(place.replica) ?? -1
   }
 
+  /** Whether a follower has stopped fetching until its next leader epoch. */
+  hasFailed(partition: Partition): boolean {
+    const place = this.#places.get(partition)
+    return place?.fetcher?.hasFailed(place.replica) === true
+  }
+
   /** All fetchers, for tests and metrics. */
   fetchers(): IterableIterator<Fetcher> {
     return this.#fetchers.values()

@@ -47,6 +47,8 @@ export interface FetcherParts {
   readonly versions: () => { readonly fetch: number; readonly listOffsets: number }
   /** Returns the broker's tiered storage, or null if it has no object store. */
   readonly tier: () => Pick<Tier, 'findBeginning'> | null
+  /** Called when the leader has sent batches that cannot be appended. */
+  readonly onBadBatches?: (partition: Partition) => void
 }
 
 /** The first ListOffsets version that supports the "earliest pending upload" lookup. */
@@ -126,6 +128,10 @@ export class Fetcher {
   /** The number of committed records that a replica lacks; -1 if unknown. */
   lagOf(replica: FollowerPartition): number {
     return this.#machine.stateOf(replica)?.lag ?? -1
+  }
+
+  hasFailed(replica: FollowerPartition): boolean {
+    return this.#machine.stateOf(replica)?.stage === 'failed'
   }
 
   get endpoint(): Address {
@@ -245,6 +251,7 @@ export class Fetcher {
       // A failed log directory was already logged when it went offline.
       if (code !== 'KAFKA_STORAGE_ERROR')
         logger.error({ err: error, partition: partition.name }, 'a follower cannot apply the response of its leader')
+      if (isCorrupt || code === 'UNEXPECTED_APPEND_OFFSET') this.#parts.onBadBatches?.(partition)
       outcomes.failures.push({ state, kind: isCorrupt ? 'corrupt' : 'broken' })
     }
   }
@@ -259,6 +266,8 @@ export class Fetcher {
       outcomes.syncing.push(state)
       this.#continueAfter(state, log.sync())
     } else if (log.logEndOffset !== endOffset) this.#awaitWritten(state, outcomes)
+    // The first batch is always sent whole, so its length or its leader epoch is wrong.
+    else if (part.records !== null && part.records.length > 0) this.#parts.onBadBatches?.(partition)
   }
 
   #truncate(state: FollowerFetchState, offset: number, outcomes: Outcomes): void {

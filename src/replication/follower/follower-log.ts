@@ -1,8 +1,7 @@
-import { batchSizeAt } from '#protocol/records/batch.js'
-import { InvalidRecordError } from '#protocol/records/error.js'
-import { LogError } from '#storage/log/log-error.js'
-import { isIntactAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
+import { checkBatches } from '#storage/integrity/checked-batches.js'
+import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { Partition } from '../partition/partition.js'
+import { checkPurged, type DeletionNotes } from '../repair/deletion-notes.js'
 import { restartCause } from '../set-aside/causes.js'
 
 /** The data that the leader's Fetch response contains for one partition. */
@@ -11,6 +10,7 @@ export interface LeaderData {
   readonly records: Buffer | null
   readonly highWatermark: number
   readonly logStartOffset: number
+  readonly deletionNotes?: DeletionNotes
 }
 
 /**
@@ -18,43 +18,22 @@ export interface LeaderData {
  * `flush.messages` requires a sync. Throws LogError; after CORRUPT_MESSAGE and INVALID_RECORD the log is unchanged.
  */
 export function appendFetched(partition: Partition, leaderEpoch: number, data: LeaderData, nowMs: number): boolean {
-  const { records } = data
+  const { records, deletionNotes = null } = data
   const { log } = partition
   const fetchOffset = log.logEndOffset
   let needsSync = false
   if (records !== null && records.length > 0) {
-    const end = checkBatches(partition, records, leaderEpoch)
+    const end = checkBatches(records, leaderEpoch)
     const options = { leaderEpoch, nowMs, origin: 'replication' } as const
     if (end > 0) {
       startWithinBatch(partition, records, data.logStartOffset, nowMs)
+      checkPurged(partition, deletionNotes, data.logStartOffset, nowMs)
       needsSync = log.append(records, 0, end, options).needsSync
       partition.topic.traffic.replicationBytesIn += end
     }
   }
-  partition.followLeader(data.highWatermark, data.logStartOffset, fetchOffset)
+  partition.followLeader(data.highWatermark, data.logStartOffset, fetchOffset, deletionNotes?.deletedBelow)
   return needsSync
-}
-
-/**
- * Validates the batches and returns the number of bytes to append. Stops at the first batch that is incomplete or has a
- * later epoch than `leaderEpoch`.
- */
-function checkBatches(partition: Partition, records: Buffer, leaderEpoch: number): number {
-  let at = 0
-  try {
-    for (let size = batchSizeAt(records, 0, records.length); size > 0; ) {
-      if (leaderEpochAt(records, at) > leaderEpoch) break
-      if (!isIntactAt(records, at)) {
-        throw new LogError('CORRUPT_MESSAGE', `the leader of ${partition.name} sent a damaged batch`)
-      }
-      at += size
-      size = batchSizeAt(records, at, records.length)
-    }
-  } catch (error) {
-    if (!(error instanceof InvalidRecordError)) throw error
-    throw new LogError('CORRUPT_MESSAGE', error.message, { cause: error })
-  }
-  return at
 }
 
 /**

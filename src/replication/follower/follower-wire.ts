@@ -2,6 +2,7 @@ import { Reader } from '#protocol/reader.js'
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'
 import { groupBy } from '../../base/lists.js'
+import { DELETION_NOTES_TAG, readDeletionNotes } from '../repair/deletion-notes.js'
 import type { TopicIndex } from '../topic-index.js'
 import { readCount, readTaggedFields, skipTaggedFields } from '../wire.js'
 import type { FetchedPart, FollowerFetchResponse } from './fetcher-machine.js'
@@ -199,7 +200,12 @@ function readPart(reader: Reader): FetchedPart {
   const bytes = reader.unsignedVarint() - 1
   const records = bytes < 0 ? null : reader.bytes(bytes)
   let diverging: FetchedPart['diverging'] = null
+  let deletionNotes: FetchedPart['deletionNotes']
   readTaggedFields(reader, (tag, size) => {
+    if (tag === DELETION_NOTES_TAG) {
+      deletionNotes = readDeletionNotes(reader, size)
+      return
+    }
     if (tag !== DIVERGING_EPOCH_TAG) {
       reader.take(size)
       return
@@ -209,5 +215,6 @@ function readPart(reader: Reader): FetchedPart {
     skipTaggedFields(reader)
     if (epoch >= 0 || endOffset >= 0) diverging = { epoch, endOffset }
   })
-  return { errorCode, highWatermark, logStartOffset, diverging, records }
+  const part = { errorCode, highWatermark, logStartOffset, diverging, records }
+  return deletionNotes === undefined ? part : { ...part, deletionNotes }
 }

@@ -6,8 +6,9 @@ import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import { expectDispensable } from '../move-invariants.js'
 import type { Partition } from '../partition/partition.js'
+import type { Repairs } from '../repair/repairs.js'
 import { isMarkedLost, isNeededAsLeader, mayLeave, mustReturn, type ReplicaMetadata } from './hand-over-rules.js'
-import type { ServingStates } from './serving-states.js'
+import type { ServingState, ServingStates } from './serving-states.js'
 
 /** The operations on replicas and the requests to the controller that HandOver uses. */
 export interface HandOverActions {
@@ -32,6 +33,8 @@ export interface HandOverParts {
   readonly servingStates: ServingStates<LogDirectory>
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
+  /** A replica whose repair takes long is handed over like one on a stalled disk, but keeps fetching. */
+  readonly repairs?: Pick<Repairs, 'damaged' | 'isOut'>
   readonly actions: HandOverActions
 }
 
@@ -62,7 +65,7 @@ const CHECK_MS: Millis = 200
 const RESIGN_MS: Millis = 1000
 
 /**
- * Hands the replicas of a stalled log directory over to other brokers, and takes them back when it recovers.
+ * Hands damaged replicas, and those of a stalled log directory, over to other brokers. It takes them back afterwards.
  *
  * It uses only Kafka's protocol. The broker reports a replica's directory as LOST (AssignReplicasToDirs), so the
  * controller removes the replica from the ISR and from leadership. Later the broker reports the real directory, the
@@ -137,11 +140,14 @@ export class HandOver {
     const { clock, servingStates } = this.#parts
     servingStates.update(clock.now())
     const image = this.#parts.image()
-    if (image !== null && metadataAllows(image.features.metadataVersion, 'directoryAssignment')) this.#checkAll(image)
-    if (servingStates.isChanging || this.#states.size + this.#resigned.size > 0) this.#checkBy(clock.now() + CHECK_MS)
+    const damaged = this.#parts.repairs?.damaged() ?? []
+    if (image !== null && metadataAllows(image.features.metadataVersion, 'directoryAssignment'))
+      this.#checkAll(image, damaged)
+    if (servingStates.isChanging || this.#states.size + this.#resigned.size + damaged.length > 0)
+      this.#checkBy(clock.now() + CHECK_MS)
   }
 
-  #checkAll(metadata: MetadataImage): void {
+  #checkAll(metadata: MetadataImage, damaged: readonly Partition[]): void {
     const { nodeId, servingStates, actions, logger } = this.#parts
     for (const partition of this.#states.keys()) {
       if (partition.isRemoved || partition.isOffline) this.#states.delete(partition)
@@ -150,7 +156,9 @@ export class HandOver {
       if (partition.isRemoved || partition.leaderEpoch > epoch) this.#resigned.delete(partition)
     }
     const round: Round = { left: 0, returned: 0, staying: 0, electing: [], resuming: [] }
-    for (const partition of servingStates.isAnyOut ? this.#parts.partitions() : [...this.#states.keys()]) {
+    for (const partition of servingStates.isAnyOut
+      ? this.#parts.partitions()
+      : new Set([...this.#states.keys(), ...damaged])) {
       const image = metadata.topics.partitionById(partition.topic.id, partition.index)
       if (image === undefined || !image.replicas.includes(nodeId)) continue
       this.#checkOne(partition, { nodeId, cluster: metadata.cluster, image, config: partition.config }, round)
@@ -158,7 +166,8 @@ export class HandOver {
     }
     if (round.resuming.length > 0) actions.resumeFetching(round.resuming)
     if (round.electing.length > 0) actions.elect(round.electing)
-    if (round.left > 0) logger.warn({ replicas: round.left }, 'handing over replicas because of a stalled directory')
+    const cause = servingStates.isAnyOut ? 'a stalled directory' : 'damage'
+    if (round.left > 0) logger.warn({ replicas: round.left }, `handing over replicas because of ${cause}`)
     if (round.returned > 0) logger.info({ replicas: round.returned }, 'taking back replicas that were handed over')
     const hasOthers = [...metadata.cluster.brokers.keys()].some(
       id => id !== nodeId && isActiveBroker(metadata.cluster, id),
@@ -169,7 +178,7 @@ export class HandOver {
 
   #checkOne(partition: Partition, view: ReplicaMetadata, round: Round): void {
     const { servingStates, clock } = this.#parts
-    const servingState = servingStates.of(partition.directory)
+    const servingState = this.#servingStateOf(partition)
     const state = this.#states.get(partition)
     const { partitionEpoch, isr } = view.image
     const canLeave = servingState === 'out' && state?.askedInEpoch !== partitionEpoch
@@ -187,7 +196,12 @@ export class HandOver {
         this.#leave(partition, view, round)
       } else if (partition.isLeader && clock.now() - state.leftAt >= RESIGN_MS) this.#resign(partition)
     }
-    if (state !== undefined) this.#pause(partition, state, servingState === 'out' && isMarkedLost(view), round)
+    const isStalled = servingStates.of(partition.directory) === 'out'
+    if (state !== undefined) this.#pause(partition, state, isStalled && isMarkedLost(view), round)
+  }
+
+  #servingStateOf(partition: Partition): ServingState {
+    return this.#parts.repairs?.isOut(partition) === true ? 'out' : this.#parts.servingStates.of(partition.directory)
   }
 
   #leave(partition: Partition, { image, nodeId }: ReplicaMetadata, round: Round): void {
@@ -223,7 +237,7 @@ export class HandOver {
       state.askedInEpoch = image.partitionEpoch
       return
     }
-    if (this.#parts.servingStates.of(partition.directory) !== 'in') return
+    if (this.#servingStateOf(partition) !== 'in') return
     const wantsToLead = state.hasLed && image.replicas[0] === nodeId && image.leader !== nodeId
     if (wantsToLead && !image.isr.includes(nodeId)) return
     if (wantsToLead) round.electing.push(partition)

@@ -123,6 +123,7 @@ export class BackgroundCleaner {
   }
 
   async #compactDirtiest({ cleaner }: DirectoryCleaner): Promise<boolean> {
+    if (this.#replicas.isExpirySuspended) return false
     const report = await cleaner.clean(this.#clock.wallTime())
     if (report === null) return false
     const { log, plan, result, uncleanable, uncleanableBefore } = report

@@ -48,7 +48,8 @@ export class LogRetention {
     const preparing = plan.rolls ? log.prepare() : null
     // Ignore a failure here. `#enforceCold` prepares the log again and gets the same error.
     preparing?.catch(() => {})
-    if (log.io.isFull || preparing !== null || plan.needsSync) this.#postpone(partition, directory)
+    const mustWait = log.io.isFull || preparing !== null || plan.needsSync || releasedOffset(partition, plan) > 0
+    if (mustWait) this.#postpone(partition, directory)
     else this.#delete(partition)
   }
 
@@ -57,12 +58,16 @@ export class LogRetention {
   }
 
   #plan({ highWatermark }: Partition, log: PartitionLog): RetentionPlan {
-    return planRetention(log.state, this.#replicas.wallTime(), highWatermark)
+    return planRetention(log.state, this.#replicas.expiryTime(), highWatermark)
   }
 
   #delete(partition: Partition): void {
     const { log, name } = partition
-    const deleted = log.deleteOldSegments(this.#replicas.wallTime(), partition.highWatermark)
+    const deleted = log.deleteOldSegments(
+      this.#replicas.wallTime(),
+      partition.highWatermark,
+      this.#replicas.expiryTime(),
+    )
     if (deleted.length === 0) return
     this.#replicas.onLogStartMoved(partition)
     const bytes = deleted.reduce((sum, segment) => sum + segment.bytes, 0)
@@ -102,11 +107,23 @@ export class LogRetention {
     }
     if (plan === null || isIdle(plan)) return
     if (plan.rolls) await log.prepare()
+    const released = releasedOffset(partition, plan)
+    if (released > 0 && !isGone()) await log.recordIntegrity(released)
     await log.io.whenRoom()
     // Leave a compacted log to the log cleaner, so that deletion cannot overlap a compaction. Its next round will find
     // the data that was just loaded in memory.
     if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
   }
+}
+
+/**
+ * The offset below which the integrity record must give up segments before they are deleted, or 0. That write is done
+ * in the background, so that appends do not wait for its sync.
+ */
+function releasedOffset({ log: { state, io }, config }: Partition, { count, doubted }: RetentionPlan): number {
+  if (io.mode === 'inline' || config.cleanupPolicy.compact || doubted.length > 0) return 0
+  const { baseOffset } = state.segments[Math.min(count, state.segments.length - 1)]!
+  return state.integrity.listsBelow(baseOffset) ? baseOffset : 0
 }
 
 function isIdle({ count, rolls, needsSync }: RetentionPlan): boolean {

@@ -176,7 +176,7 @@ export function* checkInSync(replicas: ReplicaManager): Generator<void, void, vo
 
 function* expireProducers(replicas: ReplicaManager, config: ReplicationConfig): Generator<void, void, void> {
   for (const partition of replicas.onlinePartitions()) {
-    partition.log.expireProducers(replicas.wallTime(), config.producerExpirationMs)
+    partition.log.expireProducers(replicas.expiryTime(), config.producerExpirationMs)
     yield
   }
 }

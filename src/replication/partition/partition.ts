@@ -36,6 +36,8 @@ export interface PartitionHost {
   readonly runJob?: RunBatchJob
   /** The broker's tiered storage, if it has an object store. */
   readonly tier?: Pick<Tier, 'reader'> | null
+  /** True while no majority of the brokers confirms the wall clock. Nothing expires by time then. */
+  readonly isExpirySuspended?: boolean
   /** Monotonic time. */
   now(): Millis
   /** Reads the clock, so that `mayBeDeposed` knows of a pause of this process that has just ended. */
@@ -93,6 +95,10 @@ export class Partition {
   isRemoved = false
   /** True if another replica won an unclean election, until this one rejoins the ISR. ReplicaUpdater sets it. */
   isPassedOver = false
+  /** True while this replica has damaged records that no other replica has intact. Its repair sets it. */
+  isBeyondRepair = false
+  /** While a follower copies compacted records: how far its leader had compacted when it began. See `checkPurged`. */
+  copiedCleanedBelow = 0
 
   readonly #host: PartitionHost
   /** The latest leader and ISR from the controller. Epochs never decrease, and each leader epoch has one leader. */
@@ -201,6 +207,7 @@ export class Partition {
     if (isNewEpoch || !leads) this.log.writeGathered()
     const { leader, leaderEpoch, partitionEpoch, replicas } = image
     this.#state = { leader, leaderEpoch, partitionEpoch, replicas, isr: this.isr }
+    if (isNewEpoch) this.copiedCleanedBelow = 0
     if (leads) this.#lead(image, isNewEpoch)
     else this.#follow(isNewEpoch)
     this.#state = { ...this.#state, isr: this.leader?.isr.committed ?? image.isr }
@@ -310,10 +317,15 @@ export class Partition {
    * Adopts the leader's high watermark and log start offset, capped at this log's end offset. `fetchOffset` is the
    * offset that this follower requested, so all records before it are already stored. Throws LogError.
    */
-  followLeader(highWatermark: number, logStartOffset: number, fetchOffset = this.log.logEndOffset): void {
+  followLeader(
+    highWatermark: number,
+    logStartOffset: number,
+    fetchOffset = this.log.logEndOffset,
+    deletedBelow = logStartOffset,
+  ): void {
     const { log } = this
     if (logStartOffset > log.logStartOffset) {
-      if (this.topic.name !== SHARE_TOPIC) log.advanceStart(Math.min(logStartOffset, log.logEndOffset))
+      if (this.topic.name !== SHARE_TOPIC) log.advanceStart(Math.min(logStartOffset, log.logEndOffset), deletedBelow)
       else if (highWatermark <= log.logEndOffset) this.#pruneAfterSync(logStartOffset)
     }
     this.#setHighWatermark(Math.min(Math.max(highWatermark, log.localStartOffset), log.logEndOffset))
@@ -388,6 +400,7 @@ export class Partition {
   replaceLog(log: PartitionLog, directory: LogDirectory): void {
     log.adoptProducers(this.log)
     log.highestRemoteOffset = this.log.highestRemoteOffset
+    log.state.integrity.copyFacts(this.log.state.integrity)
     this.log = log
     this.directory = directory
     this.future = null
@@ -397,10 +410,15 @@ export class Partition {
     const syncName = (): void => {
       // Sync the rename. Until then, a power failure would restore the old log, which may lack the latest records.
       directory.syncNames()
+      if (log.state.integrity.purgedBelow + log.state.integrity.compactedBelow > 0) log.storeIntegrity()
       this.durability.onRenamed()
     }
     ignoreLogError(syncName)
     if (log.isTiered) this.checkpointStart()
+  }
+
+  get isExpirySuspended(): boolean {
+    return this.#host.isExpirySuspended === true
   }
 
   /* ---- High watermark, and the requests that wait for it ---- */

@@ -9,6 +9,8 @@ import { entriesToGiveUp, type SetAsideLimits } from './limits.js'
 export interface KeeperParts {
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
+  /** The wall time against which ages are measured, if it is not that of `clock`. */
+  readonly expiryTime?: () => number
   readonly logger: Logger
   readonly limits: SetAsideLimits
 }
@@ -67,14 +69,14 @@ export class SetAsideKeeper {
 
   async #check(directory: LogDirectory): Promise<void> {
     const { setAside, io, path } = directory
-    const { limits, clock } = this.#parts
+    const { limits, clock, expiryTime = () => clock.wallTime() } = this.#parts
     this.#unread.delete(directory)
     await this.#attempt(directory, async () => {
       await setAside.refresh()
       for (const entry of setAside.entries) if (entry.kind === 'loss') this.#announce(directory, entry)
       if (setAside.entries.length === 0) return
       await io.measureSpace()
-      for (const { entry, why } of entriesToGiveUp(setAside.entries, limits, io.disk.space(path), clock.wallTime())) {
+      for (const { entry, why } of entriesToGiveUp(setAside.entries, limits, io.disk.space(path), expiryTime())) {
         if (this.#isUsable(directory)) await this.#attempt(directory, () => this.#giveUp(directory, entry, why))
       }
     })

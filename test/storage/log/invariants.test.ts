@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CompactionWriter } from '#storage/compaction/compaction-writer.js'
+import { CompactionWriter, swapSegments } from '#storage/compaction/compaction-writer.js'
 import { expectReadyToTruncate } from '#storage/log/invariants.js'
 import { moveStart } from '#storage/log/retention.js'
 import { put, rig, startMs, values } from '../support.js'
@@ -35,7 +35,10 @@ test('a swap of the active segment, of segments out of order or with another bas
   const [first, second, active] = log.state.segments
   const writer = new CompactionWriter(log.state, 0, startMs)
   for (const old of [[first!, second!, active!], [first!, active!], [first!, first!], [second!], []]) {
-    assert.throws(() => writer.swapIn(old), /log matching: segment 0 of events-0 cannot replace/)
+    assert.throws(
+      () => swapSegments(log.state, old, [writer.segment], startMs),
+      /log matching: segment 0 of events-0 cannot replace/,
+    )
   }
   assert.deepEqual(values(log), ['a', 'b', 'c'])
 })

@@ -294,7 +294,7 @@ export class LeaderTask {
     noteRemoteOffset(this.#context, this.#partition)
     const onlyLocal = log.state.segments.filter(({ baseOffset }) => baseOffset > log.highestRemoteOffset)
     const lineage = lineageOf(log)
-    const nowMs = this.#context.replicas.wallTime()
+    const nowMs = this.#context.replicas.expiryTime()
     const start = retainedStart(segments, lineage, {
       retentionMs,
       retentionBytes,
@@ -350,10 +350,10 @@ export class LeaderTask {
     // A new leader waits `safeAgeMs` before it deletes segments that its log does not use. Another unclean election may
     // bring back the previous leader, whose log still needs them.
     const isSettled = clock.now() - this.#startedAt >= safeAgeMs
-    const settledBeforeMs = isSettled ? clock.wallTime() - safeAgeMs : -Infinity
+    const settledBeforeMs = isSettled ? replicas.expiryTime() - safeAgeMs : -Infinity
     const areAllInSync = this.#partition.isr.length === this.#partition.replicas.length
     const { retentionMs, cleanupPolicy } = this.#log.config
-    const expiredBeforeMs = retentionMs >= 0 && cleanupPolicy.delete ? replicas.wallTime() - retentionMs : -Infinity
+    const expiredBeforeMs = retentionMs >= 0 && cleanupPolicy.delete ? replicas.expiryTime() - retentionMs : -Infinity
     const leadership = {
       leaderEpoch: this.#leaderEpoch,
       areAllInSync,

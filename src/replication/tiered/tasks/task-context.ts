@@ -13,7 +13,7 @@ export interface TieringContext {
   readonly nodeId: number
   readonly store: ObjectStore
   readonly metadata: MetadataTopic
-  readonly replicas: Pick<ReplicaManager, 'onLogStartMoved' | 'wallTime'>
+  readonly replicas: Pick<ReplicaManager, 'onLogStartMoved' | 'wallTime' | 'expiryTime'>
   /** Schedules local retention for a partition. */
   readonly enforceRetention: (partition: Partition) => void
   readonly count: Tier['count']

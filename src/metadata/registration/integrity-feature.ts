@@ -1,0 +1,26 @@
+import type { Lineage } from '#storage/integrity/lineage.js'
+import type { MetadataImage, SupportedFeature } from '../image.js'
+
+/**
+ * A broker registers a feature with this prefix if it keeps integrity records and helps to repair other replicas. The
+ * rest of the name is the id of its lineage (see storage/integrity/lineage.ts). A new process takes that id from the
+ * previous registration of its node. If Kafka or an older version has registered meanwhile, a new lineage begins.
+ */
+const PREFIX = 'ottla.integrity:'
+
+export function integrityFeature(lineageId: string): SupportedFeature {
+  return { name: PREFIX + lineageId, minSupportedVersion: 0, maxSupportedVersion: 0 }
+}
+
+export function findLineageId(broker: { readonly features: readonly SupportedFeature[] } | undefined): string | null {
+  return broker?.features.find(({ name }) => name.startsWith(PREFIX))?.name.slice(PREFIX.length) ?? null
+}
+
+/** The lineage of a broker process. The image must have the registration of that process. */
+export function lineageOf({ cluster, topics }: MetadataImage, nodeId: number): Lineage | null {
+  const broker = cluster.broker(nodeId)!
+  const id = findLineageId(broker)
+  const leaderEpochOf = (topicId: string | null, partition: number): number =>
+    topics.partitionById(topicId ?? '', partition)?.leaderEpoch ?? Infinity
+  return id === null ? null : { id, isNew: id === broker.incarnationId, leaderEpochOf }
+}

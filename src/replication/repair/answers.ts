@@ -1,0 +1,90 @@
+/** Answers the questions of other brokers about this broker's replicas. */
+
+import { batchPositions } from '#protocol/records/batch.js'
+import { suspectOffset } from '#storage/integrity/checked-batches.js'
+import { digestBatch } from '#storage/integrity/digest.js'
+import { readIntact } from '#storage/integrity/intact-read.js'
+import { LogError } from '#storage/log/log-error.js'
+import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
+import type { Partition } from '../partition/partition.js'
+import type { Examiner } from './examiner.js'
+import type { AnswerFields, Question } from './peer-tag.js'
+
+/** A digest covers at most about this many bytes, so that its answer arrives in time. */
+const DIGESTED_BYTES_MAX = 16 * 1024 * 1024
+
+export async function answerQuestion(
+  question: Question,
+  partition: Partition | undefined,
+  nodeId: number,
+  examiner: Examiner,
+): Promise<AnswerFields> {
+  const absent = { kind: 'absent', nextOffset: question.toOffset }
+  if (partition === undefined || partition.isOffline) return absent
+  try {
+    if (question.action === 'read') return await readForRepair(partition, question, nodeId, examiner)
+    if (question.action === 'digest' && isComparable(partition, question, nodeId))
+      return await digest(partition, question)
+    if (question.action === 'check') suspectOffset(partition.log, question.fromOffset)
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error
+  }
+  return absent
+}
+
+/** Reads intact batches, with what a repair must know to join them to those of another replica. */
+export async function readForRepair(
+  partition: Partition,
+  { fromOffset, toOffset }: Pick<Question, 'fromOffset' | 'toOffset'>,
+  nodeId: number,
+  examiner: Examiner,
+) {
+  const { log } = partition
+  const { state } = log
+  // Among gaps, only the digest of the whole segment shows that no base offset has changed.
+  const segment = state.segments[state.segmentIndexOf(fromOffset)]
+  const mayHaveGaps = state.integrity.hasGaps || fromOffset < state.integrity.compactedBelow
+  if (mayHaveGaps && segment?.recorded?.digest != null) await examiner.examineUnlessRecent(log, segment)
+
+  const read = await readIntact(log, fromOffset, toOffset)
+  const committedBelow = partition.isr.includes(nodeId) ? partition.highWatermark : 0
+  return {
+    batches: null,
+    ...read,
+    cleanedBelow: cleanedBelow(partition),
+    purgedBelow: state.integrity.purgedBelow,
+    committedBelow,
+  }
+}
+
+/** Below this offset, the log has no value that a tombstone below it has deleted. */
+export function cleanedBelow({ log: { state } }: Partition): number {
+  return Math.max(state.cleanedOffset, state.integrity.purgedBelow)
+}
+
+/** Whether all replicas that are in sync must have exactly this replica's batches in the range. */
+export function isComparable(
+  partition: Partition,
+  { fromOffset, toOffset, leaderEpoch }: Pick<Question, 'fromOffset' | 'toOffset' | 'leaderEpoch'>,
+  nodeId: number,
+): boolean {
+  const { log, config, isr, highWatermark } = partition
+  if (config.cleanupPolicy.compact || !isr.includes(nodeId) || leaderEpoch !== partition.leaderEpoch) return false
+  const firstOffset = Math.max(log.localStartOffset, log.state.integrity.compactedBelow, cleanedBelow(partition))
+  return fromOffset >= firstOffset && toOffset <= highWatermark
+}
+
+async function digest({ log }: Partition, { fromOffset, toOffset }: Question): Promise<AnswerFields> {
+  const answer = { kind: 'intact', nextOffset: fromOffset, digest: 0, offsetCount: 0 }
+  for (let bytes = 0; answer.nextOffset < toOffset && bytes < DIGESTED_BYTES_MAX; ) {
+    const read = await readIntact(log, answer.nextOffset, toOffset)
+    if (read.kind !== 'intact') return read
+    for (const at of batchPositions(read.batches)) {
+      answer.digest = digestBatch(answer.digest, read.batches, at)
+      answer.offsetCount += lastOffsetAt(read.batches, at) + 1 - baseOffsetAt(read.batches, at)
+    }
+    answer.nextOffset = read.nextOffset
+    bytes += read.batches.length
+  }
+  return answer
+}

@@ -1,0 +1,180 @@
+import type { MetadataImage } from '../../metadata/image.js'
+import { findLineageId } from '../../metadata/registration/integrity-feature.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import { askPeer, type Peers } from './peer-tag.js'
+
+export interface ClusterClockParts {
+  readonly nodeId: number
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly peers: Peers
+  /** `clock.skew.max.ms`. */
+  readonly skewMsMax: Millis
+}
+
+/** The pause between two comparisons, and the shorter one while the clock is in doubt. */
+const POLL_MS: Millis = 30_000
+const DOUBTED_POLL_MS: Millis = 1000
+const ASKED_MAX = 4
+/** A problem with the clock is logged this often. An unconfirmed clock is logged only after that time. */
+const LOG_MS: Millis = 300_000
+
+/**
+ * A wall clock that the other brokers confirm. One wrong clock would otherwise expire the records of all replicas, or
+ * give them timestamps that the others take for expired.
+ *
+ * Each clock is held as its *offset*: wall time minus our monotonic time. That changes only when the clock is set, or
+ * when the machine sleeps. So a jump of our own clock is noticed at its first use, and the old offset stays in use.
+ *
+ *   most brokers agree                    their time counts, even against our own clock
+ *   no majority, our clock is unchanged   it stays confirmed
+ *   otherwise                             nothing expires by time
+ *
+ * A broker without peers that can answer believes its own clock.
+ */
+export class ClusterClock {
+  /** The clock to use in place of the machine's. */
+  readonly port: Clock
+  /** How far our clock is ahead of the other brokers' at the last comparison. */
+  skewMs: Millis = 0
+  readonly #parts: ClusterClockParts
+  #peerIds: number[] = []
+  #hasPeers = false
+  /** The offset that is in use, and that of our own clock when it was last compared. */
+  #offset: Millis
+  #ownOffset: Millis
+  #isConfirmed = false
+  #isOutvoted = false
+  #isPolling = false
+  #mustRepeat = false
+  #timer: Timer | null = null
+  #loggedAt: Millis = -Infinity
+  #doubtedAt: Millis
+  #isClosed = false
+
+  constructor(parts: ClusterClockParts) {
+    const { clock } = parts
+    this.#parts = parts
+    this.#doubtedAt = clock.now()
+    this.#offset = this.#ownOffset = clock.wallTime() - clock.now()
+    const [now, at, soon] = [clock.now.bind(clock), clock.at.bind(clock), clock.soon.bind(clock)]
+    this.port = { now, at, soon, wallTime: () => this.#wallTime() }
+  }
+
+  ownWallTime(): Millis {
+    return this.#parts.clock.wallTime()
+  }
+
+  /** The time against which ages are measured; -Infinity while nothing may expire. */
+  expiryTime(): Millis {
+    const wallTime = this.#wallTime()
+    return this.#isConfirmed || !this.#hasPeers ? wallTime : -Infinity
+  }
+
+  #wallTime(): Millis {
+    const { clock } = this.#parts
+    const wallTime = clock.wallTime()
+    if (!this.#hasPeers) return wallTime
+    const now = clock.now()
+    if (!this.#agree(wallTime - now, this.#ownOffset)) {
+      this.#ownOffset = wallTime - now
+      this.#poll()
+    }
+    return this.#agree(wallTime - now, this.#offset) ? wallTime : Math.floor(now + this.#offset)
+  }
+
+  /** Call this when brokers have changed. */
+  setBrokers({ cluster, topics }: MetadataImage): void {
+    const { nodeId, clock } = this.#parts
+    const peers = [...cluster.brokers.values()].filter(broker => broker.id !== nodeId && findLineageId(broker) !== null)
+    if (!this.#hasPeers) this.#offset = this.#ownOffset = clock.wallTime() - clock.now()
+    const ids = peers.filter(({ fenced }) => !fenced).map(({ id }) => id)
+    // A broker that is down and has no replicas may have left the cluster for good.
+    const hasReplicas = ({ id }: { id: number }): boolean =>
+      [...topics.all()].some(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(id)))
+    this.#hasPeers = ids.length > 0 || peers.some(hasReplicas)
+    this.#isConfirmed &&= this.#hasPeers
+    const isChanged = String(ids) !== String(this.#peerIds)
+    this.#peerIds = ids
+    if (this.#hasPeers && (this.#timer === null || (isChanged && !this.#isConfirmed))) this.#poll()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  #agree(left: Millis, right: Millis): boolean {
+    return Math.abs(left - right) <= this.#parts.skewMsMax
+  }
+
+  #poll(): void {
+    this.#mustRepeat = this.#isPolling
+    if (this.#isPolling || this.#isClosed) return
+    this.#isPolling = true
+    this.#timer?.cancel()
+    // Our caller may be in the middle of an append, so ask in a later turn.
+    this.#parts.clock.soon(() => void this.#compare())
+  }
+
+  async #compare(): Promise<void> {
+    const { clock } = this.#parts
+    const answers = await Promise.all(this.#peerIds.slice(0, ASKED_MAX).map(id => this.#askOffset(id)))
+    this.#isPolling = false
+    if (this.#isClosed) return
+    this.#judge(answers.filter(offset => offset !== null))
+    const isSettled = this.#isConfirmed && !this.#isOutvoted
+    const pauseMs = this.#mustRepeat ? 0 : isSettled ? POLL_MS : DOUBTED_POLL_MS
+    this.#timer = clock.at(clock.now() + pauseMs, () => this.#poll())
+  }
+
+  async #askOffset(nodeId: number): Promise<Millis | null> {
+    const { clock, peers, skewMsMax } = this.#parts
+    const askedAt = clock.now()
+    const answer = this.#isClosed ? null : await askPeer(peers, nodeId, { action: 'time' })
+    const tookMs = clock.now() - askedAt
+    return answer === null || tookMs > skewMsMax ? null : answer.wallTime - askedAt - tookMs / 2
+  }
+
+  #judge(others: readonly Millis[]): void {
+    const { clock, logger } = this.#parts
+    const own = clock.wallTime() - clock.now()
+    const all = [own, ...others]
+    const votesFor = (offset: Millis): number => all.filter(other => this.#agree(other, offset)).length
+    const majority = all.find(offset => votesFor(offset) > Math.max(1, all.length / 2))
+    const wasSettled = this.#isConfirmed && !this.#isOutvoted
+    this.#ownOffset = own
+    if (majority !== undefined) this.#offset = majority
+    const isUnchanged = this.#agree(own, this.#offset)
+    const isSeconded = others.some(other => this.#agree(other, this.#offset))
+    this.#isConfirmed = majority !== undefined || (this.#isConfirmed && (isUnchanged || isSeconded))
+    // The machine may have slept. Its later time is then needed to accept records, and makes none of them look older.
+    if (!this.#isConfirmed && !this.#isOutvoted && own > this.#offset) this.#offset = own
+    this.#isOutvoted = !this.#agree(own, this.#offset) && (this.#isConfirmed || this.#isOutvoted)
+    if (others.length > 0)
+      this.skewMs =
+        own -
+        (majority === own || majority === undefined
+          ? others.reduce((a, b) => (Math.abs(a - own) < Math.abs(b - own) ? a : b))
+          : majority)
+
+    const isSettled = this.#isConfirmed && !this.#isOutvoted
+    if (wasSettled) this.#doubtedAt = clock.now()
+    if (isSettled && this.#loggedAt !== -Infinity)
+      logger.info({}, 'the clock of this node agrees with the other brokers again')
+    if (isSettled) this.#loggedAt = -Infinity
+    else this.#logDoubt(others.length > 0)
+  }
+
+  #logDoubt(hasAnswers: boolean): void {
+    const { clock, logger } = this.#parts
+    if (clock.now() - (hasAnswers ? this.#loggedAt : Math.max(this.#loggedAt, this.#doubtedAt)) < LOG_MS) return
+    this.#loggedAt = clock.now()
+    const effect = this.#isConfirmed ? 'this node uses their time' : 'nothing expires by time on this node'
+    if (!hasAnswers) logger.warn({}, `no other broker confirms the clock of this node: ${effect}`)
+    else {
+      const text = `the clock of this node disagrees with the other brokers: ${effect}`
+      logger.error({ skewMs: Math.round(this.skewMs) }, text)
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import type { DigestedRange } from '#storage/integrity/examine.js'
+import { findLineageId } from '../../metadata/registration/integrity-feature.js'
+import type { Partition } from '../partition/partition.js'
+import { isComparable } from './answers.js'
+import { type Answer, askPeer } from './peer-tag.js'
+import type { SourceParts } from './sources.js'
+
+/**
+ * - fine: no other replica contradicts this one, or it has a second replica on its side;
+ * - wrong: another replica has records that this one lacks, or two others agree against it;
+ * - undecided: one other replica has different batches, and there is no third.
+ */
+export type Verdict = 'fine' | 'wrong' | 'undecided'
+
+/** Compares a range of valid batches with the other in-sync replicas. Usually it asks only one of them. */
+export async function compareRange(parts: SourceParts, partition: Partition, own: DigestedRange): Promise<Verdict> {
+  const { nodeId, peers, image } = parts
+  const { fromOffset, toOffset } = own
+  const place = { topicId: partition.topic.id, partition: partition.index, leaderEpoch: partition.leaderEpoch }
+  const question = { action: 'digest', ...place, fromOffset, toOffset }
+  const others = partition.isr.filter(id => id !== nodeId && findLineageId(image()?.cluster.broker(id)) !== null)
+  // Each replica begins with its successor, so that all pairs of three replicas are compared.
+  const dissenters: Answer[] = []
+  for (const id of [...others.filter(id => id > nodeId).sort(), ...others.filter(id => id < nodeId).sort()]) {
+    if (!isComparable(partition, question, nodeId)) return 'fine'
+    const theirs = await askPeer(peers, id, question)
+    if (theirs?.kind !== 'intact' || !isComparable(partition, question, nodeId)) continue
+    const isWhole = theirs.nextOffset === toOffset
+    const isSame = isWhole && theirs.digest === own.digest
+    // Two replicas may have copied the same hole, so a range with gaps needs the word of all.
+    if (isSame && own.offsetCount === toOffset - fromOffset) return 'fine'
+    if (theirs.offsetCount > own.offsetCount && theirs.offsetCount === theirs.nextOffset - fromOffset) return 'wrong'
+    if (isSame || !isWhole || theirs.offsetCount < own.offsetCount) continue
+    if (dissenters.some(({ digest }) => digest === theirs.digest)) return 'wrong'
+    dissenters.push(theirs)
+  }
+  return dissenters.length === others.length && others.length > 0 ? 'undecided' : 'fine'
+}

@@ -1,0 +1,77 @@
+/**
+ * A private tagged field of a partition in a Fetch response, in which a leader accounts for what it has deleted. It is
+ * sent only to a follower that is behind the log start offset, or behind a tombstone or marker that compaction has
+ * removed. Kafka's followers ignore it.
+ */
+
+import type { Reader } from '#protocol/reader.js'
+import { writeInt64 } from '#protocol/records/batch.js'
+import { writeUnsignedVarint } from '#protocol/writer.js'
+import type { Partition } from '../partition/partition.js'
+import { cleanedBelow } from './answers.js'
+
+export const DELETION_NOTES_TAG = 30_000
+const VALUE_BYTES = 24
+/** The size of the field with its tag and length. */
+export const DELETION_NOTES_BYTES = 4 + VALUE_BYTES
+
+/** The values of the leader's IntegrityRecord, and the result of `cleanedBelow`. */
+export interface DeletionNotes {
+  readonly deletedBelow: number
+  readonly purgedBelow: number
+  readonly cleanedBelow: number
+}
+
+export function deletionNotesFor(
+  partition: Partition,
+  fetchOffset: number,
+  followerStart: number,
+): DeletionNotes | null {
+  const { integrity, logStartOffset } = partition.log.state
+  if (!integrity.isEnabled || (followerStart >= logStartOffset && fetchOffset >= integrity.purgedBelow)) return null
+  const { deletedBelow, purgedBelow } = integrity
+  return { deletedBelow, purgedBelow, cleanedBelow: cleanedBelow(partition) }
+}
+
+export function writeDeletionNotes(target: Buffer, at: number, notes: DeletionNotes): number {
+  at = writeUnsignedVarint(target, at, DELETION_NOTES_TAG)
+  target[at] = VALUE_BYTES
+  writeInt64(target, at + 1, notes.deletedBelow)
+  writeInt64(target, at + 9, notes.purgedBelow)
+  writeInt64(target, at + 17, notes.cleanedBelow)
+  return at + 1 + VALUE_BYTES
+}
+
+export function readDeletionNotes(reader: Reader, size: number): DeletionNotes {
+  const notes = { deletedBelow: reader.int64(), purgedBelow: reader.int64(), cleanedBelow: reader.int64() }
+  if (size > VALUE_BYTES) reader.take(size - VALUE_BYTES)
+  return notes
+}
+
+/**
+ * Call this before a follower appends fetched batches. If the leader has removed a tombstone or a marker that we never
+ * got, our older records may hold the deleted value or the unfinished transaction. They are then marked, so that the
+ * repair replaces them. That is not needed if the leader had compacted them with that tombstone before we copied them.
+ */
+export function checkPurged(
+  partition: Partition,
+  notes: DeletionNotes | null,
+  leaderStart: number,
+  nowMs: number,
+): void {
+  const { log } = partition
+  const { state } = log
+  if (notes === null || notes.purgedBelow <= log.logEndOffset) {
+    partition.copiedCleanedBelow = 0
+    return
+  }
+  const hasOlder = Math.max(log.localStartOffset, leaderStart) < log.logEndOffset
+  const isOutdated = hasOlder && notes.purgedBelow > partition.copiedCleanedBelow
+  if (isOutdated) {
+    const reason = `the leader has removed tombstones or markers below offset ${notes.purgedBelow} that this replica missed`
+    log.markOutdated([...state.segments], reason, nowMs)
+  }
+  const isFirst = isOutdated || !hasOlder
+  partition.copiedCleanedBelow = Math.min(notes.cleanedBelow, isFirst ? Infinity : partition.copiedCleanedBelow)
+  state.environment.guarded(`writing ${log.directoryPath}`, () => state.integrity.notePurged(notes.purgedBelow))
+}

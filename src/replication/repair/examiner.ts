@@ -1,0 +1,48 @@
+import { type DigestedRange, examineSegment } from '#storage/integrity/examine.js'
+import type { Pace } from '#storage/integrity/segment-reading.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import type { Segment } from '#storage/segment/segment.js'
+import type { Clock, Millis } from '../../runtime/ports.js'
+
+/** For this long, an examination vouches for the segment's batches when another replica copies them. */
+const RECENT_MS: Millis = 60_000
+
+/** Examines segments for all who ask, and remembers when it did. Methods reject with LogError if the log changes. */
+export class Examiner {
+  checkedBytes = 0
+  readonly #clock: Clock
+  readonly #examinedAt = new WeakMap<Segment, Millis>()
+  readonly #running = new WeakMap<Segment, Promise<unknown>>()
+  #isClosed = false
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  examinedAt(segment: Segment): Millis {
+    return this.#examinedAt.get(segment) ?? -Infinity
+  }
+
+  /** Without a `pace`, it reads as fast as it can, but lets other work run between two reads. */
+  async examine(log: PartitionLog, segment: Segment, pace?: Pace): Promise<DigestedRange[]> {
+    const ranges = await examineSegment(log, segment, async bytes => {
+      this.checkedBytes += bytes
+      await (pace?.(bytes) ?? new Promise<void>(resolve => this.#clock.soon(resolve)))
+      if (this.#isClosed) throw log.state.closedError()
+    })
+    this.#examinedAt.set(segment, this.#clock.now())
+    return ranges
+  }
+
+  async examineUnlessRecent(log: PartitionLog, segment: Segment): Promise<void> {
+    if (this.#clock.now() - this.examinedAt(segment) < RECENT_MS) return
+    const running =
+      this.#running.get(segment) ?? this.examine(log, segment).finally(() => this.#running.delete(segment))
+    this.#running.set(segment, running)
+    await running
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+}

@@ -1,0 +1,269 @@
+import { AssertionError } from 'node:assert'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { LogError } from '#storage/log/log-error.js'
+import { backOffMs, doubling } from '../../base/back-off.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { Partition } from '../partition/partition.js'
+import type { ReplicaManager } from '../replica-manager.js'
+import type { ReplicationConfig } from '../replication-config.js'
+import { apiError, ignoreLogError } from '../replication-error.js'
+import { answerQuestion } from './answers.js'
+import type { ClusterClock } from './cluster-clock.js'
+import { Examiner } from './examiner.js'
+import { type AnswerFields, askPeer, type Peers, type Question } from './peer-tag.js'
+import { type RepairReport, ReplicaRepair, type ReplicaRepairParts } from './replica-repair.js'
+import type { ScrubRequest, ScrubStatus } from './scrub-tag.js'
+import { Scrubber, type ScrubberParts } from './scrubber.js'
+
+export interface RepairsOptions extends Pick<ScrubberParts, 'scrubMetadata'> {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly config: ReplicationConfig
+  /** Asks other brokers for records and digests. Without it, no broker answers. */
+  readonly peers?: Peers | undefined
+  /** Compares the wall clock with the other brokers'. Without it, the clock is believed. */
+  readonly clusterClock?: ClusterClock | undefined
+}
+
+/** How many replicas of one log directory are repaired at a time. */
+const RUNNING_MAX = 2
+const BACK_OFF = doubling(100, 30_000)
+/** A replica in the ISR is handed over only if its repair takes longer than this. Most repairs are faster. */
+const HAND_OVER_MS: Millis = 1000
+/** The pause between two complaints about the batches that one leader sends for one partition. */
+const COMPLAINT_MS: Millis = 5000
+const DAMAGED_LISTED_MAX = 1000
+const REPAIRS_LISTED_MAX = 100
+
+const NO_PEERS: Peers = { call: () => Promise.reject(new Error('there are no other brokers')) }
+
+/**
+ * The one path that repairs the replicas of this broker, whoever finds the damage: the start, a read, a coordinator,
+ * compaction, an upload, a follower or the scrubber. They all report a suspected file to its log directory.
+ */
+export class Repairs {
+  readonly scrubber: Scrubber
+  readonly #replicas: ReplicaManager
+  readonly #options: RepairsOptions
+  readonly #parts: ReplicaRepairParts
+  readonly #repairs = new Map<Partition, ReplicaRepair>()
+  /** The time of the next attempt of each repair that is not running. */
+  readonly #dueAt = new Map<ReplicaRepair, Millis>()
+  readonly #running = new Map<LogDirectory, number>()
+  readonly #complainedAt = new WeakMap<Partition, Millis>()
+  readonly #reports: RepairReport[] = []
+  #reportCount = 0
+  #timer: Timer | null = null
+  #timerAt: Millis = Infinity
+  #isClosed = false
+
+  constructor(replicas: ReplicaManager, options: RepairsOptions) {
+    const { clock, logger, peers = NO_PEERS } = options
+    this.#replicas = replicas
+    this.#options = options
+    const times = { now: () => clock.now(), wallTime: () => clock.wallTime() }
+    const examiner = new Examiner(clock)
+    this.#parts = { nodeId: replicas.nodeId, peers, examiner, image: () => replicas.image, logger, ...times }
+    this.scrubber = new Scrubber({ ...options, ...this.#parts, replicas, onDamage: () => this.#takeSuspects() })
+  }
+
+  start(): void {
+    for (const directory of this.#replicas.directories) directory.watchSuspects(() => this.#wakeAt(-Infinity))
+    // Write the integrity records of logs that had none, or that a crash has left behind.
+    for (const { log } of this.#replicas.onlinePartitions()) {
+      if (log.state.integrity.isDirty) ignoreLogError(() => log.syncInBackground())
+    }
+    this.#run()
+    this.scrubber.start()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+    this.scrubber.close()
+    this.#parts.examiner.close()
+  }
+
+  /** Tries all waiting repairs again, because a broker has come or gone, or an operator has asked for it. */
+  retry(): void {
+    for (const repair of this.#dueAt.keys()) this.#dueAt.set(repair, -Infinity)
+    if (this.#dueAt.size > 0) this.#wakeAt(-Infinity)
+  }
+
+  /* ---- Scheduling ---- */
+
+  #wakeAt(at: Millis): void {
+    if (this.#isClosed || at >= this.#timerAt) return
+    this.#timer?.cancel()
+    this.#timerAt = at
+    const { clock } = this.#options
+    this.#timer = clock.at(Math.max(at, clock.now()), () => {
+      this.#timerAt = Infinity
+      this.#run()
+    })
+  }
+
+  #takeSuspects(): void {
+    for (const { log, baseOffset, isExamined } of this.#replicas.directories.flatMap(one => one.takeSuspects())) {
+      const partition = this.#replicas.topics.byName(log.topic)?.hosted[log.partition]
+      if (partition?.log !== log) continue
+      const known = this.#repairs.get(partition)
+      const repair = known ?? new ReplicaRepair(partition, this.#parts)
+      if (!isExamined) repair.suspects.add(baseOffset)
+      if (known !== undefined) continue
+      this.#repairs.set(partition, repair)
+      this.#dueAt.set(repair, -Infinity)
+    }
+  }
+
+  #run(): void {
+    if (this.#isClosed) return
+    this.#takeSuspects()
+    const now = this.#options.clock.now()
+    for (const [repair, dueAt] of this.#dueAt) {
+      if (dueAt > now) this.#wakeAt(dueAt)
+      else if ((this.#running.get(repair.partition.directory) ?? 0) < RUNNING_MAX) void this.#attempt(repair)
+    }
+  }
+
+  async #attempt(repair: ReplicaRepair): Promise<void> {
+    const { partition } = repair
+    const { directory, log } = partition
+    this.#dueAt.delete(repair)
+    this.#running.set(directory, (this.#running.get(directory) ?? 0) + 1)
+    const isIntact = await repair
+      .attempt(() => this.#onChange(partition))
+      .catch(error => {
+        if (error instanceof AssertionError) throw error
+        const level = error instanceof LogError || this.#isClosed ? 'debug' : 'error'
+        this.#options.logger[level](
+          { err: error, partition: partition.name },
+          'the repair of a replica was interrupted',
+        )
+        return false
+      })
+    this.#running.set(directory, this.#running.get(directory)! - 1)
+    if (this.#isClosed) return
+
+    this.#takeSuspects()
+    const isDone = isIntact && repair.suspects.size === 0 && partition.log.state.damagedSegments.length === 0
+    if (partition.isRemoved || partition.isOffline) this.#repairs.delete(partition)
+    else if (isDone) this.#finish(repair)
+    else {
+      this.#dueAt.set(repair, this.#options.clock.now() + backOffMs(BACK_OFF, repair.attempts++))
+      if (log.isTiered && !log.isClosed) ignoreLogError(() => this.#replicas.retention.enforce(partition))
+    }
+    this.#wakeAt(-Infinity)
+  }
+
+  #finish(repair: ReplicaRepair): void {
+    const { partition } = repair
+    this.#repairs.delete(partition)
+    const report = repair.finish()
+    if (report !== null) this.addReport(report)
+    this.#onChange(partition)
+    // A copy in another directory may have got the damage before it was found, so that move starts again.
+    const target = partition.future?.directory
+    if (report === null || target === undefined) return
+    ignoreLogError(() => {
+      this.#replicas.futures.cancel(partition)
+      this.#replicas.futures.move(partition, target)
+    })
+  }
+
+  addReport(report: RepairReport): void {
+    this.#reportCount++
+    if (this.#reports.push(report) > REPAIRS_LISTED_MAX) this.#reports.shift()
+  }
+
+  /** Resumes what the damage has stopped: a follower gives up if it cannot read its own log. */
+  #onChange(partition: Partition): void {
+    const { cluster, image } = this.#replicas
+    partition.wakeLater()
+    if (cluster === null || image === null || this.#isClosed) return
+    if (cluster.fetchers.hasFailed(partition)) {
+      cluster.fetchers.stop(partition)
+      cluster.follow([partition], image)
+    }
+    if (this.#repairs.has(partition)) cluster.handOver?.checkSoon()
+  }
+
+  /* ---- Hand-over ---- */
+
+  /** The replicas with confirmed damage. */
+  damaged(): Partition[] {
+    return [...this.#repairs.values()].filter(({ foundAt }) => foundAt !== Infinity).map(({ partition }) => partition)
+  }
+
+  /**
+   * Whether a damaged replica should be out of the ISR, and so give up its leadership. It stays if the other members
+   * are damaged in the same place, or if producers need it to reach `min.insync.replicas`. The exception is a leader
+   * whose damage keeps its followers from catching up: nothing can be committed then anyway.
+   */
+  isOut(partition: Partition): boolean {
+    const repair = this.#repairs.get(partition)
+    if (repair === undefined || repair.foundAt === Infinity) return false
+    const { isr, config, replicas, highWatermark, isLeader } = partition
+    const others = isr.filter(id => id !== this.#replicas.nodeId)
+    if (others.every(id => repair.findings.damagedToo.has(id))) return false
+    if (others.length < isr.length && this.#options.clock.now() - repair.foundAt < HAND_OVER_MS) return false
+    if (others.length >= Math.min(config.minInsyncReplicas, replicas.length)) return true
+    return isLeader && repair.ranges.some(({ toOffset }) => toOffset > highWatermark)
+  }
+
+  /* ---- Other brokers and operators ---- */
+
+  /** Tells the leader that it has sent damaged batches, so that it examines its log. */
+  complain(partition: Partition): void {
+    const now = this.#options.clock.now()
+    if (now - (this.#complainedAt.get(partition) ?? -Infinity) < COMPLAINT_MS) return
+    this.#complainedAt.set(partition, now)
+    const place = { topicId: partition.topic.id, partition: partition.index, fromOffset: partition.log.logEndOffset }
+    void askPeer(this.#parts.peers, partition.leaderId, { action: 'check', ...place })
+  }
+
+  answer(question: Question): AnswerFields | Promise<AnswerFields> {
+    const { clock, clusterClock } = this.#options
+    if (question.action === 'time') return { wallTime: clusterClock?.ownWallTime() ?? clock.wallTime() }
+    const partition = this.#replicas.topics.byId(question.topicId)?.hosted[question.partition]
+    return answerQuestion(question, partition, this.#replicas.nodeId, this.#parts.examiner)
+  }
+
+  /** Starts what an operator asks for. Throws ApiError. */
+  perform({ action, topic, partition: index, ranges }: ScrubRequest): void {
+    if (action === 'scrub') this.scrubber.request(topic)
+    else if (action === 'give-up') {
+      const repair = this.#repairs.get(this.#replicas.partitionOf(topic ?? '', index))
+      if (repair === undefined) return
+      repair.expendable = ranges
+      this.#options.logger.warn({ partition: repair.partition.name, ranges }, 'an operator gives up damaged records')
+    } else throw apiError('INVALID_REQUEST', 'The action of the scrub request is unknown.')
+    this.retry()
+  }
+
+  status(): ScrubStatus {
+    this.#takeSuspects()
+    const { clusterClock } = this.#options
+    const damaged = [...this.#repairs.values()].filter(
+      ({ foundAt, partition }) => foundAt !== Infinity || partition.log.state.damagedSegments.length > 0,
+    )
+    return {
+      requested: this.scrubber.requested,
+      checkedBytes: this.#parts.examiner.checkedBytes,
+      lastPassMs: this.scrubber.lastPassMs,
+      damagedCount: damaged.length,
+      damaged: damaged.slice(0, DAMAGED_LISTED_MAX).map(({ partition, reason, ranges, findings }) => ({
+        topic: partition.topic.name,
+        partition: partition.index,
+        reason,
+        ranges,
+        missing: findings.missing,
+        unreachable: findings.missing.length > 0 ? [...findings.unreachable] : [],
+      })),
+      repairCount: this.#reportCount,
+      repairs: [...this.#reports],
+      clockSkewMs: Math.round(clusterClock?.skewMs ?? 0),
+      isExpirySuspended: clusterClock?.expiryTime() === -Infinity,
+    }
+  }
+}

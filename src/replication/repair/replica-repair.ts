@@ -1,0 +1,165 @@
+import { rebuildDerived } from '#storage/integrity/derived.js'
+import type { Logger, Millis } from '../../runtime/ports.js'
+import type { Partition } from '../partition/partition.js'
+import { addRange, formatRanges } from './offset-ranges.js'
+import type { OffsetRange, ScrubStatus } from './scrub-tag.js'
+import type { SourceParts } from './sources.js'
+import { Findings, SpanRepair } from './span-repair.js'
+
+export interface ReplicaRepairParts extends SourceParts {
+  readonly logger: Logger
+  readonly now: () => Millis
+  readonly wallTime: () => Millis
+}
+
+export type RepairReport = ScrubStatus['repairs'][number]
+
+/** How often damage is read again before it is believed. A disk may fail a read only once. */
+const REEXAMINATIONS = 3
+/** A suspected segment that was examined this recently waits, so that false alarms cannot keep the disk busy. */
+const EXAMINE_PAUSE_MS: Millis = 2000
+
+/**
+ * The repair of one replica, from the first suspicion until no damage is left. Each attempt takes these steps:
+ *
+ *   examine the suspected segments -> replace each damaged one -> rebuild what is derived from them
+ */
+export class ReplicaRepair {
+  readonly partition: Partition
+  /** The base offsets of the segments to examine. */
+  readonly suspects = new Set<number>()
+  /** The offsets that an operator has given up. */
+  expendable: readonly OffsetRange[] = []
+  /** The result of the last complete attempt. */
+  findings = new Findings()
+  /** When damage was confirmed; Infinity while there are only suspicions. */
+  foundAt: Millis = Infinity
+  attempts = 0
+  readonly #parts: ReplicaRepairParts
+  /** All that was found and done so far. */
+  readonly #report: RepairReport
+  #loggedMissing = ''
+  #areEpochsWrong = false
+
+  constructor(partition: Partition, parts: ReplicaRepairParts) {
+    this.partition = partition
+    this.#parts = parts
+    const place = { topic: partition.topic.name, partition: partition.index }
+    this.#report = { ...place, reason: '', ranges: [], sources: [], givenUp: [], timeMs: 0 }
+  }
+
+  /** The offsets that cannot be read now. */
+  get ranges(): OffsetRange[] {
+    const { state } = this.partition.log
+    const ranges: OffsetRange[] = []
+    for (const segment of state.damagedSegments) {
+      for (const damage of segment.damage) {
+        const fromOffset = Math.max(damage.fromOffset, state.logStartOffset)
+        addRange(ranges, { fromOffset, toOffset: Math.min(damage.toOffset, state.endOffsetOf(segment)) })
+      }
+    }
+    return ranges
+  }
+
+  get reason(): string {
+    return this.partition.log.state.damagedSegments[0]?.damage[0]?.reason ?? this.#report.reason
+  }
+
+  /** Resolves with whether the replica is intact now. Rejects with LogError if its log changes meanwhile. */
+  async attempt(onFound: () => void): Promise<boolean> {
+    const { log } = this.partition
+    await this.#examine()
+    if (log.state.damagedSegments.length > 0) {
+      this.#noteDamage(onFound)
+      // Compaction uses the same file names. It ends soon, because the log is damaged.
+      if (log.state.isCompacting) return false
+      await this.#replaceSegments()
+      for (const segment of log.state.damagedSegments) {
+        if (!segment.isRemoved && segment.damage[0]?.kind === 'derived') await rebuildDerived(log, segment)
+      }
+    }
+    if (log.state.damagedSegments.length > 0 || this.suspects.size > 0) return false
+    if (this.#areEpochsWrong)
+      await log.state.environment.readingAsync(log.directoryPath, () => log.state.epochFile.rebuild())
+    if (this.foundAt !== Infinity) await log.sync()
+    return true
+  }
+
+  async #examine(): Promise<void> {
+    const { log } = this.partition
+    const { examiner, now } = this.#parts
+    const suspects = new Set(this.suspects)
+    for (const baseOffset of suspects)
+      if (log.state.segments[log.state.segmentIndexOf(baseOffset)]?.baseOffset !== baseOffset)
+        this.suspects.delete(baseOffset)
+    for (const segment of [...log.state.segments]) {
+      const kind = segment.damage[0]?.kind
+      const isRepeated = kind === 'batches' && this.attempts > 0 && this.attempts <= REEXAMINATIONS
+      const isDue = suspects.has(segment.baseOffset) && now() - examiner.examinedAt(segment) >= EXAMINE_PAUSE_MS
+      if (segment.isRemoved || !(kind === 'unexamined' || isRepeated || isDue)) continue
+      await examiner.examine(log, segment)
+      this.suspects.delete(segment.baseOffset)
+    }
+  }
+
+  #noteDamage(onFound: () => void): void {
+    const { ranges, reason, partition } = this
+    const known = [...this.#report.ranges, ...ranges].sort((left, right) => left.fromOffset - right.fromOffset)
+    this.#report.ranges = []
+    for (const range of known) addRange(this.#report.ranges, range)
+    if (this.foundAt !== Infinity) return
+    this.foundAt = this.#parts.now()
+    this.#report.reason = reason
+    this.#parts.logger.warn(
+      { partition: partition.name, ranges: formatRanges(ranges), reason },
+      'found damage in a replica',
+    )
+    onFound()
+  }
+
+  async #replaceSegments(): Promise<void> {
+    const { partition, expendable } = this
+    const findings = new Findings()
+    const run = (segment: Parameters<SpanRepair['run']>[0], isTrial: boolean) =>
+      new SpanRepair(this.#parts, partition, findings, { expendable, isTrial, nowMs: this.#parts.wallTime() }).run(
+        segment,
+      )
+    for (const segment of partition.log.state.damagedSegments) {
+      if (segment.isRemoved || !segment.needsRewrite || segment.damage[0]!.kind === 'unexamined') continue
+      // After a failure, copy no segment again before all of its missing records have turned up.
+      if (this.findings.missing.length > 0 && !(await run(segment, true))) continue
+      findings.givenUp.length = 0
+      if (!(await run(segment, false))) continue
+      this.#report.sources = [...new Set([...this.#report.sources, ...findings.sources])].sort((a, b) => a - b)
+      for (const range of findings.givenUp) addRange(this.#report.givenUp, range)
+      this.#areEpochsWrong ||= findings.areEpochsWrong
+    }
+    this.findings = findings
+    this.#logMissing()
+  }
+
+  /** Says once what is missing, as soon as every replica has answered. */
+  #logMissing(): void {
+    const { partition, findings } = this
+    const ranges = formatRanges(findings.missing)
+    partition.isBeyondRepair = ranges !== '' && findings.unreachable.size === 0
+    if (!partition.isBeyondRepair || ranges === this.#loggedMissing) return
+    this.#loggedMissing = ranges
+    const command = `ottla cluster give-up-damaged --topic ${partition.topic.name} --partition ${partition.index}`
+    const remedy = `Restore the file while the node is stopped, or drop these offsets with \`${command}\``
+    const fields = { partition: partition.name, ranges, reason: this.reason }
+    this.#parts.logger.error(fields, `no replica has these records intact. ${remedy}`)
+  }
+
+  /** Logs the end of the repair. Returns null if the suspicion was wrong. */
+  finish(): RepairReport | null {
+    this.partition.isBeyondRepair = false
+    if (this.foundAt === Infinity) return null
+    const { reason, ranges, sources, givenUp } = this.#report
+    const fields = { partition: this.partition.name, ranges: formatRanges(ranges), reason, sources }
+    const tookMs = Math.round(this.#parts.now() - this.foundAt)
+    const lost = givenUp.length > 0 && { givenUp: formatRanges(givenUp) }
+    this.#parts.logger.warn({ ...fields, ...lost, tookMs }, 'repaired a replica')
+    return { ...this.#report, timeMs: this.#parts.wallTime() }
+  }
+}

@@ -1,0 +1,23 @@
+/* The file `scrub-checkpoint` of a log directory says where an unfinished pass goes on after a restart: `orders-0 4200`. */
+
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+
+const FILE_NAME = 'scrub-checkpoint'
+
+export interface ScrubPosition {
+  /** The name of a partition, and an offset in it. */
+  readonly name: string
+  readonly offset: number
+}
+
+/** Resolves with null if the file is missing or malformed. It is only a hint, so it has no checksum and is not synced. */
+export async function readScrubPosition({ io, path, offline }: LogDirectory): Promise<ScrubPosition | null> {
+  const read = () => (io.disk.exists(`${path}/${FILE_NAME}`) ? io.disk.readFile(`${path}/${FILE_NAME}`) : '')
+  const match = offline === null ? /^(\S+) (\d{1,15})\n$/.exec(String(await io.read(read).catch(() => ''))) : null
+  return match && { name: match[1]!, offset: Number(match[2]) }
+}
+
+/** Stores the position, or removes it after a complete pass. Throws LogError. */
+export function writeScrubPosition(directory: LogDirectory, position: ScrubPosition | null): void {
+  directory.writeHint(FILE_NAME, position && Buffer.from(`${position.name} ${position.offset}\n`))
+}

@@ -1,0 +1,205 @@
+import { AssertionError } from 'node:assert'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+import type { Pace } from '#storage/integrity/segment-reading.js'
+import { LogError } from '#storage/log/log-error.js'
+import type { Segment } from '#storage/segment/segment.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { Partition } from '../partition/partition.js'
+import type { ReplicaManager } from '../replica-manager.js'
+import type { ReplicationConfig } from '../replication-config.js'
+import { compareRange } from './compare.js'
+import { formatRanges } from './offset-ranges.js'
+import { readScrubPosition, type ScrubPosition, writeScrubPosition } from './scrub-position.js'
+import type { SourceParts } from './sources.js'
+
+export interface ScrubberParts extends SourceParts {
+  readonly replicas: ReplicaManager
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly config: ReplicationConfig
+  /** Called after a segment was found damaged. */
+  readonly onDamage: () => void
+  /** Checks the metadata log of this node, and repairs it. */
+  readonly scrubMetadata?: ((pace: Pace) => Promise<void>) | undefined
+}
+
+/** For the rate limit, opening the files of a segment counts as much as reading this many bytes. */
+const SEGMENT_BYTES = 128 * 1024
+const SAVE_MS: Millis = 10_000
+/** How often the check of a segment begins again because compaction or a truncation has changed the log. */
+const ATTEMPTS_MAX = 5
+
+/**
+ * Reads all local segments, because damage in old records would otherwise be found only when the other copies are gone.
+ * Each log directory has its own pass, so that a stalled one stops no other. They share the rate limit.
+ */
+export class Scrubber {
+  /** The progress of the scrubs that operators have asked for. */
+  requested = { isRunning: false, checkedBytes: 0, totalBytes: 0 }
+  readonly #parts: ScrubberParts
+  /** The replicas that an operator waits for. */
+  readonly #waiting = new Set<Partition>()
+  readonly #passEndedAt = new Map<LogDirectory, Millis>()
+  readonly #timers = new Set<Timer>()
+  /** The time up to which the bytes that were read have used up the rate limit. */
+  #busyUntil: Millis = 0
+  #isClosed = false
+
+  constructor(parts: ScrubberParts) {
+    this.#parts = parts
+  }
+
+  /** The time by which all online directories had completed a pass, ms since 1970; -1 before that. */
+  get lastPassMs(): Millis {
+    const online = this.#parts.replicas.directories.filter(({ offline }) => offline === null)
+    return online.length === 0 ? -1 : Math.min(...online.map(directory => this.#passEndedAt.get(directory) ?? -1))
+  }
+
+  start(): void {
+    if (this.#parts.config.scrubBytesPerSecond === 0) return
+    for (const directory of this.#parts.replicas.directories) void this.#loop(directory)
+  }
+
+  /** Stops all passes. They wait for a timer that never fires, or end at their next read. */
+  close(): void {
+    this.#isClosed = true
+    for (const timer of this.#timers) timer.cancel()
+  }
+
+  /** Checks the replicas of a topic, or all replicas, now and without the rate limit. */
+  request(topic: string | null): void {
+    const { isRunning } = this.requested
+    if (!isRunning) this.requested = { isRunning: true, checkedBytes: 0, totalBytes: 0 }
+    for (const partition of this.#parts.replicas.onlinePartitions()) {
+      if ((topic ?? partition.topic.name) !== partition.topic.name || this.#waiting.has(partition)) continue
+      this.#waiting.add(partition)
+      this.requested.totalBytes += partition.log.size
+    }
+    this.#isMetadataWanted ||= topic === null
+    if (!isRunning) void this.#runRequested()
+  }
+
+  #isMetadataWanted = false
+
+  async #runRequested(): Promise<void> {
+    const yieldTurn = () => new Promise<void>(resolve => this.#parts.clock.soon(resolve))
+    const pace = (bytes: number): Promise<void> => {
+      const { requested } = this
+      requested.checkedBytes = Math.min(requested.checkedBytes + bytes, requested.totalBytes)
+      return yieldTurn()
+    }
+    while (!this.#isClosed && (this.#waiting.size > 0 || this.#isMetadataWanted)) {
+      const [partition] = this.#waiting
+      if (partition === undefined) {
+        this.#isMetadataWanted = false
+        await this.#guarded(() => this.#parts.scrubMetadata?.(yieldTurn))
+      } else {
+        this.#waiting.delete(partition)
+        await this.#scrubLog(partition, 0, pace, yieldTurn)
+      }
+    }
+    this.requested = { ...this.requested, isRunning: false, checkedBytes: this.requested.totalBytes }
+  }
+
+  async #loop(directory: LogDirectory): Promise<void> {
+    const { clock, config, replicas, scrubMetadata } = this.#parts
+    await this.#sleepUntil(clock.now() + config.initialTaskDelayMs)
+    let position = (await this.#guarded(() => readScrubPosition(directory))) ?? null
+    while (directory.offline === null && !this.#isClosed) {
+      const beganAt = clock.now()
+      await this.#pass(directory, position)
+      const isFirstOnline = directory === replicas.directories.find(({ offline }) => offline === null)
+      if (isFirstOnline) await this.#guarded(() => scrubMetadata?.(this.#pace))
+      this.#passEndedAt.set(directory, clock.wallTime())
+      position = null
+      await this.#sleepUntil(beganAt + config.scrubIntervalMs)
+    }
+  }
+
+  /** Checks the logs in the order of their names, and now and then saves how far it has come. */
+  async #pass(directory: LogDirectory, from: ScrubPosition | null): Promise<void> {
+    const { clock, replicas } = this.#parts
+    const partitions = [...replicas.onlinePartitions()].filter(partition => partition.directory === directory)
+    partitions.sort((left, right) => (left.name < right.name ? -1 : 1))
+    let savedAt = clock.now()
+    let isSaved = from !== null
+    for (const partition of partitions.filter(({ name }) => from === null || name >= from.name)) {
+      const beforeSegment = async (offset: number): Promise<void> => {
+        await this.#pace(SEGMENT_BYTES)
+        if (clock.now() - savedAt < SAVE_MS) return
+        await this.#guarded(() => writeScrubPosition(directory, { name: partition.name, offset }))
+        savedAt = clock.now()
+        isSaved = true
+      }
+      await this.#scrubLog(partition, partition.name === from?.name ? from.offset : 0, this.#pace, beforeSegment)
+    }
+    if (isSaved) await this.#guarded(() => writeScrubPosition(directory, null))
+  }
+
+  /** Checks the segments from `offset` on, up to the one that is active now. Never rejects. */
+  async #scrubLog(partition: Partition, offset: number, pace: Pace, before: (offset: number) => Promise<void>) {
+    const lastOffset = partition.log.activeBaseOffset
+    for (let attempts = 1; offset <= lastOffset; attempts++) {
+      await before(offset)
+      const { state } = partition.log
+      if (this.#isClosed || partition.isRemoved || partition.isOffline || state.isClosed) return
+      const segment = state.segments[Math.max(0, state.segmentIndexOf(offset))]!
+      const endOffset = segment === state.active ? Infinity : state.endOffsetOf(segment)
+      const isChecked = await this.#guarded(() => this.#scrubSegment(partition, segment, pace))
+      if (isChecked === undefined && attempts < ATTEMPTS_MAX) continue
+      offset = endOffset
+      attempts = 0
+    }
+    const { log } = partition
+    if (log.state.integrity.isDirty && !log.isClosed) await this.#guarded(() => log.recordIntegrity())
+  }
+
+  async #scrubSegment(partition: Partition, segment: Segment, pace: Pace): Promise<true> {
+    const { examiner, clock, logger, onDamage } = this.#parts
+    const { log } = partition
+    const { truncations } = log.state
+    for (const range of await examiner.examine(log, segment, pace)) {
+      const verdict = await compareRange(this.#parts, partition, range)
+      if (segment.isRemoved || log.isClosed || this.#isClosed || truncations !== log.state.truncations) break
+      const ranges = formatRanges([range])
+      if (verdict === 'undecided') {
+        logger.error({ partition: partition.name, ranges }, 'the replicas differ, and no majority says which is right')
+      }
+      if (verdict !== 'wrong') continue
+      await log.prepare()
+      if (!segment.isRemoved)
+        log.markOutdated([segment], `other replicas have other batches at ${ranges}`, clock.wallTime())
+      break
+    }
+    if (segment.damage.length > 0) onDamage()
+    return true
+  }
+
+  /** Resolves with undefined after an error. A LogError only means that a log has changed or is offline. */
+  async #guarded<T>(run: () => T | Promise<T>): Promise<T | undefined> {
+    try {
+      return this.#isClosed ? undefined : await run()
+    } catch (error) {
+      if (error instanceof AssertionError) throw error
+      if (!(error instanceof LogError) && !this.#isClosed) this.#parts.logger.error({ err: error }, 'scrubbing failed')
+      return undefined
+    }
+  }
+
+  readonly #pace = (bytes: number): Promise<void> => {
+    const { clock, config } = this.#parts
+    this.#busyUntil = Math.max(this.#busyUntil, clock.now()) + (1000 * bytes) / config.scrubBytesPerSecond
+    return this.#sleepUntil(this.#busyUntil)
+  }
+
+  #sleepUntil(deadline: Millis): Promise<void> {
+    return new Promise(resolve => {
+      if (this.#isClosed) return
+      const timer = this.#parts.clock.at(deadline, () => {
+        this.#timers.delete(timer)
+        resolve()
+      })
+      this.#timers.add(timer)
+    })
+  }
+}

@@ -1,0 +1,99 @@
+/** Reads intact batches from the replicas of a partition, and checks them again on arrival. */
+
+import { ErrorCode } from '#protocol/errors.js'
+import { Fetch } from '#protocol/messages/fetch.js'
+import { batchPositions, sizeInBytes } from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { checkBatches } from '#storage/integrity/checked-batches.js'
+import { baseOffsetAt, isIntactAt, lastOffsetAt } from '#storage/segment/any-batch.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import { findLineageId } from '../../metadata/registration/integrity-feature.js'
+import type { Partition } from '../partition/partition.js'
+import { readForRepair } from './answers.js'
+import type { Examiner } from './examiner.js'
+import { type Answer, askPeer, type Peers } from './peer-tag.js'
+
+export interface SourceParts {
+  readonly nodeId: number
+  readonly peers: Peers
+  readonly examiner: Examiner
+  readonly image: () => MetadataImage | null
+}
+
+type Read = Pick<Answer, 'kind' | 'nextOffset' | 'batches' | 'cleanedBelow' | 'purgedBelow' | 'committedBelow'>
+
+/** What one replica has from some offset on. `batches` is empty unless the kind is `intact`. */
+export interface Piece extends Omit<Read, 'batches'> {
+  readonly nodeId: number
+  readonly batches: readonly Buffer[]
+}
+
+/** The replica id with which Kafka lets a client read from a follower. */
+const DEBUGGING_CONSUMER = -2
+const FETCH_BYTES = 1024 * 1024
+
+/** Asks a replica for the batches in [fromOffset, toOffset). Resolves with null if its broker does not answer. */
+export async function readPiece(
+  parts: SourceParts,
+  partition: Partition,
+  nodeId: number,
+  range: { readonly fromOffset: number; readonly toOffset: number },
+): Promise<Piece | null> {
+  let read: Read | null
+  if (nodeId === parts.nodeId) read = await readForRepair(partition, range, nodeId, parts.examiner)
+  else if (findLineageId(parts.image()?.cluster.broker(nodeId)) === null) {
+    read = await fetchFrom(parts.peers, partition, nodeId, range.fromOffset).catch(() => null)
+  } else {
+    const place = { topicId: partition.topic.id, partition: partition.index }
+    read = await askPeer(parts.peers, nodeId, { action: 'read', ...place, ...range })
+  }
+  if (read === null) return null
+
+  const batches = read.kind === 'intact' ? splitBatches(read.batches, read.nextOffset) : []
+  if (batches === null) return { ...read, nodeId, kind: 'damaged', nextOffset: range.toOffset, batches: [] }
+  const wanted = batches.filter(batch => baseOffsetAt(batch, 0) < range.toOffset)
+  const nextOffset = wanted.length < batches.length ? range.toOffset : read.nextOffset
+  return { ...read, nodeId, nextOffset, batches: wanted }
+}
+
+/** Returns null unless the bytes are whole, intact, ascending batches below `nextOffset`. */
+function splitBatches(bytes: Uint8Array | null, nextOffset: number): Buffer[] | null {
+  const records = Buffer.from(bytes ?? [])
+  const batches: Buffer[] = []
+  let [end, offset] = [0, 0]
+  try {
+    for (const at of batchPositions(records)) {
+      if (!isIntactAt(records, at) || baseOffsetAt(records, at) < offset) return null
+      offset = lastOffsetAt(records, at) + 1
+      end = at + sizeInBytes(records, at)
+      batches.push(records.subarray(at, end))
+    }
+  } catch (error) {
+    if (!(error instanceof InvalidRecordError)) throw error
+  }
+  return end === records.length && offset <= nextOffset ? batches : null
+}
+
+/** Reads from Kafka or an older Ottla. It cannot say what its compaction has removed, so we assume the most. */
+async function fetchFrom(peers: Peers, partition: Partition, nodeId: number, fetchOffset: number): Promise<Read> {
+  const { topic, index, config, isr } = partition
+  const asked = { partition: index, fetchOffset, partitionMaxBytes: FETCH_BYTES }
+  const { responses } = await peers.call(nodeId, Fetch, 13, {
+    replicaId: DEBUGGING_CONSUMER,
+    replicaState: { replicaId: DEBUGGING_CONSUMER, replicaEpoch: -1 },
+    maxWaitMs: 0,
+    minBytes: 0,
+    maxBytes: FETCH_BYTES,
+    topics: [{ topicId: topic.id, partitions: [asked] }],
+    forgottenTopicsData: [],
+  })
+  const { errorCode, records, highWatermark } = responses[0]!.partitions[0]!
+  if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) throw new Error('the fetch failed')
+  const all = Buffer.from(records ?? [])
+  const batches = all.subarray(0, checkBatches(all))
+  const last = [...batchPositions(batches)].at(-1)
+  const cleanedBelow = config.cleanupPolicy.compact ? Infinity : 0
+  const facts = { cleanedBelow, purgedBelow: cleanedBelow, committedBelow: isr.includes(nodeId) ? highWatermark : 0 }
+  if (last === undefined) return { ...facts, kind: 'absent', nextOffset: Infinity, batches: null }
+  return { ...facts, kind: 'intact', nextOffset: lastOffsetAt(batches, last) + 1, batches }
+}

@@ -1,0 +1,218 @@
+import { SegmentRewrite } from '#storage/integrity/rewrite.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
+import type { Segment } from '#storage/segment/segment.js'
+import type { Partition } from '../partition/partition.js'
+import { addRange, covers } from './offset-ranges.js'
+import type { OffsetRange } from './scrub-tag.js'
+import { type Piece, readPiece, type SourceParts } from './sources.js'
+
+/** What one attempt to repair a replica has learned. */
+export class Findings {
+  /** The offsets that no replica could supply. */
+  readonly missing: OffsetRange[] = []
+  /** The offsets that no replica could supply, and that an operator has given up. */
+  readonly givenUp: OffsetRange[] = []
+  readonly sources = new Set<number>()
+  readonly unreachable = new Set<number>()
+  /** The replicas that are damaged at a missing offset too. */
+  readonly damagedToo = new Set<number>()
+  /** Whether batches were taken whose leader epoch the log's epoch history does not have. */
+  areEpochsWrong = false
+}
+
+export interface SpanOptions {
+  /** The offsets that may be dropped if no replica has them. */
+  readonly expendable: readonly OffsetRange[]
+  /** Whether to write nothing, and only find out what is missing. */
+  readonly isTrial: boolean
+  readonly nowMs: number
+}
+
+/**
+ * Replaces a damaged segment. Each offset comes from a replica that has read it intact, this one included, so several
+ * replicas may be damaged in different places. Nothing changes unless every offset has a source.
+ *
+ * In a compacted log, the replicas differ. If we joined our older batches to those of a replica that has removed a
+ * tombstone or a marker, a deleted key would return, or a transaction would never end. So once any of them has removed
+ * one, the repair is *wide*: it replaces the log from its start, and changes its source only where that is safe.
+ */
+export class SpanRepair {
+  readonly #parts: SourceParts
+  readonly #partition: Partition
+  readonly #log: PartitionLog
+  readonly #findings: Findings
+  readonly #options: SpanOptions
+  /** The offsets for which other replicas are asked first. Our intact batches among them may be parts of a value. */
+  #doubted: OffsetRange = { fromOffset: 0, toOffset: 0 }
+  #isWide = false
+  /** The offset after the last batch that was taken, and what the sources so far have said about compaction. */
+  #takenEnd = 0
+  #cleanedBelow = Infinity
+  #purgedBelow = 0
+  #lastSource = -1
+
+  constructor(parts: SourceParts, partition: Partition, findings: Findings, options: SpanOptions) {
+    this.#parts = parts
+    this.#partition = partition
+    this.#log = partition.log
+    this.#findings = findings
+    this.#options = options
+  }
+
+  /** Resolves with whether every offset had a source. Rejects with LogError if the log changes meanwhile. */
+  async run(damaged: Segment): Promise<boolean> {
+    const { state } = this.#log
+    await this.#log.prepareEpochs()
+    const lacksRecords = damaged.damage.some(({ fromOffset, toOffset }) => fromOffset < toOffset)
+    this.#isWide = lacksRecords && state.integrity.purgedBelow > state.logStartOffset
+    return (await this.#replace(damaged)) ?? (await this.#replace(damaged))!
+  }
+
+  /** Resolves with null if the repair has turned out to be wide. */
+  async #replace(damaged: Segment): Promise<boolean | null> {
+    const { state } = this.#log
+    const segments = this.#isWide ? this.#wideSpan() : [damaged]
+    if (damaged.isRemoved) return false
+    const span = { fromOffset: segments[0]!.baseOffset, toOffset: state.endOffsetOf(segments.at(-1)!) }
+    const narrow = { fromOffset: damaged.damage[0]!.fromOffset, toOffset: damaged.damage.at(-1)!.toOffset }
+    this.#doubted = this.#isWide ? span : narrow
+    this.#takenEnd = span.fromOffset
+    this.#cleanedBelow = Infinity
+    const rewrite = new SegmentRewrite(this.#log, segments, this.#options.nowMs)
+    try {
+      const isComplete = await this.#collect(this.#options.isTrial ? this.#doubted : span, rewrite)
+      if (isComplete !== true || this.#options.isTrial) return isComplete
+      const kind = this.#findings.givenUp.length > 0 ? 'loss' : 'precaution'
+      if (kind === 'loss') this.#log.noteGap()
+      await rewrite.finish({ kind, reason: damaged.damage[0]!.reason, timeMs: this.#options.nowMs }, this.#purgedBelow)
+      return true
+    } finally {
+      rewrite.discard()
+    }
+  }
+
+  /** The closed segments up to the last damaged one, and up to the last tombstone or marker that we have removed. */
+  #wideSpan(): Segment[] {
+    const { state } = this.#log
+    const end = Math.max(state.integrity.purgedBelow, state.segments.findLast(one => one.needsRewrite)!.baseOffset + 1)
+    return state.segments.slice(0, -1).filter(({ baseOffset }) => baseOffset < end)
+  }
+
+  async #collect({ fromOffset, toOffset }: OffsetRange, rewrite: SegmentRewrite): Promise<boolean | null> {
+    const { missing, givenUp } = this.#findings
+    let isComplete = true
+    for (let offset = fromOffset; offset < toOffset; ) {
+      const found = await this.#findPiece(offset, toOffset)
+      if (found === 'wide') return null
+      if (typeof found === 'number') {
+        const lost = { fromOffset: Math.max(offset, this.#log.logStartOffset), toOffset: found }
+        const isExpendable = lost.fromOffset >= found || covers(this.#options.expendable, lost)
+        addRange(isExpendable ? givenUp : missing, lost)
+        isComplete &&= isExpendable
+        offset = found
+        continue
+      }
+      this.#take(found)
+      if (isComplete && !this.#options.isTrial) await rewrite.add(found.batches)
+      offset = found.nextOffset
+    }
+    // Our own later segments follow, so they must fit like any other source.
+    const isLogJoined = !this.#isWide || this.#mayFollow(this.#log.state.integrity.purgedBelow, toOffset)
+    return isComplete && isLogJoined
+  }
+
+  /** Resolves with the next batches. If no replica has them, resolves with the next offset that one of them may have. */
+  async #findPiece(fromOffset: number, spanEnd: number): Promise<Piece | number | 'wide'> {
+    const { nodeId } = this.#parts
+    const { logStartOffset } = this.#log
+    const toOffset = [this.#doubted.fromOffset, this.#doubted.toOffset, spanEnd].find(end => end > fromOffset)!
+    const range = { fromOffset, toOffset: Math.min(toOffset, spanEnd) }
+    let nextOffset = fromOffset < logStartOffset ? Math.min(logStartOffset, range.toOffset) : range.toOffset
+    let withGap: Piece | null = null
+    const damagedToo: number[] = []
+    for (const source of this.#sourcesFor(fromOffset)) {
+      const piece = await readPiece(this.#parts, this.#partition, source, range)
+      if (this.#partition.log !== this.#log || this.#log.isClosed) throw this.#log.state.closedError()
+      if (piece === null) this.#findings.unreachable.add(source)
+      if (piece === null || piece.nextOffset <= fromOffset) continue
+      if (piece.kind === 'damaged') damagedToo.push(source)
+      if (piece.kind !== 'intact') nextOffset = Math.min(nextOffset, piece.nextOffset)
+      else if (!this.#isWide && source !== nodeId && piece.purgedBelow > logStartOffset) {
+        this.#isWide = true
+        return 'wide'
+      } else if (this.#fits(piece, fromOffset, spanEnd)) {
+        if (source === nodeId || this.#isCompacted(piece) || isContiguous(piece, fromOffset)) return piece
+        withGap ??= piece
+      }
+    }
+    const isGapExpected = this.#log.state.integrity.hasGaps || covers(this.#options.expendable, range)
+    if (withGap !== null && isGapExpected) return withGap
+    for (const source of damagedToo) this.#findings.damagedToo.add(source)
+    return Math.min(nextOffset, withGap === null ? Infinity : endOfFirstGap(withGap, fromOffset))
+  }
+
+  #sourcesFor(offset: number): number[] {
+    const { nodeId } = this.#parts
+    const { replicas, isr } = this.#partition
+    const rank = (id: number): number => (id === this.#lastSource ? 0 : isr.includes(id) ? 1 : 2)
+    const others = replicas.filter(id => id !== nodeId && !this.#findings.unreachable.has(id))
+    others.sort((left, right) => rank(left) - rank(right))
+    return offset >= this.#doubted.fromOffset && offset < this.#doubted.toOffset
+      ? [...others, nodeId]
+      : [nodeId, ...others]
+  }
+
+  /** Whether the batches belong to this log's history, and can follow those that were taken. */
+  #fits(piece: Piece, fromOffset: number, spanEnd: number): boolean {
+    const { batches, nodeId, nextOffset, committedBelow } = piece
+    if (this.#isWide && !this.#mayFollow(piece.purgedBelow, fromOffset)) return false
+    if (batches.length === 0) return true
+    if (baseOffsetAt(batches[0]!, 0) < this.#takenEnd || nextOffset > spanEnd) return false
+    // By log matching, the same epoch at an offset means the same batch. So does a commit on both sides.
+    const { highWatermark, isPassedOver } = this.#partition
+    const isCommitted = !isPassedOver && nextOffset <= Math.min(highWatermark, committedBelow)
+    return nodeId === this.#parts.nodeId || isCommitted || this.#hasOurEpochs(piece)
+  }
+
+  #hasOurEpochs({ batches }: Piece): boolean {
+    const isDeleted = (batch: Buffer): boolean => lastOffsetAt(batch, 0) < this.#log.logStartOffset
+    return batches.every(
+      batch => isDeleted(batch) || leaderEpochAt(batch, 0) === this.#log.epochOf(lastOffsetAt(batch, 0)),
+    )
+  }
+
+  /** A source may follow if it has removed no tombstone from here on, or the earlier batches were compacted with it. */
+  #mayFollow(purgedBelow: number, offset: number): boolean {
+    return purgedBelow <= Math.max(offset, this.#cleanedBelow)
+  }
+
+  #isCompacted({ cleanedBelow }: Piece): boolean {
+    return this.#log.config.cleanupPolicy.compact || cleanedBelow > this.#takenEnd
+  }
+
+  #take(piece: Piece): void {
+    const last = piece.batches.at(-1)
+    if (last !== undefined) this.#takenEnd = lastOffsetAt(last, 0) + 1
+    this.#cleanedBelow = Math.min(this.#cleanedBelow, piece.cleanedBelow)
+    this.#purgedBelow = Math.max(this.#purgedBelow, piece.purgedBelow)
+    if (piece.nodeId === this.#parts.nodeId) return
+    this.#lastSource = piece.nodeId
+    this.#findings.sources.add(piece.nodeId)
+    this.#findings.areEpochsWrong ||= !this.#hasOurEpochs(piece)
+  }
+}
+
+function isContiguous(piece: Piece, fromOffset: number): boolean {
+  return endOfFirstGap(piece, fromOffset) === Infinity
+}
+
+/** The offset after the first offsets from `fromOffset` on that the piece skips; Infinity if it skips none. */
+function endOfFirstGap({ batches, nextOffset }: Piece, fromOffset: number): number {
+  let offset = fromOffset
+  for (const batch of batches) {
+    if (baseOffsetAt(batch, 0) > offset) return baseOffsetAt(batch, 0)
+    offset = lastOffsetAt(batch, 0) + 1
+  }
+  return offset < nextOffset ? nextOffset : Infinity
+}

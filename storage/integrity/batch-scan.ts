@@ -1,0 +1,161 @@
+import { BATCH_HEADER_BYTES } from '#protocol/records/batch.js'
+import {
+  baseOffsetAt,
+  completeSizeAt,
+  HEADER_BYTES_MAX,
+  isIntactAt,
+  lastOffsetAt,
+  leaderEpochAt,
+} from '../segment/any-batch.js'
+import type { ScannedBatch } from '../segment/header-scan.js'
+import type { Damage } from './damage.js'
+
+export const SCAN_BYTES = 1024 * 1024
+/** A batch whose header claims more bytes than this counts as damaged. */
+const BATCH_BYTES_MAX = 256 * 1024 * 1024
+
+/** The part of a segment file to scan, and what is known about it. */
+export interface ScanRange {
+  /** The name of the file, for the reasons of damage. */
+  readonly name: string
+  /** Where a batch begins, and where the scan ends. */
+  readonly position: number
+  readonly endPosition: number
+  /** No batch has offsets outside this range. */
+  readonly fromOffset: number
+  readonly toOffset: number
+  /** Fills `target` from `position` on. Bytes that cannot be read must become zeros. */
+  read(target: Buffer, position: number): Promise<void>
+  /** The leader epoch that the batch with this offset must have; -1 if it is unknown. */
+  epochOf(offset: number): number
+}
+
+/**
+ * Checks the batches of a segment, and finds the next intact batch after each damaged one.
+ *
+ * The checksum omits the base offset and the leader epoch, so the neighbours must confirm them. A base offset that has
+ * grown looks like a gap, but the next batch then goes backwards. In a log with real gaps, that may also be the fault
+ * of the next batch, so both count as damaged.
+ */
+export class BatchScan {
+  readonly damage: Damage[] = []
+  /** The offset after the last intact batch. */
+  nextOffset: number
+  readonly #range: ScanRange
+  readonly #batch = { buffer: Buffer.alloc(0), at: 0, position: 0, size: 0 }
+  #memory = Buffer.alloc(0)
+  /** The position in the file at which `#batch.buffer` begins. */
+  #bufferPosition = 0
+  /** The start of the damage that the scan is in. */
+  #open: { readonly position: number; readonly reason: string } | null = null
+  /** The position of a batch that its predecessor has made doubtful. */
+  #doubtedPosition = -1
+  #wasEpochWrong = false
+
+  constructor(range: ScanRange) {
+    this.#range = range
+    this.nextOffset = range.fromOffset
+  }
+
+  /** Calls `visit` with each intact batch, until it returns false. Resolves with whether the scan reached its end. */
+  async run(visit: (batch: ScannedBatch) => boolean): Promise<boolean> {
+    const { endPosition } = this.#range
+    const batch = this.#batch
+    for (let position = this.#range.position; position < endPosition; ) {
+      if (!this.#isBuffered(position, HEADER_BYTES_MAX)) await this.#fill(position, HEADER_BYTES_MAX)
+      const size = this.#sizeAt(position)
+      // While searching byte by byte, compute no checksum for bytes that only resemble a header.
+      if (size === 0 || (this.#open !== null && !this.#isInRange(position))) {
+        this.#open ??= { position, reason: 'there is no valid batch header' }
+        position++
+        continue
+      }
+
+      if (!this.#isBuffered(position, size + HEADER_BYTES_MAX)) await this.#fill(position, size + HEADER_BYTES_MAX)
+      const problem = this.#findProblem(position, size)
+      if (problem !== null) {
+        this.#open ??= { position, reason: problem }
+        // Skip the whole batch if its size is believable, because a record's value could contain a valid batch.
+        position += this.#isFollowed(position, size) ? size : 1
+        continue
+      }
+
+      batch.at = position - this.#bufferPosition
+      batch.position = position
+      batch.size = size
+      this.#closeDamage(position, baseOffsetAt(batch.buffer, batch.at))
+      if (!visit(batch)) return false
+      this.nextOffset = lastOffsetAt(batch.buffer, batch.at) + 1
+      position += size
+    }
+    this.#closeDamage(endPosition, this.#range.toOffset)
+    return true
+  }
+
+  #closeDamage(endPosition: number, toOffset: number): void {
+    if (this.#open === null) return
+    const { position, reason: problem } = this.#open
+    const reason = `${this.#range.name} is damaged at byte ${position}: ${problem}`
+    this.damage.push({ kind: 'batches', fromOffset: this.nextOffset, toOffset, position, endPosition, reason })
+    this.#open = null
+  }
+
+  #isBuffered(position: number, length: number): boolean {
+    const end = Math.min(position + length, this.#range.endPosition)
+    return end <= this.#bufferPosition + this.#batch.buffer.length
+  }
+
+  async #fill(position: number, needed: number): Promise<void> {
+    const length = Math.min(Math.max(needed, SCAN_BYTES), this.#range.endPosition - position)
+    if (this.#memory.length < length) this.#memory = Buffer.allocUnsafeSlow(length)
+    this.#batch.buffer = this.#memory.subarray(0, length)
+    this.#bufferPosition = position
+    await this.#range.read(this.#batch.buffer, position)
+  }
+
+  /** The size of the batch at a buffered position; 0 if there is no valid header. */
+  #sizeAt(position: number): number {
+    const size = completeSizeAt(this.#batch.buffer, position - this.#bufferPosition, this.#range.endPosition - position)
+    return size > BATCH_BYTES_MAX ? 0 : size
+  }
+
+  #isInRange(position: number): boolean {
+    const at = position - this.#bufferPosition
+    const [first, last] = [baseOffsetAt(this.#batch.buffer, at), lastOffsetAt(this.#batch.buffer, at)]
+    return first >= this.nextOffset && last >= first && last < this.#range.toOffset
+  }
+
+  #isFollowed(position: number, size: number): boolean {
+    if (position + size === this.#range.endPosition) return true
+    return this.#sizeAt(position + size) >= BATCH_HEADER_BYTES && this.#isInRange(position + size)
+  }
+
+  #findProblem(position: number, size: number): string | null {
+    const { buffer } = this.#batch
+    const at = position - this.#bufferPosition
+    if (!isIntactAt(buffer, at)) return 'the checksum of a batch does not match'
+    const [first, last] = [baseOffsetAt(buffer, at), lastOffsetAt(buffer, at)]
+    const wrongOffset = `a batch has the base offset ${first}, which does not fit its neighbours`
+    if (!this.#isInRange(position) || position === this.#doubtedPosition) return wrongOffset
+
+    const hasNext = this.#sizeAt(position + size) > 0
+    const nextFirst = hasNext ? baseOffsetAt(buffer, at + size) : Infinity
+    if (first > this.nextOffset && nextFirst <= last && nextFirst >= this.nextOffset) {
+      if (nextFirst !== this.nextOffset + last + 1 - first) this.#doubtedPosition = position + size
+      return wrongOffset
+    }
+
+    // Several batches with the same unexpected epoch are no damage: very old versions of Kafka have written such logs.
+    const epoch = leaderEpochAt(buffer, at)
+    const wasWrong = this.#wasEpochWrong
+    this.#wasEpochWrong = this.#isEpochWrong(epoch, last)
+    if (!this.#wasEpochWrong || wasWrong) return null
+    const isRepeated = hasNext && leaderEpochAt(buffer, at + size) === epoch && this.#isEpochWrong(epoch, nextFirst)
+    return isRepeated ? null : `a batch has the leader epoch ${epoch} instead of ${this.#range.epochOf(last)}`
+  }
+
+  #isEpochWrong(epoch: number, offset: number): boolean {
+    const expected = this.#range.epochOf(offset)
+    return expected >= 0 && expected !== epoch
+  }
+}

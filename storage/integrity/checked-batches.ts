@@ -1,0 +1,77 @@
+import { batchSizeAt, LOG_OVERHEAD_BYTES } from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { logSuffix } from '../file-names.js'
+import type { PartitionLog } from '../log/log.js'
+import { LogError } from '../log/log-error.js'
+import type { ReadResult } from '../log/log-types.js'
+import { readRecordsUnblocked } from '../log/unblocked-read.js'
+import { baseOffsetAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+
+/**
+ * Checks batches that were read from a log, and returns the size of those that can be used. It stops at a batch that is
+ * incomplete or has a later epoch than `epochMax`. Throws LogError CORRUPT_MESSAGE if a batch is damaged.
+ *
+ * A damaged base offset looks like a gap, until the next batch goes backwards. So a batch after a gap is left for the
+ * next read if its successor is not here. The log itself checks the first batch of each read in that way.
+ */
+export function checkBatches(records: Buffer, epochMax = Infinity): number {
+  let at = 0
+  let nextOffset = -1
+  let lastEpoch = -1
+  for (let size = sizeAt(records, 0); size > 0; size = sizeAt(records, at)) {
+    const first = baseOffsetAt(records, at)
+    const epoch = leaderEpochAt(records, at)
+    if (epoch > epochMax) break
+    if (!isIntactAt(records, at)) throw damaged(first, 'its checksum does not match')
+    if (first < nextOffset) throw damaged(first, `the batch before it ends at offset ${nextOffset - 1}`)
+
+    const following = records.length - at - size
+    if (at > 0 && first > nextOffset && following < LOG_OVERHEAD_BYTES) break
+    const nextFirst = following < LOG_OVERHEAD_BYTES ? Infinity : baseOffsetAt(records, at + size)
+    nextOffset = lastOffsetAt(records, at) + 1
+    if (nextFirst < nextOffset) throw damaged(first, `the next batch begins at offset ${nextFirst}`)
+    const nextEpoch = following < HEADER_BYTES_MAX ? epoch : leaderEpochAt(records, at + size)
+    const isOutlier = lastEpoch >= 0 && nextEpoch >= lastEpoch && (epoch < lastEpoch || epoch > nextEpoch)
+    if (isOutlier) throw damaged(first, `its leader epoch ${epoch} does not fit its neighbours`)
+    lastEpoch = epoch
+    at += size
+  }
+  return at
+}
+
+function sizeAt(records: Buffer, at: number): number {
+  try {
+    return batchSizeAt(records, at, records.length)
+  } catch (error) {
+    if (!(error instanceof InvalidRecordError)) throw error
+    throw new LogError('CORRUPT_MESSAGE', error.message, { cause: error })
+  }
+}
+
+function damaged(offset: number, problem: string): LogError {
+  return new LogError('CORRUPT_MESSAGE', `the batch at offset ${offset} is damaged: ${problem}`)
+}
+
+/** Like `readRecordsUnblocked` up to the log end, for readers that act on the records. It returns only intact batches. */
+export function readChecked(
+  log: PartitionLog,
+  offset: number,
+  maxBytes: number,
+): ReadResult | null | Promise<ReadResult | null> {
+  const check = (found: ReadResult | null): ReadResult | null => {
+    try {
+      return found && { ...found, buffer: found.buffer.subarray(0, checkBatches(found.buffer)) }
+    } catch (error) {
+      suspectOffset(log, offset)
+      throw error
+    }
+  }
+  const found = readRecordsUnblocked(log, offset, maxBytes, log.logEndOffset)
+  return found instanceof Promise ? found.then(check) : check(found)
+}
+
+/** Has the segments examined from which a read at `offset` may have got its batches. */
+export function suspectOffset({ state }: PartitionLog, offset: number): void {
+  const index = Math.max(0, state.segmentIndexOf(offset))
+  for (const segment of state.segments.slice(index, index + 2)) state.environment.suspect(segment.pathOf(logSuffix))
+}

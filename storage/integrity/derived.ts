@@ -1,0 +1,108 @@
+import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import type { PartitionLog } from '../log/log.js'
+import type { LogState } from '../log/log-state.js'
+import type { AbortedTransaction } from '../log/log-types.js'
+import { applyMarker, snapshotAt } from '../producers/producer-loader.js'
+import { ProducerState } from '../producers/producer-state.js'
+import { decodeSnapshot, encodeSnapshot } from '../producers/snapshot.js'
+import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
+import type { Segment } from '../segment/segment.js'
+import { NO_DAMAGE } from './damage.js'
+import { SegmentReading } from './segment-reading.js'
+
+/**
+ * Rebuilds the transaction indexes and producer snapshots from the segment `first` on, and clears the damage of the
+ * kind `derived`. State that was built from damaged batches has spread to the later snapshots, so this goes on until a
+ * snapshot has the right open transactions. Returns false if it meets damage in `first`. Rejects with LogError.
+ */
+export async function rebuildDerived(log: PartitionLog, first: Segment): Promise<boolean> {
+  const { state } = log
+  // A snapshot is useless if compaction has removed the marker of a transaction that is open in it.
+  const isFromStart = state.integrity.purgedBelow > first.baseOffset
+  let segment = isFromStart ? state.segments[0]! : first
+  const producers = isFromStart ? new ProducerState(segment.baseOffset) : await loadProducers(state, segment)
+  if (producers === null) return false
+
+  for (;;) {
+    const reading = new SegmentReading(state, segment)
+    const isReadable = segment.damage.every(({ kind }) => kind === 'derived')
+    const next = isReadable ? await replay(log, reading, producers) : null
+    if (next === null) return segment.baseOffset > first.baseOffset
+    const isSettled = next === undefined || (await updateSnapshot(reading, producers))
+    if (segment.damage[0]?.kind === 'derived') segment.damage = NO_DAMAGE
+    state.integrity.noteChange()
+    if (next === undefined || next.isRemoved) return true
+    if (isSettled && next.baseOffset > first.baseOffset && next.damage[0]?.kind !== 'derived') return true
+    segment = next
+  }
+}
+
+async function loadProducers(state: LogState, segment: Segment): Promise<ProducerState | null> {
+  const { truncations } = state
+  const isOver = (): boolean => state.isClosed || segment.isRemoved || state.truncations !== truncations
+  const snapshot = await new SegmentReading(state, segment).attempt(() => snapshotAt(state, segment.baseOffset, isOver))
+  return snapshot && decodeSnapshot(snapshot, segment.baseOffset)
+}
+
+/**
+ * Applies all batches of a segment, including those that arrive meanwhile, and rewrites its transaction index. Returns
+ * the next segment, undefined if the log has taken over `producers`, or null if the segment is damaged.
+ */
+async function replay(
+  log: PartitionLog,
+  reading: SegmentReading,
+  producers: ProducerState,
+): Promise<Segment | undefined | null> {
+  const { segment, state, name } = reading
+  const aborted: AbortedTransaction[] = []
+  const visit = ({ buffer, at, size }: ScannedBatch): boolean => {
+    if (magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) return true
+    const isMarker = isControl(buffer, at)
+    const ended = isMarker ? applyMarker(producers, buffer.subarray(at, at + size)) : producers.apply(buffer, at)
+    if (ended?.isAborted === true) aborted.push(ended)
+    return true
+  }
+  log.writeGathered()
+  for (let position = 0; position < segment.size; log.writeGathered()) {
+    const reached = await reading.attempt(() => scanHeaders(segment, position, visit))
+    if (reached === null || reached <= position) {
+      state.environment.suspect(state.pathOf(name))
+      return null
+    }
+    position = reached
+  }
+
+  reading.expectUnchanged()
+  state.environment.guarded(`repairing ${state.place.path}`, () => {
+    if (aborted.length > 0 || segment.hasAbortedIndex) segment.aborted.rewrite(aborted)
+    if (segment.hasAbortedIndex) state.abortedCheckpoint.noteChange()
+    if (segment === state.active) adoptProducers(state, producers)
+  })
+  return state.segments[state.segmentIndexOf(segment.baseOffset) + 1]
+}
+
+/** Writes the snapshot at the end of a closed segment, unless it has the right open transactions. Says which it was. */
+async function updateSnapshot(reading: SegmentReading, producers: ProducerState): Promise<boolean> {
+  const { state, segment } = reading
+  const offset = state.endOffsetOf(segment)
+  const stored = await reading.lookUp(() => state.snapshots.load(offset))
+  if (stored?.endOffset === offset && listOpen(stored) === listOpen(producers)) return true
+  state.environment.guarded(`repairing ${state.place.path}`, () =>
+    state.snapshots.add(offset, encodeSnapshot(producers)),
+  )
+  return false
+}
+
+function listOpen(producers: ProducerState): string {
+  const open = producers.activeProducers().filter(producer => producer.currentTransactionStartOffset >= 0)
+  return String(open.map(producer => `${producer.producerId}@${producer.currentTransactionStartOffset}`).sort())
+}
+
+function adoptProducers(state: LogState, producers: ProducerState): void {
+  state.snapshots.remove(offset => offset > state.active.baseOffset)
+  if (state.areProducersLoaded) producers.adoptGuards(state.producers)
+  producers.endOffset = state.logEndOffset
+  producers.startMoved(state.logStartOffset)
+  state.producers = producers
+  state.markModified()
+}

@@ -1,0 +1,23 @@
+import { readInt32 } from '#protocol/records/batch.js'
+import { baseOffsetAt } from '../segment/any-batch.js'
+
+/**
+ * Adds a batch to a digest, which starts at 0. The digest covers what the batch's checksum omits, its base offset and
+ * leader epoch, and that checksum itself. It is a sum, so the digests of adjacent ranges can be added with `addDigest`.
+ */
+export function digestBatch(digest: number, buffer: Uint8Array, at: number): number {
+  const offset = baseOffsetAt(buffer, at)
+  let hash = mix(mix(0, offset | 0), Math.floor(offset / 2 ** 32))
+  // These three words hold the leader epoch, the magic byte and the checksum, or the checksum of an old message.
+  for (let word = 12; word < 24; word += 4) hash = mix(hash, readInt32(buffer, at + word))
+  return addDigest(digest, hash)
+}
+
+export function addDigest(left: number, right: number): number {
+  return (left + right) >>> 0
+}
+
+function mix(hash: number, word: number): number {
+  const product = Math.imul(hash ^ word, 0x9e37_79b1)
+  return product ^ (product >>> 15)
+}

@@ -1,0 +1,152 @@
+import { done, type FileCalls, type FileSteps } from '../file-job.js'
+import { indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
+import type { PartitionLog } from '../log/log.js'
+import { baseOffsetAt, lastOffsetAt } from '../segment/any-batch.js'
+import type { Segment } from '../segment/segment.js'
+import type { BatchScan } from './batch-scan.js'
+import { type Damage, wholeDamage } from './damage.js'
+import { addDigest, digestBatch } from './digest.js'
+import { IndexCheck } from './index-check.js'
+import { describeSize } from './load-check.js'
+import { type Pace, SegmentReading } from './segment-reading.js'
+
+/** A range of offsets whose batches can be compared with another replica's. */
+export interface DigestedRange {
+  readonly fromOffset: number
+  toOffset: number
+  digest: number
+  /** How many of the offsets belong to a batch. */
+  offsetCount: number
+}
+
+const RANGE_BYTES = 4 * 1024 * 1024
+
+/**
+ * Reads a whole segment, and checks it against the integrity record. Rebuilds its offset and time indexes if they are
+ * wrong, and sets `segment.damage` for anything else. Resolves with the digests of an intact segment. Rejects with
+ * LogError if the log changes meanwhile.
+ */
+export async function examineSegment(log: PartitionLog, segment: Segment, pace?: Pace): Promise<DigestedRange[]> {
+  // No scan can clear this damage, because the batches look intact.
+  if (segment.damage[0]?.kind === 'outdated') return []
+  const reading = new SegmentReading(log.state, segment, pace)
+  const files = await measureFiles(reading)
+  segment.isLost = files.logBytes < 0 && reading.size > 0
+  const isInPlace = reading.isClosed ? files.logBytes === reading.size : files.logBytes >= reading.size
+  // Open the file anew, in case another file has replaced it. If it is gone, an open descriptor is all that is left.
+  if (isInPlace && reading.isClosed) segment.closeIdleFiles()
+  const indexes = await IndexCheck.read(reading)
+  const scan = await reading.scan(0, reading.size, segment.baseOffset)
+  const ranges = await digestRanges(scan, indexes)
+  const digest = ranges.reduce((sum, range) => addDigest(sum, range.digest), 0)
+
+  const damage = findDamage(reading, scan, digest, files.logBytes)
+  if (damage.length === 0 && !isInPlace) {
+    if (segment.size === 0 && segment === log.state.active) segment.recreateFiles()
+    else damage.push(...wholeDamage(segment, reading.toOffset, 'file', describeFile(reading, files.logBytes)))
+  }
+  if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes)))
+  if (damage.length > 0) {
+    log.markDamaged(segment, damage)
+    return []
+  }
+
+  // A log that another program wrote may have gaps that its record does not know.
+  if (ranges.some(range => range.offsetCount < range.toOffset - range.fromOffset)) log.noteGap()
+  if (reading.isClosed && segment.recorded?.digest == null) {
+    segment.recorded = { size: reading.size, maxTimestamp: indexes.maxTimestamp, digest }
+    log.state.integrity.noteChange()
+  }
+  if (reading.isClosed) segment.closeIdleFiles()
+  // Other replicas may have batches between the last one here and the next segment.
+  if (ranges.length === 0) ranges.push({ fromOffset: segment.baseOffset, toOffset: 0, digest: 0, offsetCount: 0 })
+  ranges.at(-1)!.toOffset = reading.toOffset
+  return ranges.filter(({ fromOffset, toOffset }) => fromOffset < toOffset)
+}
+
+interface Files {
+  /** The size of the log file on the disk; -1 if it is missing. */
+  readonly logBytes: number
+  /** The suffixes of the indexes that are missing. */
+  readonly missing: readonly string[]
+}
+
+/** Asks the file system, because the write queue's view of the folder knows nothing of what other programs did. */
+async function measureFiles(reading: SegmentReading): Promise<Files> {
+  const { environment, place } = reading.state
+  const prefix = `${place.path}/${offsetName(reading.segment.baseOffset)}`
+  const suffixes = [indexSuffix, timeIndexSuffix]
+  if (reading.segment.hasAbortedIndex && reading.segment.aborted.digest.count > 0) suffixes.push(txnIndexSuffix)
+  function* measure(calls: FileCalls): FileSteps<Files> {
+    const missing: string[] = []
+    for (const suffix of suffixes) if ((yield* done(calls.stat(prefix + suffix))) === null) missing.push(suffix)
+    return { logBytes: (yield* done(calls.stat(prefix + logSuffix)))?.size ?? -1, missing }
+  }
+  const files = await environment.guardedAsync(`reading ${place.path}`, async () => {
+    await environment.io.whenWritten(place.path)
+    return environment.io.runInBackground(measure)
+  })
+  reading.expectUnchanged()
+  return files
+}
+
+async function digestRanges(scan: BatchScan, indexes: IndexCheck): Promise<DigestedRange[]> {
+  const ranges: DigestedRange[] = []
+  let rangeEnd = 0
+  await scan.run(batch => {
+    const { buffer, at, position } = batch
+    if (position >= rangeEnd) {
+      ranges.push({ fromOffset: scan.nextOffset, toOffset: 0, digest: 0, offsetCount: 0 })
+      rangeEnd = position + RANGE_BYTES
+    }
+    const range = ranges.at(-1)!
+    range.toOffset = lastOffsetAt(buffer, at) + 1
+    range.offsetCount += range.toOffset - baseOffsetAt(buffer, at)
+    range.digest = digestBatch(range.digest, buffer, at)
+    indexes.add(batch)
+    return true
+  })
+  return ranges
+}
+
+/** Combines the damage that the scan has met with what only the integrity record can show. */
+function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, logBytes: number): Damage[] {
+  const { segment, size, toOffset } = reading
+  const { recorded } = segment
+  const damage = [...scan.damage]
+  if (damage.length > 0 && logBytes < size) damage[0] = { ...damage[0]!, reason: describeFile(reading, logBytes) }
+  if (damage.at(-1)?.endPosition === size) return damage
+
+  const lacksEnd = scan.nextOffset < toOffset && (size < (recorded?.size ?? 0) || mustBeFull(reading))
+  if (lacksEnd) {
+    const reason = segment.damage[0]?.reason ?? describeSize(segment, recorded?.size ?? size)
+    damage.push({ kind: 'batches', fromOffset: scan.nextOffset, toOffset, position: size, endPosition: size, reason })
+  }
+  if (damage.length > 0 || recorded === null || (size === recorded.size && (recorded.digest ?? digest) === digest)) {
+    return damage
+  }
+  return [...wholeDamage(segment, toOffset, 'batches', `${reading.name} has other batches than were written`)]
+}
+
+/** Whether the segment's batches must reach its end offset, because nothing has ever left a gap there. */
+function mustBeFull({ state: { integrity, cleanedOffset }, segment, toOffset }: SegmentReading): boolean {
+  const mayHaveGap = integrity.hasGaps || segment.baseOffset < Math.max(integrity.compactedBelow, cleanedOffset)
+  return integrity.isComplete && !mayHaveGap && !segment.isWide(toOffset)
+}
+
+function describeFile({ segment: { baseOffset }, size }: SegmentReading, logBytes: number): string {
+  return describeSize({ baseOffset, size: Math.max(0, logBytes) }, size)
+}
+
+/** Rebuilds wrong indexes of a segment with intact batches. Returns the damage that needs the producer state too. */
+async function checkDerived(reading: SegmentReading, files: Files, indexes: IndexCheck): Promise<readonly Damage[]> {
+  const { segment, toOffset } = reading
+  const wrong = files.missing.find(suffix => suffix !== txnIndexSuffix) ?? indexes.findWrong()
+  if (wrong !== null) await reading.attempt(() => segment.rebuildOffLoop(wrong))
+
+  const isAbortedIntact =
+    !files.missing.includes(txnIndexSuffix) && (await reading.lookUp(() => segment.checkAborted())) !== null
+  if (isAbortedIntact && segment.damage.length === 0) return []
+  const reason = segment.damage[0]?.reason ?? `${offsetName(segment.baseOffset)}${txnIndexSuffix} is damaged or missing`
+  return wholeDamage(segment, toOffset, 'derived', reason)
+}

@@ -1,0 +1,65 @@
+import { readInt32, readInt64 } from '#protocol/records/batch.js'
+import { indexSuffix, timeIndexSuffix } from '../file-names.js'
+import { lastOffsetAt, maxTimestampAt } from '../segment/any-batch.js'
+import type { ScannedBatch } from '../segment/header-scan.js'
+import type { SegmentReading } from './segment-reading.js'
+
+const OFFSET_ENTRY_BYTES = 8
+const TIME_ENTRY_BYTES = 12
+
+/** Compares a segment's offset and time indexes with its batches. Each entry must describe one of them. */
+export class IndexCheck {
+  maxTimestamp = -1
+  readonly #reading: SegmentReading
+  readonly #offsets: Buffer | null
+  readonly #times: Buffer | null
+  /** The positions of the first entries that no batch has matched yet. */
+  #offsetAt = 0
+  #timeAt = 0
+
+  /** Reads both indexes. One that cannot be read counts as wrong. */
+  static async read(reading: SegmentReading): Promise<IndexCheck> {
+    const readAll = async (name: 'offsetIndex' | 'timeIndex'): Promise<Buffer | null> => {
+      const found = await reading.lookUp(() => {
+        const { file } = reading.segment[name]
+        return { bytes: file.count * file.entryBytes, content: reading.attempt(() => file.readAll()) }
+      })
+      const content = (await found?.content) ?? null
+      return content?.length === found?.bytes ? content : null
+    }
+    return new IndexCheck(reading, await readAll('offsetIndex'), await readAll('timeIndex'))
+  }
+
+  private constructor(reading: SegmentReading, offsets: Buffer | null, times: Buffer | null) {
+    this.#reading = reading
+    this.#offsets = offsets
+    this.#times = times
+  }
+
+  /** Call this with each batch in order. */
+  add({ buffer, at, position }: ScannedBatch): void {
+    const relative = lastOffsetAt(buffer, at) - this.#reading.segment.baseOffset
+    const timestamp = maxTimestampAt(buffer, at)
+    this.maxTimestamp = Math.max(this.maxTimestamp, timestamp)
+    const [offsets, times] = [this.#offsets, this.#times]
+    if (offsets !== null && this.#offsetAt < offsets.length && readInt32(offsets, this.#offsetAt) === relative) {
+      if (readInt32(offsets, this.#offsetAt + 4) === position) this.#offsetAt += OFFSET_ENTRY_BYTES
+    }
+    if (times !== null && this.#timeAt < times.length && readInt32(times, this.#timeAt + 8) === relative) {
+      if (readInt64(times, this.#timeAt) === this.maxTimestamp) this.#timeAt += TIME_ENTRY_BYTES
+    }
+  }
+
+  /** Returns the suffix of an index that is wrong, or null. Call this after the last batch. */
+  findWrong(): string | null {
+    const { isClosed, segment, size, toOffset } = this.#reading
+    const [offsets, times] = [this.#offsets, this.#times]
+    // The active segment may have got batches, and entries for them, since the scan began.
+    const isLater = (entries: Buffer, at: number): boolean =>
+      segment.size > size && segment.baseOffset + readInt32(entries, at) >= toOffset
+    if (offsets === null || (this.#offsetAt < offsets.length && !isLater(offsets, this.#offsetAt))) return indexSuffix
+    if (times === null || (this.#timeAt < times.length && !isLater(times, this.#timeAt + 8))) return timeIndexSuffix
+    const lastTimestamp = times.length === 0 ? -1 : readInt64(times, times.length - TIME_ENTRY_BYTES)
+    return isClosed && lastTimestamp !== this.maxTimestamp ? timeIndexSuffix : null
+  }
+}

@@ -1,0 +1,11 @@
+/**
+ * An unbroken series of processes on one node that all keep integrity records. Kafka and older versions delete and
+ * compact segments without updating those records, so a record counts only in the lineage that wrote it.
+ */
+export interface Lineage {
+  readonly id: string
+  /** Whether this process is the first of the lineage, so that nothing is known about the logs. */
+  readonly isNew: boolean
+  /** The current leader epoch of a partition, which no batch exceeds; Infinity if the partition is unknown. */
+  leaderEpochOf(topicId: string | null, partition: number): number
+}

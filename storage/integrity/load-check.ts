@@ -1,0 +1,77 @@
+/* Compares a log's folder with its integrity record while the log is opened. It reads no segment. */
+
+import { logSuffix, offsetName } from '../file-names.js'
+import type { LogEnvironment } from '../log/log-environment.js'
+import type { LogState } from '../log/log-state.js'
+import type { Segment } from '../segment/segment.js'
+import { wholeDamage } from './damage.js'
+import { integrityName, type RecordContent, readRecord } from './record-format.js'
+
+/** Reads the record of a folder. Removes it if it is damaged, or if Kafka or an older version has run since. */
+export function loadRecord({ lineage, disk, onRestored }: LogEnvironment, folder: string): RecordContent | null {
+  if (lineage === null) return null
+  const content = readRecord(disk, folder)
+  if (content !== 'unusable' && content?.lineage === lineage.id) return content
+  if (content === 'unusable') onRestored(`${folder}/${integrityName}`, 'it does not match its checksum')
+  disk.remove(`${folder}/${integrityName}`)
+  return null
+}
+
+/**
+ * Adds an empty segment in place of each lost one, so that the log keeps its start offset and no reader skips the hole.
+ * Segments that are lost at the end get none: the log is shorter, and fetches them like any follower that is behind.
+ * Also removes the segments that retention had deleted before a power failure.
+ */
+export function alignSegments(
+  segments: Segment[],
+  content: RecordContent,
+  create: (baseOffset: number) => Segment,
+): Segment[] {
+  const present = new Set(segments.map(({ baseOffset }) => baseOffset))
+  const lastOffset = segments.at(-1)?.baseOffset ?? -1
+  const lost = content.segments.filter(([baseOffset]) => baseOffset < lastOffset && !present.has(baseOffset))
+  const all = [...segments, ...lost.map(([baseOffset]) => create(baseOffset))]
+  all.sort((left, right) => left.baseOffset - right.baseOffset)
+  while (all.length > 1 && all[0]!.baseOffset < content.firstOffset) all.shift()!.removeFiles()
+  return all
+}
+
+/** Marks the closed segments that differ from the record, or whose repair the previous process has not finished. */
+export function applyRecord(state: LogState, content: RecordContent): void {
+  state.integrity.adopt(content)
+  const listed = new Map(content.segments.map(entry => [entry[0], entry]))
+  const damaged = new Map(content.damaged.map(entry => [entry[0], entry]))
+  for (const [index, segment] of state.segments.slice(0, -1).entries()) {
+    const { baseOffset } = segment
+    const toOffset = state.segments[index + 1]!.baseOffset
+    const [, size = segment.size, maxTimestamp = null, digest = null] = listed.get(baseOffset) ?? []
+    if (listed.has(baseOffset)) segment.recorded = { size, maxTimestamp, digest }
+    else state.integrity.noteChange()
+
+    const [, isOutdated, reason = describeSize(segment, size)] = damaged.get(baseOffset) ?? []
+    if (isOutdated === undefined && size === segment.size) continue
+    segment.damage = wholeDamage(segment, toOffset, isOutdated === true ? 'outdated' : 'unexamined', reason)
+  }
+  // If the last segment is listed, the later ones are lost. It will get appends, so it must leave the list first.
+  const { baseOffset } = state.active
+  state.integrity.hasLostTail = (content.segments.at(-1)?.[0] ?? -1) >= baseOffset
+  if (state.integrity.hasLostTail || content.firstOffset > baseOffset)
+    state.integrity.noteTruncation(baseOffset, baseOffset)
+}
+
+export function describeSize({ baseOffset, size }: { baseOffset: number; size: number }, expected: number): string {
+  const problem = size === 0 ? 'is missing or empty' : `has ${size} bytes instead of ${expected}`
+  return `${offsetName(baseOffset)}${logSuffix} ${problem}`
+}
+
+/** Takes a log without a record as it is. Call this when its end offset is known. */
+export function adoptLog(state: LogState): void {
+  const { integrity, config, environment, logStartOffset } = state
+  integrity.isComplete = integrity.isEnabled
+  // Within a lineage, a log that has lost its record may also have lost its first segments.
+  if (environment.lineage?.isNew === true) integrity.noteDeleted(logStartOffset)
+  if (state.segments.length === 1) return
+  integrity.compactedBelow = config.cleanupPolicy.compact ? state.active.baseOffset : state.cleanedOffset
+  integrity.hasGaps = true
+  integrity.noteChange()
+}

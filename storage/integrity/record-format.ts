@@ -1,0 +1,43 @@
+/* The file `integrity-checkpoint` has two lines: a JSON object, and its CRC-32C in hexadecimal digits. */
+
+import type { Disk } from '../disk.js'
+import { checksumText } from './seal.js'
+
+export const integrityName = 'integrity-checkpoint'
+
+const VERSION = 1
+
+/** What a closed segment must look like. The timestamp and the digest are null until somebody has computed them. */
+export interface RecordedSegment {
+  readonly size: number
+  readonly maxTimestamp: number | null
+  readonly digest: number | null
+}
+
+export interface RecordContent {
+  readonly lineage: string
+  readonly firstOffset: number
+  readonly deletedBelow: number
+  readonly purgedBelow: number
+  readonly compactedBelow: number
+  readonly hasGaps: boolean
+  /** The closed segments that are synced, ascending. */
+  readonly segments: readonly [baseOffset: number, size: number, maxTimestamp: number | null, digest: number | null][]
+  /** The segments whose repair is not complete. */
+  readonly damaged: readonly [baseOffset: number, isOutdated: boolean, reason: string][]
+}
+
+export function formatRecord(content: RecordContent): Buffer {
+  const json = JSON.stringify({ version: VERSION, ...content })
+  return Buffer.from(`${json}\n${checksumText(Buffer.from(json))}\n`)
+}
+
+/** Reads the record of a log's folder. Returns null if it is missing, and 'unusable' if it is damaged or too new. */
+export function readRecord(disk: Disk, folder: string): RecordContent | 'unusable' | null {
+  const path = `${folder}/${integrityName}`
+  if (!disk.exists(path)) return null
+  const [json, checksum] = disk.readFile(path).toString().split('\n')
+  if (checksum !== checksumText(Buffer.from(json!)) || !json!.startsWith(`{"version":${VERSION},`)) return 'unusable'
+  const { version: _, ...content } = JSON.parse(json!)
+  return content
+}

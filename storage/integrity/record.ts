@@ -1,0 +1,208 @@
+import { metadataTopic } from '../file-names.js'
+import type { LogState } from '../log/log-state.js'
+import type { Segment } from '../segment/segment.js'
+import { formatRecord, integrityName, type RecordContent } from './record-format.js'
+
+const NOTHING_HELD = { from: 0, to: 0 }
+
+/**
+ * What a log should have. With this record, a start can tell a lost file from retention, and a hole from compaction.
+ *
+ * The file must never promise more than a crash leaves. So a segment is listed only after it is synced, and is removed
+ * from the list, durably, before the log deletes or changes it. A log with a single plain segment needs no file.
+ * Without a lineage, nothing is written.
+ */
+export class IntegrityRecord {
+  /** Retention has given up the segments below this offset. A power failure may bring their files back. */
+  firstOffset = 0
+  /** Below this offset, somebody has deleted the records on purpose, as with DeleteRecords. */
+  deletedBelow = 0
+  /** Compaction has removed a tombstone or a marker just below this offset, here or on a replica that we copied. */
+  purgedBelow = 0
+  /** Below this offset, compaction may have rewritten segments. */
+  compactedBelow = 0
+  /** Whether offsets may be missing between batches for other reasons, as in a mirrored topic. */
+  hasGaps = false
+  /** Whether a missing file, or a missing entry in it, means that there is nothing to record. */
+  isComplete: boolean
+  /** Whether the start has found that the log lost records at its end. */
+  hasLostTail = false
+  readonly #log: LogState
+  /** The base offsets that the file may list. A write in progress may leave its old or its new content. */
+  #listed: readonly number[] = []
+  #stored: Buffer | null = null
+  #isDirty = false
+  /** Counts calls of `store`. A running `sync` drops its write if this changes. */
+  #stores = 0
+  #syncing: Promise<void> | null = null
+  /** The segments that begin in this range are being rewritten, and are not listed. */
+  #held = NOTHING_HELD
+
+  constructor(log: LogState) {
+    this.#log = log
+    this.isComplete = this.isEnabled
+  }
+
+  get isEnabled(): boolean {
+    return this.#log.environment.lineage !== null && this.#log.topic !== metadataTopic
+  }
+
+  get isDirty(): boolean {
+    return this.#isDirty
+  }
+
+  /** Takes over the content of the file. */
+  adopt(content: RecordContent): void {
+    this.copyFacts(content)
+    this.firstOffset = content.firstOffset
+    this.#listed = content.segments.map(([baseOffset]) => baseOffset)
+    this.#stored = formatRecord(content)
+    this.#isDirty = false
+  }
+
+  /** Takes over what is known about the records, for a copy of a log. */
+  copyFacts(other: Pick<RecordContent, 'deletedBelow' | 'purgedBelow' | 'compactedBelow' | 'hasGaps'>): void {
+    this.deletedBelow = other.deletedBelow
+    this.purgedBelow = other.purgedBelow
+    this.compactedBelow = other.compactedBelow
+    this.hasGaps ||= other.hasGaps
+    this.noteChange()
+  }
+
+  /** Makes the next sync of the log write the file, if its content differs. */
+  noteChange(): void {
+    this.#isDirty = this.isEnabled
+  }
+
+  /** Call this before appending a batch that leaves a gap. Recovery would otherwise doubt its base offset. */
+  noteGap(): void {
+    if (this.hasGaps) return
+    this.hasGaps = true
+    this.store()
+  }
+
+  /** Call this before the log loses the tombstones or markers below `offset`. */
+  notePurged(offset: number): void {
+    if (offset <= this.purgedBelow) return
+    this.purgedBelow = offset
+    this.store()
+  }
+
+  noteDeleted(offset: number): void {
+    if (offset <= this.deletedBelow) return
+    this.deletedBelow = offset
+    this.noteChange()
+  }
+
+  /** Whether deleting the segments below `offset` needs a write of the file first. */
+  listsBelow(offset: number): boolean {
+    return this.#listed.some(baseOffset => baseOffset < offset)
+  }
+
+  /** Call this before deleting the segments below `offset`. */
+  release(offset: number): void {
+    this.firstOffset = Math.max(this.firstOffset, offset)
+    if (this.listsBelow(offset)) this.store()
+    this.noteChange()
+  }
+
+  /** Does the write of `release` in advance, without delaying the appends of the log. */
+  releaseAsync(offset: number): Promise<void> {
+    this.firstOffset = Math.max(this.firstOffset, offset)
+    return this.sync(() => this.#log.recoveryPoint)
+  }
+
+  /** Call this before rewriting the segments that begin in [from, to), and `resume` afterwards. */
+  hold(from: number, to: number): void {
+    this.#held = { from, to }
+    this.store()
+  }
+
+  resume(): void {
+    this.#held = NOTHING_HELD
+    this.noteChange()
+  }
+
+  /** Call this before truncating the segment that begins at `baseOffset` to `offset`, and removing the later ones. */
+  noteTruncation(baseOffset: number, offset: number): void {
+    const isListed = this.#listed.some(listed => listed >= baseOffset)
+    const isAffected = isListed || Math.max(this.compactedBelow, this.firstOffset) > offset
+    for (const name of ['firstOffset', 'deletedBelow', 'purgedBelow', 'compactedBelow'] as const) {
+      this[name] = Math.min(this[name], offset)
+    }
+    if (isAffected) this.store(baseOffset)
+    this.noteChange()
+  }
+
+  /** Writes and syncs the file before any later change of the log. Lists no segment that ends after `syncedEnd`. */
+  store(syncedEnd = this.#log.recoveryPoint): void {
+    if (!this.isEnabled) return
+    const content = this.#content(Math.min(syncedEnd, this.#log.recoveryPoint))
+    const bytes = formatRecord(content)
+    this.#stores++
+    this.#log.environment.disk.replaceFile(this.#log.pathOf(integrityName), bytes)
+    this.#noteStored(content, bytes)
+    this.#isDirty = true
+  }
+
+  /** Writes the file off the event loop if it has changed. `syncedEnd` tells how far the log is synced. */
+  async sync(syncedEnd: () => number): Promise<void> {
+    while (this.#syncing !== null) await this.#syncing
+    const writing = this.#write(syncedEnd())
+    const onEnd = (): void => {
+      this.#syncing = null
+    }
+    this.#syncing = writing.then(onEnd, onEnd)
+    return writing
+  }
+
+  async #write(syncedEnd: number): Promise<void> {
+    const log = this.#log
+    const content = this.#content(syncedEnd)
+    const bytes = formatRecord(content)
+    // A segment that is closed but not synced yet is listed by a later call.
+    this.#isDirty = syncedEnd < log.active.baseOffset
+    if (this.#stored === null ? isTrivial(content) : bytes.equals(this.#stored)) return
+
+    const stores = this.#stores
+    const isStale = (): boolean => this.#stores !== stores
+    this.#listed = [...this.#listed, ...content.segments.map(([baseOffset]) => baseOffset)]
+    await log.folder.use(path => log.environment.disk.replaceFileAsync(`${path}/${integrityName}`, bytes, isStale))
+    if (isStale()) this.#isDirty = true
+    else this.#noteStored(content, bytes)
+  }
+
+  #noteStored({ segments }: RecordContent, bytes: Buffer): void {
+    this.#listed = segments.map(([baseOffset]) => baseOffset)
+    this.#stored = bytes
+  }
+
+  #content(syncedEnd: number): RecordContent {
+    const { segments, environment } = this.#log
+    const { firstOffset, deletedBelow, purgedBelow, compactedBelow, hasGaps } = this
+    const isHeld = (offset: number): boolean =>
+      offset < firstOffset || (offset >= this.#held.from && offset < this.#held.to)
+    const isListed = ({ baseOffset }: Segment, index: number): boolean =>
+      !isHeld(baseOffset) && (segments[index + 1]?.baseOffset ?? Infinity) <= syncedEnd
+    return {
+      lineage: environment.lineage!.id,
+      firstOffset,
+      deletedBelow,
+      purgedBelow,
+      compactedBelow,
+      hasGaps,
+      segments: segments.filter(isListed).map(segment => {
+        const { size, maxTimestamp, digest } = segment.record()
+        return [segment.baseOffset, size, maxTimestamp, digest]
+      }),
+      damaged: segments.flatMap(({ baseOffset, damage: [first] }) =>
+        first === undefined ? [] : [[baseOffset, first.kind === 'outdated', first.reason]],
+      ),
+    }
+  }
+}
+
+function isTrivial(content: RecordContent): boolean {
+  const { segments, damaged, firstOffset, deletedBelow, purgedBelow, compactedBelow, hasGaps } = content
+  return segments.length + damaged.length + firstOffset + deletedBelow + purgedBelow + compactedBelow === 0 && !hasGaps
+}

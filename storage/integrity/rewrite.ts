@@ -1,0 +1,111 @@
+import { CompactionWriter, swapSegments } from '../compaction/compaction-writer.js'
+import { done, type FileCalls, type FileSteps } from '../file-job.js'
+import type { PartitionLog } from '../log/log.js'
+import { baseOffsetAt, lastOffsetAt } from '../segment/any-batch.js'
+import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
+import { setSegmentsAside } from '../set-aside/dropped-records.js'
+import type { SetAsideCause } from '../set-aside/entry.js'
+import { wholeDamage } from './damage.js'
+import { SegmentReading } from './segment-reading.js'
+
+/**
+ * Replaces consecutive closed segments by new ones with the same offsets, all at once and as safely as compaction does.
+ * The log stays as it is until `finish`. Each method rejects with LogError if the log has changed meanwhile.
+ */
+export class SegmentRewrite {
+  readonly #log: PartitionLog
+  readonly #old: readonly SegmentReading[]
+  readonly #nowMs: number
+  readonly #writers: CompactionWriter[] = []
+  /** The number of old segments whose base offset has got its new segment. */
+  #begun = 0
+
+  constructor(log: PartitionLog, old: readonly Segment[], nowMs: number) {
+    this.#log = log
+    this.#old = old.map(segment => new SegmentReading(log.state, segment))
+    this.#nowMs = nowMs
+  }
+
+  /** Adds intact batches, which follow those that were added before. */
+  async add(batches: readonly Buffer[]): Promise<void> {
+    await this.#step(async () => {
+      for (const batch of batches) this.#writerFor(batch).add(batch)
+      for (const writer of this.#writers) writer.write()
+      await this.#log.io.whenWritten(this.#log.directoryPath)
+    })
+  }
+
+  /** Keeps each old boundary, and splits a segment whose new batches take more room than a segment has. */
+  #writerFor(batch: Buffer): CompactionWriter {
+    const baseOffset = baseOffsetAt(batch, 0)
+    this.#beginUpTo(baseOffset)
+    const writer = this.#writers.at(-1)!
+    const bytesMax = Math.max(this.#log.config.segmentBytes, this.#old[this.#begun - 1]!.size)
+    const isFull = writer.size > 0 && writer.size + batch.length > bytesMax
+    const isTooFar = lastOffsetAt(batch, 0) - writer.segment.baseOffset > RELATIVE_OFFSET_MAX
+    if (isFull || isTooFar) this.#writers.push(new CompactionWriter(this.#log.state, baseOffset, this.#nowMs))
+    return this.#writers.at(-1)!
+  }
+
+  #beginUpTo(offset: number): void {
+    for (; this.#begun < this.#old.length && this.#old[this.#begun]!.segment.baseOffset <= offset; this.#begun++) {
+      this.#writers.push(new CompactionWriter(this.#log.state, this.#old[this.#begun]!.segment.baseOffset, this.#nowMs))
+    }
+  }
+
+  /**
+   * Sets the damaged files aside, and puts the new segments in their place. These count as damaged until
+   * `rebuildDerived` has run. `purgedBelow` is that of the replicas which have supplied batches.
+   */
+  async finish(cause: SetAsideCause, purgedBelow: number): Promise<void> {
+    const { state } = this.#log
+    const old = this.#old.map(({ segment }) => segment)
+    const toOffset = this.#old.at(-1)!.toOffset
+    await this.#step(async () => this.#beginUpTo(Infinity))
+    for (const writer of this.#writers) await this.#step(() => writer.finish(this.#nowMs))
+    const kept = await this.#step(() => this.#log.io.runInBackground(calls => this.#findFiles(calls)))
+
+    await this.#step(async () => {
+      // The new batches may be less compacted than the old ones, so the cleaner must visit them again.
+      state.noteTruncation(old[0]!.baseOffset)
+      state.integrity.notePurged(Math.min(purgedBelow, toOffset))
+      state.integrity.hold(old[0]!.baseOffset, toOffset)
+      setSegmentsAside(state, kept, toOffset, cause)
+      const added = this.#writers.splice(0).map(({ segment }) => segment)
+      swapSegments(state, old, added, this.#nowMs)
+      for (const segment of added)
+        segment.damage = wholeDamage(segment, state.endOffsetOf(segment), 'derived', cause.reason)
+      state.integrity.resume()
+    })
+  }
+
+  /** The damaged segments that still have a file with some content. */
+  *#findFiles(calls: FileCalls): FileSteps<Segment[]> {
+    const found: Segment[] = []
+    for (const { segment, name } of this.#old.filter(({ segment }) => segment.damage.length > 0)) {
+      if (((yield* done(calls.stat(this.#log.state.pathOf(name))))?.size ?? 0) > 0) found.push(segment)
+    }
+    return found
+  }
+
+  /** Removes the new segments, unless they are in use. The next start does that if the log cannot be changed now. */
+  discard(): void {
+    const { environment, isClosed, place } = this.#log.state
+    if (isClosed || environment.failure !== null) return
+    environment.guarded(`repairing ${place.path}`, () => {
+      for (const writer of this.#writers.splice(0)) writer.discard()
+    })
+  }
+
+  async #step<T>(run: () => Promise<T>): Promise<T> {
+    const { environment, place } = this.#log.state
+    for (const reading of this.#old) reading.expectUnchanged()
+    try {
+      return await run()
+    } catch (error) {
+      // The files of a closed log may be gone, which is no failure of the disk.
+      if (this.#log.isClosed) throw this.#log.state.closedError()
+      throw environment.fail(`repairing ${place.path}`, error)
+    }
+  }
+}

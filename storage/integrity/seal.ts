@@ -1,0 +1,49 @@
+/*
+ * Kafka's checkpoint files have no checksum, and one changed digit in them can delete records. So an empty file beside
+ * each holds its checksum in the name:
+ *
+ *   leader-epoch-checkpoint.5d1e0a7c-9f03b2e4.crc      CRC-32C of the lineage, then of the content
+ *
+ * The new seal is created before the content changes, and the old ones are removed afterwards. After a crash, the
+ * content matches one of them. Seals of another lineage say nothing, because Kafka may have rewritten the file since.
+ */
+
+import { crc32c } from '#protocol/records/checksum/crc32c.js'
+import type { Disk } from '../disk.js'
+import type { Lineage } from './lineage.js'
+
+const SEAL_SUFFIX = '.crc'
+
+export function checksumText(content: Uint8Array): string {
+  return crc32c(content, 0, content.length).toString(16).padStart(8, '0')
+}
+
+/** Seals the content that `path` is about to get. Call the result when that is durable: it removes the old seals. */
+export function addSeal(disk: Disk, lineage: Lineage | null, path: string, content: Uint8Array): () => void {
+  if (lineage === null) return () => {}
+  const seal = prefixOf(lineage, path) + checksumText(content) + SEAL_SUFFIX
+  const earlier = listSeals(disk, path).filter(other => other !== seal)
+  disk.open(seal, { create: true }).close()
+  return () => {
+    for (const other of earlier) disk.remove(other)
+  }
+}
+
+/** Throws an Error if `path` has seals of this lineage, and its content matches none. A missing file passes. */
+export function expectSealed(disk: Disk, lineage: Lineage | null, path: string): void {
+  if (lineage === null || !disk.exists(path)) return
+  const prefix = prefixOf(lineage, path)
+  const seals = listSeals(disk, path).filter(seal => seal.startsWith(prefix))
+  if (seals.length === 0 || seals.includes(prefix + checksumText(disk.readFile(path)) + SEAL_SUFFIX)) return
+  throw new Error(`${path} does not match its checksum`)
+}
+
+function prefixOf({ id }: Lineage, path: string): string {
+  return `${path}.${checksumText(Buffer.from(id))}-`
+}
+
+function listSeals(disk: Disk, path: string): string[] {
+  const folder = path.slice(0, path.lastIndexOf('/'))
+  const paths = disk.list(folder).flatMap(({ name }) => (name.endsWith(SEAL_SUFFIX) ? [`${folder}/${name}`] : []))
+  return paths.filter(seal => seal.startsWith(`${path}.`))
+}

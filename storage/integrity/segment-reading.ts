@@ -1,0 +1,137 @@
+import { isMissing } from '../disk.js'
+import { logSuffix, offsetName } from '../file-names.js'
+import { LogError } from '../log/log-error.js'
+import type { LogState } from '../log/log-state.js'
+import type { Segment } from '../segment/segment.js'
+import { BatchScan } from './batch-scan.js'
+
+/** The largest page (folio) in the page cache. A page is evicted only if the dropped range covers all of it. */
+const PAGE_BYTES_MAX = 2 * 1024 * 1024
+/** How far ahead of a read the page cache is examined. Read-ahead must not have reached that far. */
+const PROBED_PAGES = 16
+
+/** Called with the size of each read. It may delay the next one, or reject to end the work. */
+export type Pace = (bytes: number) => Promise<void>
+
+/**
+ * Reads a segment as it was at one moment, off the event loop. Each step rejects with LogError OFFSET_OUT_OF_RANGE if
+ * the log was truncated or closed since, or the segment was removed. Bytes that were not in the page cache are evicted
+ * again, so that a scan displaces nothing that consumers read.
+ */
+export class SegmentReading {
+  readonly state: LogState
+  readonly segment: Segment
+  readonly size: number
+  readonly toOffset: number
+  readonly isClosed: boolean
+  readonly name: string
+  readonly #truncations: number
+  readonly #folder: string
+  readonly #pace: Pace | undefined
+  /** Whether each probed page was missing from the page cache before this scan came near it. */
+  readonly #isCold = new Map<number, boolean>()
+
+  constructor(state: LogState, segment: Segment, pace?: Pace) {
+    this.state = state
+    this.segment = segment
+    this.size = segment.size
+    this.toOffset = state.endOffsetOf(segment)
+    this.isClosed = segment !== state.active
+    this.name = offsetName(segment.baseOffset) + logSuffix
+    this.#truncations = state.truncations
+    this.#folder = state.place.path
+    this.#pace = pace
+  }
+
+  expectUnchanged(): void {
+    const { state, segment } = this
+    if (state.environment.failure !== null) throw state.environment.offlineError()
+    const isSame = state.truncations === this.#truncations && state.place.path === this.#folder
+    if (isSame && !state.isClosed && !segment.isRemoved) return
+    throw new LogError('OFFSET_OUT_OF_RANGE', `${this.name} of ${state.name} was changed while it was checked`)
+  }
+
+  /** Runs a small read without blocking. Resolves with null if a file that it needs is damaged or missing. */
+  lookUp<T>(read: () => T): Promise<T | null> {
+    return this.attempt(() =>
+      this.state.environment.io.read(() => {
+        this.expectUnchanged()
+        return read()
+      }),
+    )
+  }
+
+  async attempt<T>(read: () => Promise<T>): Promise<T | null> {
+    try {
+      const result = await read()
+      this.expectUnchanged()
+      return result
+    } catch (error) {
+      this.expectUnchanged()
+      const { environment, place } = this.state
+      const failure = environment.isDamage(error) ? null : environment.fail(`reading ${place.path}`, error)
+      if (failure === null || (failure instanceof LogError && failure.code === 'CORRUPT_MESSAGE')) return null
+      throw failure
+    }
+  }
+
+  /** Prepares a scan of the bytes from `position` to `endPosition`, which have no offset below `fromOffset`. */
+  async scan(position: number, endPosition: number, fromOffset: number): Promise<BatchScan> {
+    const epochs = await this.lookUp(() => this.state.epochs)
+    return new BatchScan({
+      name: this.name,
+      position,
+      endPosition,
+      fromOffset,
+      toOffset: this.toOffset,
+      read: (target, from) => this.#read(target, from),
+      epochOf: offset => epochs?.epochOf(offset) ?? -1,
+    })
+  }
+
+  async #read(target: Buffer, position: number): Promise<void> {
+    this.expectUnchanged()
+    let length = 0
+    try {
+      if (this.size > PAGE_BYTES_MAX) await this.#probe(position + target.length)
+      length = await this.#readOrRetry(target, position)
+    } catch (error) {
+      this.expectUnchanged()
+      // A bad sector is repaired like any other damage. Taking the directory offline would lose all of its replicas.
+      const isLost = isMissing(error) || (error as NodeJS.ErrnoException).code === 'EIO'
+      if (!isLost) throw this.state.environment.fail(`reading ${this.#folder}`, error)
+    }
+    target.fill(0, length)
+    this.expectUnchanged()
+    if (length > 0) this.#evict(position, position + length)
+    await this.#pace?.(target.length)
+    this.expectUnchanged()
+  }
+
+  #readOrRetry(target: Buffer, position: number): Promise<number> {
+    const read = async (): Promise<number> => {
+      this.expectUnchanged()
+      return this.segment.file.readIntoAsync(target, 0, target.length, position)
+    }
+    return read().catch(read)
+  }
+
+  async #probe(position: number): Promise<void> {
+    // `isCached` needs an open file. Open it by reading the last byte, which starts no read-ahead.
+    if (this.#isCold.size === 0) await this.#readOrRetry(Buffer.alloc(1), this.size - 1)
+    this.expectUnchanged()
+    const current = Math.floor(position / PAGE_BYTES_MAX)
+    for (let page = Math.max(0, current - 1); page <= current + PROBED_PAGES; page++) {
+      if (this.#isCold.has(page) || page * PAGE_BYTES_MAX >= this.size) continue
+      this.#isCold.set(page, this.segment.file.isCached?.(page * PAGE_BYTES_MAX, 1) === false)
+    }
+  }
+
+  #evict(from: number, to: number): void {
+    for (let page = Math.floor(from / PAGE_BYTES_MAX); page * PAGE_BYTES_MAX < to; page++) {
+      const end = Math.min((page + 1) * PAGE_BYTES_MAX, this.size)
+      if (end > to || end > this.segment.syncedSize || this.#isCold.get(page) !== true) continue
+      this.segment.file.dropCached?.(page * PAGE_BYTES_MAX, end - page * PAGE_BYTES_MAX)
+    }
+  }
+}
