@@ -8,7 +8,11 @@ export function contains(log: Log, other: Log, endOffset = other.endOffset): boo
   if (log.endOffset < endOffset) return false
   const epoch = epochBefore(log, endOffset)
   const otherEpoch = epochBefore(other, endOffset)
-  return epoch === undefined || otherEpoch === undefined || epoch === otherEpoch
+  if (epoch === undefined || otherEpoch === undefined || epoch === otherEpoch) return true
+  // An epoch seems to start too late if it was rebuilt from compacted batches. But a later epoch that both logs have
+  // also proves that they are identical up to here.
+  const isLater = (shared: number): boolean => shared >= Math.max(epoch, otherEpoch)
+  return log.epochs.some(own => isLater(own.epoch) && other.epochs.some(({ epoch }) => epoch === own.epoch))
 }
 
 /** Picks the best log by last leader epoch, then end offset, then list order. Empty logs compare by end offset. */
