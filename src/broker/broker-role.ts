@@ -30,6 +30,7 @@ import type { DirectoryWatches } from '../replication/health/directory-watches.j
 import { ServingStates } from '../replication/health/serving-states.js'
 import { ClusterClock } from '../replication/repair/cluster-clock.js'
 import { ReplicaManager } from '../replication/replica-manager.js'
+import { AbsentReplicas } from '../replication/reports/absent-replicas.js'
 import { LogEndReporter } from '../replication/reports/log-end-reporter.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
@@ -111,6 +112,7 @@ export class BrokerRole {
   readonly #parts: BrokerRoleParts
   readonly #producerIds: ProducerIdBlocks
   readonly #coordinators: CoordinatorLeadership
+  readonly #absent: AbsentReplicas
   readonly #logEnds: LogEndReporter
   readonly #pauses: PauseWatch
   /** Asks other brokers for their time, and for records to repair a replica. */
@@ -167,6 +169,7 @@ export class BrokerRole {
     this.#coordinators = new CoordinatorLeadership(this.groups, this.transactions.coordinator, wallTime)
     this.#pauses = this.#makePauseWatch(parts)
     this.replicas = this.#makeReplicas(options)
+    this.#absent = new AbsentReplicas(this.replicas, parts.directories.metadata.path, ports)
     this.#logEnds = this.#makeLogEnds()
     this.lifecycle = this.#makeLifecycle()
     const { forwarder, controllerChannel: channel, publisher } = parts
@@ -194,7 +197,7 @@ export class BrokerRole {
         this.#onRegistration(delta, image)
       },
     }
-    const logs = [loader, this.#peers, this.#logEnds.damageCheck, this.replicas, this.#logEnds]
+    const logs = [loader, this.#peers, this.#logEnds.damageCheck, this.#absent, this.replicas, this.#logEnds]
     const acting = [...logs, this.#coordinators, this.shareState, ...this.transactions.subscribers]
     return [...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering]), own]
   }
@@ -275,6 +278,7 @@ export class BrokerRole {
     this.#pauses.close()
     this.#clusterClock?.close()
     this.#peers.close()
+    this.#absent.close()
     // If a log is damaged, store no broker epoch, so that the shutdown counts as unclean. The next process could not
     // detect the damage itself.
     return this.replicas.close(this.#logEnds.hasDamage ? -1 : this.lifecycle.epoch)
@@ -287,6 +291,7 @@ export class BrokerRole {
     this.lifecycle.close()
     this.#tiering.close()
     this.closeCoordinators()
+    this.#absent.close()
     this.replicas.halt()
   }
 
@@ -445,6 +450,7 @@ export class BrokerRole {
       nodeId: config.node.nodeId,
       directories: directories.data,
       topics: this.replicas.topics,
+      absent: this.#absent,
       logger: ports.logger,
       onNews: () => this.lifecycle.logEndsChanged(),
     })

@@ -11,6 +11,10 @@ export interface ReplicaReport {
   readonly log: LogEnd | null
 }
 
+export interface ReportedLog extends LogEnd {
+  readonly replica: number
+}
+
 /** The replica reports for one leaderless partition in one leader epoch. */
 export interface PartitionReports {
   readonly topicId: string

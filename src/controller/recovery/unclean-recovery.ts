@@ -7,23 +7,20 @@
  *    to report too, in case somebody has changed the witness's files.
  * 2. All replicas have reported from the directories that the metadata names. Then the most complete log is the
  *    best one left. A replica in another directory does not count, because its old disk may just be unmounted.
+ *    A replica need not report if the others prove that it is behind (see `provenAbsent`).
  * 3. An operator or the topic configuration accepts data loss. The most complete replica on a running broker leads.
  *
  * Otherwise the partition stays without a leader.
  */
 import { DirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
-import type { LogEnd } from '../../metadata/registration/log-ends-tag.js'
 import { reportsLogEnds, wasKilled } from '../../metadata/registration/recovery-features.js'
 import { directoryOfReplica, hasOnlineReplica, isDirectoryGone } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
 import type { Elected, ElectionType, LogBasedElection } from '../partitions/partition-change.js'
+import { ledLastEpoch, provenAbsent } from './absence-proof.js'
 import { contains, mostComplete } from './log-comparison.js'
-import type { PartitionReports, ReplicaReport } from './replica-reports.js'
-
-interface ReportedLog extends LogEnd {
-  readonly replica: number
-}
+import type { PartitionReports, ReplicaReport, ReportedLog } from './replica-reports.js'
 
 /** Whether the wait for missing reports is over. It ends half a session timeout after the last new report. */
 export function isOverdue({ config, now }: ControllerContext, reports: PartitionReports | undefined): boolean {
@@ -70,9 +67,11 @@ export class UncleanRecovery implements LogBasedElection {
     const originalLogs = logs.filter(
       ({ replica }) => !isDirectoryGone(this.#context.image.cluster, this.#partition, replica),
     )
+    const absent = provenAbsent(this.#context.image.cluster, this.#partition, originalLogs)
+    const hasAllLogs = replicas.every(id => absent.includes(id) || originalLogs.some(log => log.replica === id))
     return (
       this.#electByWitness(originalLogs, eligible) ??
-      (originalLogs.length === replicas.length ? this.#electAmongAll(originalLogs) : null) ??
+      (hasAllLogs ? this.#electAmongAll(originalLogs) : null) ??
       (acceptsLoss ? this.#electWithLoss(replicas, logs, election) : null)
     )
   }
@@ -103,8 +102,9 @@ export class UncleanRecovery implements LogBasedElection {
   #electAmongAll(originalLogs: readonly ReportedLog[]): Elected | null {
     const best = mostComplete(originalLogs)!
     const { lastKnownElr } = this.#partition
+    const ledLast = (log: ReportedLog): boolean => lastKnownElr.includes(log.replica) || ledLastEpoch(log)
     const isUndisputed = originalLogs.every(other =>
-      contains(best, other, lastKnownElr.includes(other.replica) ? other.endOffset : other.highWatermark),
+      contains(best, other, ledLast(other) ? other.endOffset : other.highWatermark),
     )
     const winner = originalLogs.find(log => this.#canLead(log.replica) && contains(log, best))
     return isUndisputed && winner !== undefined ? { leader: winner.replica, unclean: true } : null

@@ -5,8 +5,22 @@
  */
 
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { array, type DecodedFields, int32, int64, message, struct, uuid } from '#protocol/schema.js'
+import { array, bool, type DecodedFields, int32, int64, message, struct, uuid } from '#protocol/schema.js'
 import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
+
+/**
+ * A replica's statement that some other replicas have nothing that it lacks: in `leaderEpoch` its log ended at
+ * `endOffset`, and it has not sent any record to the `brokers` since. See AbsentReplicas.
+ */
+export const ABSENCE_FIELDS = {
+  leaderEpoch: int32,
+  wasLeader: bool,
+  endOffset: int64,
+  /** The brokers that were fenced. The epoch is -1 for a broker that was not registered. */
+  brokers: array(struct({ id: int32, epoch: int64 })),
+}
+
+export type Absence = DecodedFields<typeof ABSENCE_FIELDS>
 
 const LogEndsMessage = message({
   name: 'LogEnds',
@@ -25,6 +39,8 @@ const LogEndsMessage = message({
         highWatermark: int64,
         /** The newest leader epochs that have records in this log, oldest first. */
         epochs: array(struct({ epoch: int32, startOffset: int64 })),
+        /** At most one statement. Controllers before 0.13.0 ignore it. */
+        absences: array(struct(ABSENCE_FIELDS)).tagged(0),
       }),
     ),
     /** Replicas that have lost committed records while the broker was down. */

@@ -2,7 +2,7 @@
  * Facts for unclean recovery in a broker's registration. They are encoded as supported features with level 0, so they
  * are stored in the metadata log and survive a change of the controller.
  */
-import type { SupportedFeature } from '../image.js'
+import type { BrokerRegistration, SupportedFeature } from '../image.js'
 
 /**
  * A broker registers a feature with this prefix if it can report where its logs end. The rest of the name identifies
@@ -33,6 +33,12 @@ export function sharePageCache(earlier: Registered, later: Registered): boolean 
 
 export function wasKilled(broker: Registered): boolean {
   return broker?.features.some(({ name }) => name === KILLED_FEATURE.name) === true
+}
+
+/** Returns the epoch of a fenced broker, -1 for a broker that is not registered, and null for an unfenced one. */
+export function absentEpochOf(broker: Pick<BrokerRegistration, 'epoch' | 'fenced'> | undefined): number | null {
+  if (broker === undefined) return -1
+  return broker.fenced ? broker.epoch : null
 }
 
 function findPageCacheId(broker: Registered): string | undefined {

@@ -88,6 +88,8 @@ export class FetchHandler {
   readonly loads: RecordLoads
   /** A callback that records the duration of each fetch; null while metrics are off. */
   onTime: ((elapsed: Millis, isFollower: boolean) => void) | null = null
+  /** Whether a follower must get no records for now. See AbsentReplicas. */
+  withholds: (replicaId: number) => boolean = () => false
   readonly #options: FetchHandlerOptions
   readonly #preferred: PreferredReplicas
   readonly #throttle: LeaderThrottle
@@ -110,9 +112,9 @@ export class FetchHandler {
     this.#ahead = new ReadAhead(options.clock, this.#onUnexpected)
   }
 
-  /** Whether a lagging follower gets no records now because the replication quota is exceeded. */
+  /** Whether a follower gets no records now: they are withheld, or it lags and the replication quota is exceeded. */
   isThrottled(partition: Partition, { replicaId }: FetchParameters): boolean {
-    return replicaId >= 0 && this.#throttle.isThrottled(partition, replicaId)
+    return replicaId >= 0 && (this.withholds(replicaId) || this.#throttle.isThrottled(partition, replicaId))
   }
 
   /** Caps a consumer's `maxWaitMs` at `consumer.fetch.max.wait.ms`. */

@@ -9,8 +9,9 @@ import { findDamagedReplicas } from '../damaged-replicas.js'
 import type { Partition } from '../partition/partition.js'
 import { ignoreLogError } from '../replication-error.js'
 import type { TopicIndex } from '../topic-index.js'
+import type { AbsentReplicas } from './absent-replicas.js'
 
-/** The maximum number of replicas reported per heartbeat. Each takes at most 162 bytes. */
+/** The maximum number of replicas reported per heartbeat. Each takes at most 162 bytes, plus its absence. */
 const REPLICAS_MAX = 4000
 /** The number of recent leader epochs reported per log. A few suffice, because logs diverge only near the end. */
 const EPOCHS_MAX = 8
@@ -19,6 +20,7 @@ export interface LogEndReporterParts {
   readonly nodeId: number
   readonly directories: readonly LogDirectory[]
   readonly topics: Pick<TopicIndex, 'byId'>
+  readonly absent: Pick<AbsentReplicas, 'absenceOf'>
   readonly logger: Logger
   /** Requests an extra heartbeat, without waiting for the heartbeat interval. */
   readonly onNews: () => void
@@ -100,7 +102,7 @@ export class LogEndReporter implements MetadataSubscriber {
     const ends: LogEnd[] = []
     for (const partition of chosen) {
       this.#repeated.add(partition)
-      if (this.#loadEpochs(partition)) ignoreLogError(() => ends.push(describeLogEnd(partition)))
+      if (this.#loadEpochs(partition)) ignoreLogError(() => ends.push(describeLogEnd(partition, this.#parts)))
     }
     return { ends, damaged: this.#damaged?.slice(0, REPLICAS_MAX) ?? [] }
   }
@@ -129,7 +131,9 @@ export class LogEndReporter implements MetadataSubscriber {
   }
 }
 
-function describeLogEnd({ topic, index, leaderEpoch, directory, log, highWatermark }: Partition): LogEnd {
+function describeLogEnd(partition: Partition, { absent }: LogEndReporterParts): LogEnd {
+  const { topic, index, leaderEpoch, directory, log, highWatermark } = partition
+  const absence = absent.absenceOf(partition)
   return {
     topicId: topic.id,
     partition: index,
@@ -138,6 +142,7 @@ function describeLogEnd({ topic, index, leaderEpoch, directory, log, highWaterma
     endOffset: log.logEndOffset,
     highWatermark,
     epochs: listLastEpochs(log),
+    absences: absence === undefined ? [] : [absence],
   }
 }
 

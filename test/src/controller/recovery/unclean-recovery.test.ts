@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { unregisterBroker } from '#src/controller/nodes/register-broker.js'
 import { assignReplicasToDirs } from '#src/controller/partitions/assign-replicas-to-dirs.js'
 import { electLeaders } from '#src/controller/partitions/elect-leaders.js'
 import { alterPartitionReassignments } from '#src/controller/partitions/reassignment.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { NO_LEADER } from '#src/metadata/image.js'
-import { encodeLogEnds, type LogEnd } from '#src/metadata/registration/log-ends-tag.js'
+import { type Absence, encodeLogEnds, type LogEnd } from '#src/metadata/registration/log-ends-tag.js'
 import { reportingFeature } from '#src/metadata/registration/recovery-features.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
 import { directoryOf, TestController } from '../support.js'
@@ -70,14 +71,22 @@ class Outage {
     const directoryId = this.controller.image.cluster.broker(id)!.directories[0]!
     const place = { topicId: this.topicId, partition: 0, leaderEpoch: this.partition.leaderEpoch, directoryId }
     const epochs = endOffset === 0 ? [] : [{ epoch: 0, startOffset: 0 }]
-    const ends = [{ ...place, endOffset, highWatermark: 0, epochs, ...log }]
+    const ends = [{ ...place, endOffset, highWatermark: 0, epochs, absences: [], ...log }]
     this.controller.heartbeat(id, encodeLogEnds({ ends, damaged: [] }))
     return this.partition.leader
   }
 
-  reportLater(id: number, endOffset: number): number {
+  reportLater(id: number, endOffset: number, log: Partial<LogEnd> = {}): number {
     this.controller.now += 5000
-    return this.report(id, endOffset)
+    return this.report(id, endOffset, log)
+  }
+
+  /** A statement about broker 1 at offset 7, made so many leader epochs ago. */
+  absence(age: number, wasLeader: boolean, changes: Partial<Absence> = {}): Partial<LogEnd> {
+    const brokers = [{ id: 1, epoch: this.controller.image.cluster.broker(1)?.epoch ?? -1 }]
+    return {
+      absences: [{ leaderEpoch: this.partition.leaderEpoch - age, wasLeader, endOffset: 7, brokers, ...changes }],
+    }
   }
 
   force(): number {
@@ -226,6 +235,84 @@ test('a later epoch wins over a longer log, but not over the last leader, a witn
   assert.equal(elect('rebooted', 9, 5), NO_LEADER)
   assert.equal(elect('rebooted', 5, 9), NO_LEADER)
   assert.equal(elect('killed', 9, 5), 3)
+})
+
+test('a later epoch that two logs share proves them equal, although compaction has blurred its start', () => {
+  const from = (epoch: number, startOffset: number) => [FORKED.epochs[0]!, { epoch, startOffset }]
+  const elect = (epoch: number) => {
+    const outage = new Outage()
+    outage.start(1, 'rebooted', 9, { epochs: from(epoch, 8) })
+    outage.start(2, 'rebooted', 9, { epochs: from(1, 5), highWatermark: 7 })
+    return outage.start(3, 'rebooted', 5)
+  }
+  assert.equal(elect(1), 1)
+  assert.equal(elect(2), NO_LEADER)
+})
+
+for (const [name, options] of Object.entries({ 'with the ELR': {}, 'without the ELR': { elr: 0 } })) {
+  test(`${name}, the last leader's statement replaces the report of an absent broker`, () => {
+    const elect = (endOffset: number, state: (outage: Outage) => Partial<LogEnd>, log: Partial<LogEnd> = {}) => {
+      const outage = new Outage(options)
+      outage.start(2, 'rebooted', 6, log)
+      outage.start(3, 'rebooted', endOffset)
+      return outage.reportLater(3, endOffset, state(outage))
+    }
+    const stated = (outage: Outage) => outage.absence(1, true)
+    const after = (event: (outage: Outage) => void) => (outage: Outage) => {
+      const statement = stated(outage)
+      event(outage)
+      return statement
+    }
+    const unregister = (outage: Outage) => void outage.controller.run(unregisterBroker(1))
+    assert.equal(elect(7, stated), 3)
+    assert.equal(
+      elect(7, outage => unregister(outage) ?? stated(outage)),
+      3,
+    )
+    assert.equal(elect(6, stated), NO_LEADER, 'the log has lost a record that broker 1 may have')
+    assert.equal(elect(7, stated, FORKED), NO_LEADER, 'the best log lacks records of the last leader')
+    assert.equal(
+      elect(7, outage => outage.absence(1, false)),
+      NO_LEADER,
+    )
+    assert.equal(
+      elect(7, outage => outage.absence(1, true, { brokers: [] })),
+      NO_LEADER,
+    )
+    assert.equal(
+      elect(
+        7,
+        after(outage => outage.register(1, 'rebooted')),
+      ),
+      NO_LEADER,
+    )
+    assert.equal(elect(7, after(unregister)), NO_LEADER)
+  })
+}
+
+test('a statement does not count while its broker is unfenced', () => {
+  const outage = new Outage()
+  outage.start(1, 'rebooted')
+  outage.start(2, 'rebooted', 6)
+  outage.start(3, 'rebooted', 7)
+  assert.equal(outage.reportLater(3, 7, outage.absence(1, true)), NO_LEADER)
+})
+
+test('after one more leader, all replicas must have made the statement, and that leader must be among them', () => {
+  type Statement = Parameters<Outage['absence']>
+  const elect = (second: Statement, third: Statement, options = {}) => {
+    const outage = new Outage(options)
+    outage.start(2, 'rebooted', 8, outage.absence(...second))
+    outage.start(3, 'rebooted', 7)
+    return outage.reportLater(3, 7, outage.absence(...third))
+  }
+  assert.equal(elect([2, true], [2, false]), 2)
+  assert.equal(elect([2, false], [2, false]), NO_LEADER)
+  assert.equal(elect([2, true], [3, false]), NO_LEADER)
+  assert.equal(elect([2, true], [2, false, { endOffset: 8 }]), NO_LEADER)
+  assert.equal(elect([3, true], [3, false]), NO_LEADER)
+  assert.equal(elect([2, true], [2, false], { elr: 0 }), NO_LEADER, 'the last leader is unknown')
+  assert.equal(elect([2, true], [2, false], { replicas: [2, 3, 1] }), NO_LEADER, 'broker 1 was the last leader')
 })
 
 test('a forced election waits for the running replicas, and takes the most complete', () => {

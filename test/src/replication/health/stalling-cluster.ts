@@ -89,6 +89,20 @@ class StallingNode {
     this.#stalls.clear()
   }
 
+  /** Of several possible outcomes, takes the one in which most files lose their unsynced data. */
+  losePower(): void {
+    this.kill()
+    const outcomes = Array.from({ length: 30 }, (_, seed) => this.#disk.crashed(seed))
+    this.#disk = outcomes.sort((one, other) => other.crash.lost - one.crash.lost)[0]!
+  }
+
+  /** Restarts the node after a controlled shutdown. */
+  async restart(): Promise<void> {
+    await this.broker.stop()
+    this.kill()
+    await this.start()
+  }
+
   stall(...paths: readonly string[]): void {
     for (const path of paths) this.#stalls.set(path, [])
   }

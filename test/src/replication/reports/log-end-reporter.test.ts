@@ -22,7 +22,7 @@ function leaderless(count: number) {
   }
   const shared = { topic, log, directory: {}, leaderId: NO_LEADER, leaderEpoch: 3, highWatermark: 8 }
   const hosted = Array.from({ length: count }, (_, index) => ({ ...shared, index }))
-  const parts = { nodeId: 1, topics: { byId: () => ({ hosted }) }, onNews: () => {} }
+  const parts = { nodeId: 1, topics: { byId: () => ({ hosted }) }, absent: { absenceOf: () => {} }, onNews: () => {} }
   const reporter = new LogEndReporter(parts as unknown as LogEndReporterParts)
   const topics = new Map([[topic.id, { ...topic, partitions: [...hosted.keys()] }]])
   reporter.onMetadata({ topics, brokers: new Map() } as unknown as MetadataDelta)

@@ -1,0 +1,31 @@
+/** The file `absent-replicas` in the metadata log directory: a CRC-32C of 4 bytes, and then the message below. */
+import { encodeMessage, messageCodec } from '#protocol/codec.js'
+import { Reader } from '#protocol/reader.js'
+import { crc32c } from '#protocol/records/checksum/crc32c.js'
+import { array, type DecodedFields, int32, message, string, struct, uuid } from '#protocol/schema.js'
+import { ABSENCE_FIELDS } from '../../metadata/registration/log-ends-tag.js'
+
+export const ABSENCE_FILE = 'absent-replicas'
+const CHECKSUM_BYTES = 4
+
+const AbsenceFile = message({
+  name: 'AbsenceFile',
+  versions: '0',
+  flexible: '0+',
+  fields: { lineage: string, absences: array(struct({ topicId: uuid, partition: int32, ...ABSENCE_FIELDS })) },
+})
+
+export type StoredAbsence = DecodedFields<typeof AbsenceFile.fields>['absences'][number]
+
+export function formatAbsences(lineage: string, absences: StoredAbsence[]): Buffer {
+  const file = Buffer.concat([Buffer.alloc(CHECKSUM_BYTES), encodeMessage(AbsenceFile, 0, { lineage, absences })])
+  file.writeUInt32BE(crc32c(file, CHECKSUM_BYTES, file.length))
+  return file
+}
+
+/** Returns nothing for a damaged file, or for one of another lineage: Kafka or an older Ottla has run since then. */
+export function parseAbsences(lineage: string, file: Buffer): StoredAbsence[] {
+  if (file.length <= CHECKSUM_BYTES || file.readUInt32BE() !== crc32c(file, CHECKSUM_BYTES, file.length)) return []
+  const stored = messageCodec(AbsenceFile, 0).read(new Reader(file.subarray(CHECKSUM_BYTES)))
+  return stored.lineage === lineage ? stored.absences : []
+}
