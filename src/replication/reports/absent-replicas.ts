@@ -33,7 +33,7 @@ export class AbsentReplicas implements MetadataSubscriber {
   readonly #absences = new Map<string, StoredAbsence>()
   /** The brokers that `#absences` names. */
   #named: ReadonlySet<number> = new Set()
-  /** The brokers that the file may name. Null until the first save, as a killed process may not have synced its last. */
+  /** The brokers that the file may name. Null before the first save: a killed process may not have synced the file. */
   #stored: ReadonlySet<number> | null = null
   /** The brokers that have fetched since `#timer` was set. */
   readonly #heard = new Set<number>()
