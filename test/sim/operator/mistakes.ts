@@ -11,7 +11,7 @@ import {
 } from './command-mistakes.js'
 import { emptyDisk, oldDisk, swappedDisks, unmountedDisk, unmountedMajority } from './disk-mistakes.js'
 import type { Operator } from './operator.js'
-import { anyOrder, duplicateId, newAddresses, wrongAddresses } from './start-mistakes.js'
+import { anyOrder, duplicateId, longAbsence, newAddresses, wrongAddresses } from './start-mistakes.js'
 
 export interface Mistake {
   readonly name: string
@@ -42,15 +42,20 @@ export const MISTAKES: readonly Mistake[] = [
   { name: 'forgotten-start', make: forgottenStart },
 ]
 
+/** No seed draws it, so that the kept seeds keep their mistakes. */
+const LONG_ABSENCE: Mistake = { name: 'long-absence', make: longAbsence }
+
 /** `wanted` is the name of a mistake, 'no', or null to let the seed decide. */
 export function drawMistake(seed: number, { nodes }: Plan, wanted: string | null): Mistake | null {
   if (wanted === 'no') return null
+  if (wanted === LONG_ABSENCE.name) return nodes >= 3 ? LONG_ABSENCE : null
   const possible = MISTAKES.filter(({ fitsOneNode }) => nodes > 1 || fitsOneNode)
   if (wanted === null) {
     const random = new SeededRandom(Math.imul(seed + 41, 0x7feb352d) >>> 0)
     return random.below(8) < (nodes > 1 ? 7 : 2) ? random.pick(possible) : null
   }
   const names = MISTAKES.map(({ name }) => name)
-  if (!names.includes(wanted)) throw new Error(`--mistake ${wanted}: allowed are no, ${names.join(', ')}`)
+  if (!names.includes(wanted))
+    throw new Error(`--mistake ${wanted}: allowed are no, ${LONG_ABSENCE.name}, ${names.join(', ')}`)
   return possible.find(({ name }) => name === wanted) ?? null
 }

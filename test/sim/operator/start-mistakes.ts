@@ -57,3 +57,24 @@ export async function wrongAddresses(operator: Operator): Promise<void> {
   for (const [index, node] of controllers.entries()) node.configure(correct[index]!)
   await operator.start(controllers)
 }
+
+/** A node stays down, and the others lose power. They must go on without it, unless it has only just left. */
+export async function longAbsence(operator: Operator): Promise<void> {
+  const { nodes, truth } = operator.world
+  const [absent, second, third] = operator.pickControllers()
+  const others = nodes.filter(node => node !== absent)
+  await operator.createProbe(operator.shuffle(operator.tossCoin() ? [absent, second!] : [absent, second!, third!]))
+  await operator.stop([absent])
+  await operator.waitUntil('a node is fenced', () => truth.image.cluster.broker(absent.id)!.fenced)
+  const isLong = operator.tossCoin()
+  await (isLong ? operator.pause(5000) : operator.pause(0, 1000, 1500))
+  await operator.writeProbe()
+
+  for (const node of others) {
+    node.isHeld = true
+    node.powerOff()
+  }
+  await operator.start(others)
+  await (isLong ? operator.writeProbe() : operator.pause(8000))
+  await operator.start([absent])
+}
