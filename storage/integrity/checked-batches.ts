@@ -52,7 +52,7 @@ function damaged(offset: number, problem: string): LogError {
   return new LogError('CORRUPT_MESSAGE', `the batch at offset ${offset} is damaged: ${problem}`)
 }
 
-/** Like `readRecordsUnblocked` up to the log end, for readers that act on the records. It returns only intact batches. */
+/** Like `readRecordsUnblocked` up to the log end, for readers that act on the records. It checks the batches. */
 export function readChecked(
   log: PartitionLog,
   offset: number,

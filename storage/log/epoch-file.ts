@@ -97,7 +97,7 @@ export class EpochFile {
     return this.#log.integrity.isEnabled ? this.#log.environment.lineage : null
   }
 
-  /** Derives the epochs of the local records anew from the batches. Call this when a repair has changed their epochs. */
+  /** Derives the epochs of the local records anew from the batches. Call this when a repair has changed them. */
   async rebuild(): Promise<void> {
     const log = this.#log
     const { truncations, segments } = log

@@ -112,15 +112,6 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   return { state, recovery }
 }
 
-/** Reads the log end offset from the last batch. Checks its plausibility, since the CRC does not cover it. */
-function readEndOffset(active: Segment): number {
-  const offset = active.readNextOffset()
-  if (active.size === 0 || offset > active.baseOffset) return offset
-  throw new Error(
-    `The last batch of ${active.pathOf(logSuffix)} ends at offset ${offset - 1}, before its segment begins`,
-  )
-}
-
 /** Finds the log end offset, by recovery if necessary. */
 function* findLogEnd(
   state: LogState,
@@ -130,7 +121,7 @@ function* findLogEnd(
   let from = options.isClean ? Infinity : options.recoveryPoint
   if (from === Infinity) {
     try {
-      state.logEndOffset = readEndOffset(state.active)
+      state.logEndOffset = state.active.readNextOffset()
       // A clean shutdown leaves the log end offset as recovery point, so one of the two is damaged if they differ.
       const isConfirmed = [0, state.logEndOffset].includes(options.recoveryPoint) || !state.integrity.isComplete
       if (!isConfirmed || state.active.damage.length > 0) from = state.active.baseOffset

@@ -296,7 +296,7 @@ export class LogRecovery {
   }
 
   /**
-   * The checksum omits the base offset and the leader epoch. If one of them jumps ahead, it must fit the next batch. For
+   * The checksum omits the base offset and the leader epoch. If either jumps ahead, it must fit the next batch. For
    * the last batch, the integrity record and the metadata decide. Returns what is wrong, or null.
    */
   #doubtHeader(segment: Segment, at: number, nextPosition: number): string | null {

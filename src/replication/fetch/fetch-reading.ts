@@ -157,7 +157,7 @@ export interface FetchParameters {
   readonly maxBytes: number
 }
 
-/** The error code of a failed read. Clients give up on CORRUPT_MESSAGE, so they get it only if no repair is possible. */
+/** The error code of a failed read. Clients give up on CORRUPT_MESSAGE, so it means that no repair is possible. */
 export function readErrorCode(error: unknown, partition: Partition | undefined): ErrorCode {
   const code = errorCodeOf(error)
   const isRepairable = partition?.log.state.integrity.isEnabled === true && !partition.isBeyondRepair

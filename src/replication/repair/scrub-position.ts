@@ -1,4 +1,4 @@
-/* The file `scrub-checkpoint` of a log directory says where an unfinished pass goes on after a restart: `orders-0 4200`. */
+/* The file `scrub-checkpoint` of a log directory says where a pass goes on after a restart: `orders-0 4200`. */
 
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 
@@ -10,7 +10,7 @@ export interface ScrubPosition {
   readonly offset: number
 }
 
-/** Resolves with null if the file is missing or malformed. It is only a hint, so it has no checksum and is not synced. */
+/** Resolves with null if the file is missing or malformed. It is only a hint, without checksum or sync. */
 export async function readScrubPosition({ io, path, offline }: LogDirectory): Promise<ScrubPosition | null> {
   const read = () => (io.disk.exists(`${path}/${FILE_NAME}`) ? io.disk.readFile(`${path}/${FILE_NAME}`) : '')
   const match = offline === null ? /^(\S+) (\d{1,15})\n$/.exec(String(await io.read(read).catch(() => ''))) : null

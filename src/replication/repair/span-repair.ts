@@ -122,7 +122,7 @@ export class SpanRepair {
     return isComplete && isLogJoined
   }
 
-  /** Resolves with the next batches. If no replica has them, resolves with the next offset that one of them may have. */
+  /** Resolves with the next batches. If no replica has them, resolves with the next offset that one may have. */
   async #findPiece(fromOffset: number, spanEnd: number): Promise<Piece | number | 'wide'> {
     const { nodeId } = this.#parts
     const { logStartOffset } = this.#log

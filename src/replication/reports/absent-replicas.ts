@@ -1,6 +1,7 @@
 import type { Disk } from '#storage/disk.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import { type MetadataImage, NO_LEADER } from '../../metadata/image.js'
+import { findLineageId } from '../../metadata/registration/integrity-feature.js'
 import type { Absence } from '../../metadata/registration/log-ends-tag.js'
 import { absentEpochOf } from '../../metadata/registration/recovery-features.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
@@ -70,8 +71,7 @@ export class AbsentReplicas implements MetadataSubscriber {
 
   #load({ cluster }: MetadataImage): void {
     const { disk } = this.#ports
-    const { features } = cluster.broker(this.#replicas.nodeId)!
-    this.#lineage = features.find(({ name }) => name.startsWith('ottla.integrity:'))?.name ?? ''
+    this.#lineage = findLineageId(cluster.broker(this.#replicas.nodeId)) ?? ''
     const path = `${this.#folder}/${ABSENCE_FILE}`
     const exists = disk.exists(path)
     for (const absence of exists ? parseAbsences(this.#lineage, disk.readFile(path)) : []) {

@@ -14,9 +14,9 @@ function everyOption(): readonly (readonly [OptionScope, string, AnyOption])[] {
 
 test('the tables contain every option of Kafka 4.4', () => {
   const counts = SCOPES.map(scope => Object.keys(optionsOf(scope)).length)
-  // 379 in properties files, three dynamic rates, two of the authorizer, and 36 options that Kafka does not have.
+  // 379 in properties files, three dynamic rates, two of the authorizer, and 39 options that Kafka does not have.
   // Topics also have four options of Confluent Server, and one of Ottla.
-  assert.deepEqual(counts, [379 + 3 + 2 + 36, 38 + 4 + 1, 27, 3])
+  assert.deepEqual(counts, [379 + 3 + 2 + 39, 38 + 4 + 1, 27, 3])
 })
 
 test('every option has a description, and a partly effective one says what is supported', () => {

@@ -128,8 +128,12 @@ test('a rebuild says where a segment stops having complete batches', () => {
 })
 
 test('a scan for aborted transactions lets other work run after each 4 MiB', () => {
-  const large = batchOfSize(2 ** 20)
-  const files = { ...segmentFiles(0, large, large, large, large, 4), 'txnindex-checkpoint': '' }
+  const large = [0n, 1n, 2n, 3n].map(offset => {
+    const batch = Buffer.from(batchOfSize(2 ** 20))
+    batch.writeBigInt64BE(offset)
+    return batch
+  })
+  const files = { ...segmentFiles(0, ...large, 4), 'txnindex-checkpoint': '' }
   assert.equal(loadFolder(withFiles(files), clean).yields, 1)
 })
 

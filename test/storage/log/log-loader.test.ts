@@ -24,7 +24,7 @@ test('a folder without segments gets one at the log start offset', () => {
 test('a wrong end after a clean stop starts a recovery of the last segment, but a disk error does not', () => {
   for (const [last, note] of [
     [Buffer.alloc(30), /has no complete batch at byte 0/],
-    [4, /ends at offset 4, before its segment begins/],
+    [4, /has no complete batch at byte 0/],
   ] as const) {
     const { log, recovery } = loadFolder(withFiles({ ...segmentFiles(5, last), ...epochs }), clean)
     assert.deepEqual([log.logEndOffset, log.size], [5, 0])

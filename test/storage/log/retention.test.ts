@@ -144,12 +144,19 @@ test('a plan lists the runs of segments with their reasons, and rolls only if al
     { reason: 'log start offset', count: 1 },
     { reason: 'retention.bytes', count: 1 },
   ]
-  assert.deepEqual(planRetention(log.state, startMs, 5), { sweeps, count: 2, rolls: false, needsSync: false })
+  assert.deepEqual(planRetention(log.state, startMs, 5), {
+    sweeps,
+    count: 2,
+    rolls: false,
+    needsSync: false,
+    doubted: [],
+  })
   assert.deepEqual(planRetention(log.state, startMs + 4001, 5), {
     sweeps: [...sweeps, { reason: 'retention.ms', count: 3 }],
     count: 5,
     rolls: true,
     needsSync: false,
+    doubted: [],
   })
 })
 

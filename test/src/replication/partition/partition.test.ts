@@ -42,10 +42,14 @@ test('wrong offsets from a leader are refused and leave the offsets of the follo
     batch.writeBigInt64BE(baseOffset)
     return batch
   }
-  for (const records of [batchAt(-1n), Buffer.concat([batchAt(0n), batchAt(0n)])]) {
+  const cases = [
+    [batchAt(-1n), 'UNEXPECTED_APPEND_OFFSET'],
+    [Buffer.concat([batchAt(0n), batchAt(0n)]), 'CORRUPT_MESSAGE'],
+  ] as const
+  for (const [records, code] of cases) {
     partition.restartAt(5)
     const data = { records, highWatermark: 10, logStartOffset: 5 }
-    assert.throws(() => appendFetched(partition, 1, data, 0), { code: 'UNEXPECTED_APPEND_OFFSET' })
+    assert.throws(() => appendFetched(partition, 1, data, 0), { code })
     assert.ok(partition.log.logStartOffset >= 0)
     assert.equal(partition.lastStableOffset, partition.log.logEndOffset)
   }
