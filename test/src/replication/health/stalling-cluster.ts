@@ -25,7 +25,7 @@ const PORT = 9092
 const STEP_MS = 50
 
 /** A broker and controller whose log directories can stall. */
-class StallingNode {
+export class StallingNode {
   readonly logger = keepingLogger()
   readonly #config: BrokerConfig
   readonly #cluster: StallingCluster
@@ -35,6 +35,8 @@ class StallingNode {
   #disk = new SimDisk()
   #seed: number
   broker!: Broker
+  /** How far the wall clock of this node is ahead. */
+  skewMs = 0
 
   constructor(cluster: StallingCluster, id: number, options: Readonly<Record<string, string>>) {
     this.#cluster = cluster
@@ -76,7 +78,15 @@ class StallingNode {
     disk.keepsTrace = false
     disk.waitForThread = wait
     disk.machine = { ...watchers, waitForDevice: wait, wallTime: () => clock.wallTime() }
-    const own = { clock, disk, network: network.of(this.#host), logger: this.logger, random: simRandom(++this.#seed) }
+    const [now, at, soon] = [clock.now.bind(clock), clock.at.bind(clock), clock.soon.bind(clock)]
+    const skewed = { now, at, soon, wallTime: () => clock.wallTime() + this.skewMs }
+    const own = {
+      clock: skewed,
+      disk,
+      network: network.of(this.#host),
+      logger: this.logger,
+      random: simRandom(++this.#seed),
+    }
     this.broker = createBroker(this.#config, { ...embeddedPorts(false), ...own })
     return this.broker.start()
   }
@@ -101,6 +111,10 @@ class StallingNode {
     await this.broker.stop()
     this.kill()
     await this.start()
+  }
+
+  get disk(): SimDisk {
+    return this.#disk
   }
 
   stall(...paths: readonly string[]): void {
@@ -182,8 +196,8 @@ export class StallingCluster {
   }
 
   /** Writes a record with acks=all, and returns the error code. */
-  async produce(nodeId: number, name: string, index = 0, msMax = 5000): Promise<number> {
-    const topicData = [{ name, partitionData: [{ index, records: batchOf(['record']) }] }]
+  async produce(nodeId: number, name: string, index = 0, msMax = 5000, records = batchOf(['record'])): Promise<number> {
+    const topicData = [{ name, partitionData: [{ index, records }] }]
     const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData }
     const { responses } = await this.ask(nodeId, [Produce, 9], request, msMax)
     return responses[0]!.partitionResponses[0]!.errorCode

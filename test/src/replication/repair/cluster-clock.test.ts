@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { MetadataImage } from '#src/metadata/image.js'
+import { ClusterClock } from '#src/replication/repair/cluster-clock.js'
+import { ANSWER_TAG, type Peers } from '#src/replication/repair/peer-tag.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
+import { ALL, DamagedCluster } from './support.js'
+
+const YEAR = 365 * 86_400_000
+
+/** Node 1 and its peers 2, 3 and so on. Each number is a clock's error, and null a broker that does not answer. */
+async function begin(
+  skews: (number | null)[],
+  own = 0,
+  { fenced = false, replicas = [1, 2, 3], name = 'ottla.integrity:a' } = {},
+) {
+  const clock = new VirtualClock()
+  const logger = keepingLogger()
+  const trueEpochMs = clock.epochMs
+  const trueTime = () => trueEpochMs + clock.now()
+  const setOwn = (skew: number) => (clock.epochMs = trueEpochMs + skew)
+  const asked: number[] = []
+  const call = async (id: number) => {
+    asked.push(id)
+    return skews[id - 2] === null ? {} : ANSWER_TAG.write({ wallTime: trueTime() + skews[id - 2]! })
+  }
+  setOwn(own)
+  const made = new ClusterClock({ nodeId: 1, clock, logger, peers: { call } as unknown as Peers, skewMsMax: 1000 })
+  const setBrokers = (count = skews.length + 1) => {
+    const brokers = new Map(
+      Array.from({ length: count }, (_, at) => [at + 1, { id: at + 1, fenced, features: [{ name }] }]),
+    )
+    made.setBrokers({
+      cluster: { brokers },
+      topics: { all: () => [{ partitions: [{ replicas }] }] },
+    } as unknown as MetadataImage)
+  }
+  /** The errors of the time in use, and of the time for expiry. */
+  const errors = () => [made.port.wallTime() - trueTime(), made.expiryTime() - trueTime()]
+  const after = async (ms: number) => {
+    await clock.advance(ms)
+    return errors()
+  }
+  setBrokers()
+  const lines = () => logger.lines.splice(0).map(({ level, message }) => `${level} ${message.replace(/.*: /, '')}`)
+  return { made, clock, skews, setOwn, setBrokers, errors, after, asked, lines }
+}
+
+test('nothing expires before another broker has confirmed the clock, which is then compared every 30 s', async () => {
+  const { errors, after, asked, lines, made, setBrokers, clock } = await begin([1000, null])
+  assert.deepEqual([errors(), await after(1), made.skewMs], [[0, -Infinity], [0, 0], -1000])
+  setBrokers()
+  await after(59_000)
+  assert.deepEqual([asked, lines()], [[2, 3, 2, 3], []])
+  made.close()
+  assert.equal(clock.timerCount, 0)
+})
+
+test('a clock that jumps is never used, is reported once, and is used again when it is right', async () => {
+  for (const skew of [YEAR, -YEAR, 1001]) {
+    const { setOwn, errors, after, lines, made } = await begin([0, 0])
+    await after(1)
+    setOwn(skew)
+    assert.deepEqual([errors(), await after(5000), made.skewMs], [[0, 0], [0, 0], skew])
+    assert.deepEqual([lines(), made.ownWallTime() - made.port.wallTime()], [['error this node uses their time'], skew])
+    setOwn(5)
+    assert.deepEqual(
+      [await after(1000), lines()],
+      [[5, 5], ['info the clock of this node agrees with the other brokers again']],
+    )
+  }
+})
+
+test('a majority corrects a clock that was wrong at the start, and is not misled by one other broker', async () => {
+  assert.deepEqual(await (await begin([0, 0], YEAR)).after(1), [0, 0])
+  const right = await begin([YEAR, 0])
+  assert.deepEqual([await right.after(1), right.lines(), right.made.skewMs], [[0, 0], [], 0])
+  assert.deepEqual(await (await begin([YEAR, YEAR, 0])).after(1), [0, -Infinity])
+})
+
+test('of two brokers, the one whose clock has not changed goes on', async () => {
+  const other = await begin([0])
+  await other.after(1)
+  other.skews[0] = YEAR
+  assert.deepEqual([await other.after(31_000), other.lines(), other.made.skewMs], [[0, 0], [], -YEAR])
+  const own = await begin([0])
+  await own.after(1)
+  own.setOwn(YEAR)
+  own.errors()
+  assert.deepEqual(await own.after(1), [0, 0])
+  own.skews[0] = null
+  assert.deepEqual(await own.after(1000), [0, -Infinity])
+  const unknown = await begin([0], YEAR)
+  assert.deepEqual(
+    [await unknown.after(1), unknown.lines()],
+    [[YEAR, -Infinity], ['error nothing expires by time on this node']],
+  )
+})
+
+test('after a sleep, the later time is used at once, and counts for expiry when the others confirm it', async () => {
+  for (const skew of [YEAR, -YEAR]) {
+    const { skews, setOwn, errors, after } = await begin([0, 0])
+    await after(1)
+    skews.fill(null)
+    setOwn(skew)
+    errors()
+    assert.deepEqual(await after(1), [Math.max(0, skew), -Infinity])
+    skews.fill(skew)
+    assert.deepEqual(await after(1000), [skew, skew])
+  }
+})
+
+test('a broker whose peers are down warns after five minutes, and asks again when one returns', async () => {
+  const { after, lines, skews, setBrokers } = await begin([null])
+  assert.deepEqual([await after(299_000), lines()], [[0, -Infinity], []])
+  assert.deepEqual([await after(3500), lines()], [[0, -Infinity], ['warn nothing expires by time on this node']])
+  skews.push(0)
+  setBrokers()
+  assert.deepEqual(await after(1), [0, 0])
+})
+
+test('a broker that is alone, or only with Kafka or with brokers that have left, believes its clock', async () => {
+  for (const made of [
+    await begin([]),
+    await begin([0], 0, { name: 'kraft.version' }),
+    await begin([0], 0, { fenced: true, replicas: [1] }),
+  ]) {
+    made.setOwn(YEAR)
+    assert.deepEqual([await made.after(1), made.asked], [[YEAR, YEAR], []])
+  }
+  assert.deepEqual(await (await begin([0], 0, { fenced: true })).after(1), [0, -Infinity])
+  const shrunk = await begin([0])
+  await shrunk.after(1)
+  shrunk.setBrokers(1)
+  shrunk.setOwn(YEAR)
+  shrunk.setBrokers(2)
+  assert.deepEqual(shrunk.errors(), [YEAR, -Infinity])
+})
+
+test('a leader whose clock is a year ahead deletes nothing, and says so', async t => {
+  const c = await DamagedCluster.start(t, {}, { 'log.retention.check.interval.ms': '500' })
+  c.node(1).skewMs = YEAR
+  await c.cluster.clock.advance(3000)
+  await c.produce('next')
+  const { clockSkewMs, isExpirySuspended } = c.status(1)
+  assert.deepEqual([c.values(1), c.values(2).length, isExpirySuspended], [[...ALL, 'next'], 13, false])
+  assert.ok(Math.abs(clockSkewMs - YEAR) < 1000)
+  for (const id of [2, 3]) c.node(id).skewMs = YEAR
+  await c.cluster.until(() => c.log(1).logStartOffset === 13)
+})

@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Partition } from '#src/replication/partition/partition.js'
+import { compareRange } from '#src/replication/repair/compare.js'
+import { ANSWER_TAG, type AnswerFields } from '#src/replication/repair/peer-tag.js'
+import type { SourceParts } from '#src/replication/repair/sources.js'
+
+const same = { kind: 'intact', nextOffset: 8, digest: 1, offsetCount: 4 }
+
+/** Node 2 compares the offsets 4 to 7. It asks node 3 first. A node without an answer runs Kafka. */
+async function compare(
+  answers: Record<number, AnswerFields>,
+  offsetCount = 4,
+  changes: object = {},
+  state: object = {},
+) {
+  const asked: number[] = []
+  const call = async (id: number) => ANSWER_TAG.write({ ...same, offsetCount, ...answers[asked[asked.push(id) - 1]!] })
+  const broker = (id: number) => ({ features: id in answers ? [{ name: 'ottla.integrity:a' }] : [] })
+  const parts = { nodeId: 2, peers: { call }, image: () => ({ cluster: { broker } }) } as unknown as SourceParts
+  const log = {
+    localStartOffset: 4,
+    state: { cleanedOffset: 0, integrity: { compactedBelow: 0, purgedBelow: 0 }, ...state },
+  }
+  const config = { cleanupPolicy: { compact: false } }
+  const topic = { id: 'AAAAAAAAAAAAAAAAAAAAAQ' }
+  const partition = { log, config, topic, index: 0, isr: [1, 2, 3], leaderEpoch: 0, highWatermark: 8, ...changes }
+  const own = { fromOffset: 4, toOffset: 8, digest: 1, offsetCount }
+  return `${await compareRange(parts, partition as unknown as Partition, own)} ${asked}`
+}
+
+test('a replica is wrong if two others agree against it', async () => {
+  assert.equal(await compare({ 1: {}, 3: {} }), 'fine 3')
+  assert.equal(await compare({ 1: {}, 3: { digest: 2 } }), 'fine 3,1')
+  assert.equal(await compare({ 1: { digest: 2 }, 3: { digest: 2 } }), 'wrong 3,1')
+  assert.equal(await compare({ 1: { digest: 3 }, 3: { digest: 2 } }), 'undecided 3,1')
+  assert.equal(await compare({ 3: { digest: 2 } }), 'undecided 3')
+  assert.equal(await compare({}), 'fine ')
+  for (const silent of [{ kind: 'absent' }, { nextOffset: 7, offsetCount: 3 }, { offsetCount: 3 }]) {
+    assert.equal(await compare({ 1: { digest: 2, ...silent }, 3: { digest: 2 } }), 'fine 3,1')
+  }
+})
+
+test('a replica with a hole is wrong if one other has all the records', async () => {
+  assert.equal(await compare({ 1: {}, 3: {} }, 2), 'fine 3,1')
+  assert.equal(await compare({ 1: { digest: 2, offsetCount: 4 }, 3: {} }, 2), 'wrong 3,1')
+  assert.equal(await compare({ 1: { digest: 2, offsetCount: 3 }, 3: {} }, 2), 'fine 3,1')
+  assert.equal(await compare({ 3: { digest: 2, offsetCount: 3, nextOffset: 7 } }, 2), 'wrong 3')
+})
+
+test('only committed records of in-sync replicas that no compaction has touched are compared', async () => {
+  const against = { 1: { digest: 2 }, 3: { digest: 2 } }
+  for (const changes of [{ isr: [1, 3] }, { highWatermark: 7 }, { config: { cleanupPolicy: { compact: true } } }]) {
+    assert.equal(await compare(against, 4, changes), 'fine ')
+  }
+  for (const state of [{ cleanedOffset: 5 }, { integrity: { compactedBelow: 5, purgedBelow: 0 } }]) {
+    assert.equal(await compare(against, 4, {}, state), 'fine ')
+  }
+})

@@ -1,0 +1,182 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { ALL, DamagedCluster } from './support.js'
+
+const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
+
+test('three replicas that are damaged in different places repair each other, and keep their roles', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.scrub(1, 2, 3)
+  assert.deepEqual([c.repairs(1), c.status(1).checkedBytes, c.lines(1, /damage|repair/)], [[], 12 * c.batchBytes, []])
+  for (const [id, offset] of [
+    [1, 4],
+    [1, 5],
+    [1, 9],
+    [2, 5],
+    [2, 6],
+    [3, 6],
+    [3, 4],
+  ] as const)
+    c.flip(id, offset)
+  const { leaderEpoch } = c.cluster.partition('t')
+  await c.scrub(1, 2, 3)
+  assert.deepEqual([c.values(1), c.values(2), c.values(3)], [ALL, ALL, ALL])
+  assert.deepEqual([c.cluster.state('t'), c.cluster.partition('t').leaderEpoch], ['1: 1,2,3', leaderEpoch])
+  assert.deepEqual(
+    c.status(1).repairs.flatMap(({ ranges }) => ranges),
+    [range(4, 6), range(9, 10)],
+  )
+  assert.equal(c.lines(2, /^found damage|^repaired a replica/).length, 2)
+  await c.produce('next')
+  await c.restart(2, () => {})
+  await c.scrub(2)
+  assert.deepEqual([c.repairs(2), c.values(2)], [[], [...ALL, 'next']])
+})
+
+test('a leader that has lost its first segments gets them back, and no follower deletes them', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.restart(1, () => [0, 4].map(offset => c.node(1).disk.remove(c.fileOf(offset))))
+  await c.whenRepaired(1)
+  assert.deepEqual([c.repairs(1), c.values(1), c.values(2)], [['0-7 from 2'], ALL, ALL])
+})
+
+test('a follower that refuses a batch makes its leader repair it', async t => {
+  // The value, the base offset, the length and the leader epoch.
+  for (const at of [undefined, 6, 10, 14]) {
+    const c = await DamagedCluster.start(t)
+    await c.restart(2, () => {
+      c.flip(1, 5, at)
+      for (const offset of [4, 8]) c.node(2).disk.remove(c.fileOf(offset))
+    })
+    await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3' && c.log(2).logEndOffset === 12)
+    assert.deepEqual([c.repairs(1), c.values(2)], [['5 from 3'], ALL])
+  }
+})
+
+test('a repair waits for the only intact replica, and consumers get an error that they retry', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.stop(2)
+  for (const id of [1, 3]) c.flip(id, 5)
+  await c.scrub(1)
+  await c.cluster.clock.advance(20_000)
+  const { reason, ...damaged } = c.status(1).damaged[0]!
+  assert.deepEqual(damaged, {
+    topic: 't',
+    partition: 0,
+    ranges: [range(5, 6)],
+    missing: [range(5, 6)],
+    unreachable: [2],
+  })
+  assert.match(reason, /04\.log is damaged at byte/)
+  assert.deepEqual([await c.fetchError(1, 5), await c.fetchError(1, 6)], [ErrorCode.KAFKA_STORAGE_ERROR, 0])
+  assert.deepEqual([c.cluster.state('t'), c.lines(1, /no replica has/)], ['1: 1,3', []])
+  await c.cluster.finish(c.node(2).start())
+  assert.ok((await c.whenRepaired(1)) < 2000)
+  await c.whenRepaired(3)
+  assert.deepEqual([c.values(1), c.values(3)], [ALL, ALL])
+})
+
+test('records that no replica has are kept until an operator gives up exactly those', async t => {
+  const c = await DamagedCluster.start(t)
+  for (const id of [1, 2, 3]) for (const offset of [5, 6]) c.flip(id, offset)
+  await c.scrub(1, 2, 3)
+  await c.cluster.clock.advance(5000)
+  assert.deepEqual([await c.fetchError(1, 5), c.cluster.state('t')], [ErrorCode.CORRUPT_MESSAGE, '1: 1,2,3'])
+  assert.deepEqual(c.lines(1, /^no replica has.*give-up-damaged --topic t --partition 0/).length, 1)
+  const giveUp = (id: number, to: number) =>
+    c.ask(id, { action: 'give-up', topic: 't', partition: 0, ranges: [range(5, to)] })
+  await giveUp(1, 6)
+  await c.cluster.clock.advance(500)
+  assert.equal(c.status(1).damagedCount, 1)
+  for (const id of [1, 2, 3]) await giveUp(id, 7)
+  for (const id of [1, 2, 3]) await c.whenRepaired(id)
+  await c.scrub(1, 2, 3)
+  for (const id of [1, 2, 3]) assert.deepEqual([c.values(id), c.status(id).repairCount], [ALL.toSpliced(5, 2), 1])
+  assert.deepEqual([c.status(1).repairs[0]!.givenUp, await c.fetchError(1, 5)], [[range(5, 7)], 0])
+  assert.deepEqual([c.partition(1).directory.setAside.entries[0]!.kind, c.partition(1).isBeyondRepair], ['loss', false])
+  assert.deepEqual(
+    [typeof (await giveUp(1, 7)), await c.ask(1, { action: 'melt' })],
+    ['object', ErrorCode.INVALID_REQUEST],
+  )
+})
+
+test('a leader whose repair takes long is handed over, and leads again afterwards', async t => {
+  const c = await DamagedCluster.start(t)
+  let release = () => {}
+  const held = new Promise<void>(resolve => (release = resolve))
+  const { repairs } = c.replicas(2)
+  const answer = repairs.answer.bind(repairs)
+  repairs.answer = question => (question.action === 'read' ? held.then(() => answer(question)) : answer(question))
+  c.flip(1, 5)
+  await c.scrub(1)
+  assert.deepEqual([c.cluster.state('t'), c.status(1).damaged[0]!.missing], ['1: 1,2,3', []])
+  await c.cluster.until(() => c.cluster.state('t') === '2: 2,3', 2000)
+  await c.produce('next')
+  release()
+  await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3')
+  assert.deepEqual([c.values(1), c.lines(1, /because of damage/).length], [[...ALL, 'next'], 1])
+})
+
+test('a damaged replica stays in the ISR if producers need it, unless it blocks their commits', async t => {
+  const c = await DamagedCluster.start(t, { 'min.insync.replicas': '3' })
+  for (const id of [2, 3]) c.replicas(id).repairs.answer = () => new Promise(() => {})
+  c.flip(1, 5)
+  c.log(1).state.environment.suspect(c.fileOf(5))
+  await c.cluster.clock.advance(3000)
+  const { repairs } = c.replicas(1)
+  assert.deepEqual([c.cluster.state('t'), repairs.damaged().length], ['1: 1,2,3', 1])
+  const outAt = (highWatermark: number) => repairs.isOut(Object.assign(c.partition(1), { highWatermark }))
+  assert.deepEqual([outAt(5), outAt(6), outAt(12)], [true, false, false])
+})
+
+test('a wrong suspicion is no repair, and a deleted topic ends its repair', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  const suspect = () => c.log(1).state.environment.suspect(c.fileOf(4))
+  for (let round = 0; round < 10; round++) {
+    suspect()
+    await c.cluster.clock.advance(100)
+  }
+  assert.deepEqual(
+    [c.status(1).checkedBytes, c.status(1).damagedCount, c.replicas(1).repairs.damaged()],
+    [4 * c.batchBytes, 0, []],
+  )
+  await c.cluster.clock.advance(5000)
+  assert.deepEqual([c.status(1).checkedBytes, c.status(1).repairCount], [8 * c.batchBytes, 0])
+  c.flip(1, 5)
+  await c.scrub(1)
+  assert.equal(c.status(1).damagedCount, 1)
+  await c.cluster.ask(3, [DeleteTopics, 5], { topicNames: ['t'], timeoutMs: 1000 })
+  await c.cluster.until(() => c.status(1).damagedCount === 0)
+})
+
+test('a bit that reads wrong only once needs no other replica', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  c.flip(1, 5)
+  await c.scrub(1)
+  c.flip(1, 5)
+  await c.whenRepaired(1)
+  assert.deepEqual([c.values(1), c.partition(1).directory.setAside.entries], [ALL, []])
+})
+
+test('a move to another directory starts again after a repair', async t => {
+  const c = await DamagedCluster.start(t, {}, { 'log.dirs': '/a,/b' })
+  const { directories, futures } = c.replicas(2)
+  const from = c.partition(2).directory
+  const to = directories.find(directory => directory !== from)!
+  c.node(2)
+    .disk.open(c.fileOf(5).replace('/a', from.path))
+    .writeAt(c.batchBytes + 70, Buffer.from('?'))
+  futures.move(c.partition(2), to)
+  await c.cluster.until(() => c.partition(2).directory === to)
+  assert.deepEqual([c.repairs(2), c.values(2)], [['5 from 1'], ALL])
+})
+
+test('the status lists only the last 100 repairs', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  const report = { topic: 't', reason: '', ranges: [], sources: [], givenUp: [], timeMs: 0 }
+  for (let partition = 0; partition <= 100; partition++) c.replicas(1).repairs.addReport({ ...report, partition })
+  const { repairs, repairCount } = c.status(1)
+  assert.deepEqual([repairCount, repairs.length, repairs[0]!.partition], [101, 100, 1])
+})

@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { overwrite } from '../../../storage/integrity/support.js'
+import { batchOf } from '../../../storage/support.js'
+import { ALL, DamagedCluster } from './support.js'
+
+const POSITION = '/a/scrub-checkpoint'
+
+test('the background scrubber finds damage in its next pass, and only if it is on', async t => {
+  const off = await DamagedCluster.start(t)
+  const c = await DamagedCluster.start(
+    t,
+    {},
+    { 'log.scrub.bytes.per.second': '4194304', 'log.scrub.interval.ms': '10000' },
+  )
+  const { lastPassMs } = c.status(2)
+  c.flip(2, 9)
+  const tookMs = await c.whenRepaired(2)
+  assert.ok(tookMs > 3000 && tookMs < 11_000, String(tookMs))
+  await c.cluster.clock.advance(500)
+  assert.deepEqual([c.repairs(2), c.values(2), c.node(2).disk.exists(POSITION)], [['9 from 1'], ALL, false])
+  assert.ok(lastPassMs > 0 && c.status(2).lastPassMs > lastPassMs + 9000)
+  assert.deepEqual([off.status(2).lastPassMs, off.status(2).checkedBytes], [-1, 0])
+})
+
+test('a slow pass keeps its rate, and goes on after a restart where it was', async t => {
+  // Each segment counts as 128 KiB, and so takes about 8 s.
+  const c = await DamagedCluster.start(
+    t,
+    {},
+    { 'log.scrub.bytes.per.second': '16384', 'log.scrub.interval.ms': '1', 'log.initial.task.delay.ms': '8000' },
+  )
+  const { cluster } = c
+  await cluster.until(() => c.node(2).disk.exists(POSITION))
+  await cluster.clock.advance(1000)
+  assert.deepEqual([String(c.node(2).disk.readFile(POSITION)), c.status(2).checkedBytes], ['t-0 4\n', 8 * c.batchBytes])
+  await c.restart(2, () => {})
+  await cluster.until(() => !c.node(2).disk.exists(POSITION))
+  assert.equal(c.status(2).checkedBytes, 8 * c.batchBytes)
+})
+
+test('a requested scrub covers one topic or all, and reports its progress', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.cluster.createTopic('u', [[1, 2, 3]])
+  await c.cluster.produce(1, 'u')
+  const { scrubber } = c.replicas(1).repairs
+  const scrub = async (...topics: (string | null)[]) => {
+    for (const topic of topics) scrubber.request(topic)
+    const { totalBytes } = scrubber.requested
+    assert.deepEqual(scrubber.requested, { isRunning: true, checkedBytes: 0, totalBytes })
+    await c.cluster.until(() => !scrubber.requested.isRunning)
+    assert.deepEqual(scrubber.requested, { isRunning: false, checkedBytes: totalBytes, totalBytes })
+    return totalBytes
+  }
+  const [inT, inU] = [c.log(1).size, c.replicas(1).partitionOf('u', 0).log.size]
+  assert.deepEqual([await scrub('u'), await scrub(null), await scrub('u', 't', 't')], [inU, inT + inU, inT + inU])
+  assert.equal(c.status(1).checkedBytes, 3 * inU + 2 * inT)
+  c.flip(1, 0)
+  await c.ask(1, { action: 'scrub' })
+  await c.whenRepaired(1)
+})
+
+test('a valid batch with other records is replaced if two replicas agree, and reported if there is only one', async t => {
+  for (const replicas of [
+    [1, 2, 3],
+    [1, 2],
+  ]) {
+    const c = await DamagedCluster.start(t, {}, {}, replicas)
+    const { disk } = c.node(2)
+    overwrite(disk, c.fileOf(8), 0, batchOf({ values: ['bad'], keys: ['k'], baseOffset: 8, partitionLeaderEpoch: 0 }))
+    await c.scrub(...replicas)
+    const isDecided = replicas.length === 3
+    assert.deepEqual([c.repairs(1), c.repairs(2)], [[], isDecided ? ['8-11 from 1'] : []])
+    assert.deepEqual([c.values(2)[8], c.lines(2, /no majority/).length], isDecided ? ['v08', 0] : ['bad', 1])
+  }
+})
+
+test('a hole from before the first integrity record is filled', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.restart(2, () => [c.fileOf(4), '/a/t-0/integrity-checkpoint'].map(path => c.node(2).disk.remove(path)))
+  await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3')
+  await c.scrub(2)
+  assert.deepEqual(c.values(2), ALL)
+})

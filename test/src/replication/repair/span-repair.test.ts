@@ -1,0 +1,168 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Partition } from '#src/replication/partition/partition.js'
+import { Examiner } from '#src/replication/repair/examiner.js'
+import { formatRanges } from '#src/replication/repair/offset-ranges.js'
+import { ANSWER_TAG, type AnswerFields, type Peers, QUESTION_TAG } from '#src/replication/repair/peer-tag.js'
+import type { OffsetRange } from '#src/replication/repair/scrub-tag.js'
+import type { SourceParts } from '#src/replication/repair/sources.js'
+import { Findings, SpanRepair } from '#src/replication/repair/span-repair.js'
+import { rebuildDerived } from '#storage/integrity/derived.js'
+import type { LogState } from '#storage/log/log-state.js'
+import { BATCH_BYTES, batchAt, examineAll, filled, flip, reopen } from '../../../storage/integrity/support.js'
+import { fileOf } from '../../../storage/log/support.js'
+import { batchOf, records, startMs } from '../../../storage/support.js'
+
+/** Another replica. `has` lists its offsets, by default all. Its values are its node id. */
+interface Source extends AnswerFields {
+  readonly has?: readonly number[]
+  readonly damaged?: readonly number[]
+  readonly epoch?: number
+  readonly startOffset?: number
+}
+
+interface Setting {
+  readonly sources: readonly (Source | null)[]
+  readonly damaged?: readonly number[]
+  readonly partition?: Partial<Partition>
+  readonly prepare?: (state: LogState) => unknown
+  readonly expendable?: readonly OffsetRange[]
+  readonly isTrial?: boolean
+}
+
+const OFFSETS = Array.from({ length: 16 }, (_, offset) => offset)
+const except = (...offsets: number[]) => OFFSETS.filter(offset => !offsets.includes(offset))
+
+function answerOf(id: number, source: Source, from: number, to: number): AnswerFields {
+  const { has = OFFSETS, damaged = [], epoch = 0, startOffset = 0, ...facts } = source
+  if (from < startOffset) return { kind: 'absent', nextOffset: startOffset }
+  if (damaged.includes(from)) return { kind: 'damaged', nextOffset: from + 1 }
+  const nextOffset = Math.min(to, ...damaged.filter(offset => offset > from))
+  const batches = has
+    .filter(offset => offset >= from && offset < nextOffset)
+    .map(baseOffset => batchOf({ values: [`${id}`], baseOffset, partitionLeaderEpoch: epoch }))
+  return { kind: 'intact', nextOffset, batches: Buffer.concat(batches), ...facts }
+}
+
+/** Repairs the segment 4 of node 1. Shows for each offset who has supplied it: '.' for node 1, '_' for nobody. */
+async function repair({ sources, damaged = [5], prepare, expendable = [], isTrial = false, ...setting }: Setting) {
+  const { log } = await reopen(await filled(), disk => {
+    for (const offset of damaged)
+      flip(disk, fileOf(offset - (offset % 4), '.log'), ((offset % 4) + 1) * BATCH_BYTES - 2)
+  })
+  await examineAll(log)
+  prepare?.(log.state)
+  const replicas = [1, ...sources.map((_, index) => index + 2)]
+  const state = { replicas, isr: replicas, highWatermark: 16, topic: { id: log.topicId }, index: 0, config: log.config }
+  const partition = { log, ...state, ...setting.partition } as Partition
+  const asked: number[] = []
+  const call = async (id: number, _api: unknown, _version: number, request: object) => {
+    const { fromOffset, toOffset } = QUESTION_TAG.read(request)!
+    asked.push(id)
+    return ANSWER_TAG.write(answerOf(id, sources[id - 2]!, fromOffset, toOffset))
+  }
+  const image = () => ({ cluster: { broker: () => ({ features: [{ name: 'ottla.integrity:a' }] }) } })
+  const examiner = new Examiner({ now: () => 0, soon: setImmediate } as never)
+  const parts = { nodeId: 1, peers: { call } as unknown as Peers, examiner, image } as unknown as SourceParts
+  const findings = new Findings()
+  const isDone = await new SpanRepair(parts, partition, findings, { expendable, isTrial, nowMs: startMs }).run(
+    log.state.segments[1]!,
+  )
+  if (!isDone || isTrial)
+    return { findings, asked, log, result: `${isDone}, missing ${formatRanges(findings.missing)}` }
+  await rebuildDerived(log, log.state.damagedSegments[0]!)
+  const found = new Map(records(log).map(({ offset, value }) => [offset, String(value).replace(/v../, '.')]))
+  return { findings, asked, log, result: OFFSETS.map(offset => found.get(offset) ?? '_').join('') }
+}
+
+const resultOf = async (setting: Setting) => (await repair(setting)).result
+
+test('only the damaged offsets come from other replicas, those in sync first', async () => {
+  const { result, findings, log } = await repair({ sources: [{}, {}] })
+  assert.deepEqual(
+    [result, [...findings.sources], findings.areEpochsWrong, log.state.integrity.hasGaps],
+    ['.....2..........', [2], false, false],
+  )
+  assert.equal(await resultOf({ sources: [{}, {}], partition: { isr: [1, 3] } }), '.....3..........')
+  assert.equal(await resultOf({ sources: [{ damaged: [5] }, { damaged: [7] }], damaged: [4, 7] }), '....2332........')
+  assert.equal(await resultOf({ sources: [{ damaged: [5] }], damaged: [4, 6] }), '....2.2.........')
+})
+
+test('nothing changes unless every offset has a source', async () => {
+  const { result, findings, asked, log } = await repair({
+    sources: [null, { damaged: [5, 6] }, { startOffset: 6 }],
+    damaged: [5, 6],
+  })
+  assert.deepEqual([result, [...findings.unreachable], [...findings.damagedToo]], ['false, missing 5', [2], [3]])
+  assert.deepEqual([asked.filter(id => id === 2).length, log.state.segments[1]!.damage[0]!.kind], [1, 'batches'])
+  const trial = await repair({ sources: [{}], isTrial: true })
+  assert.deepEqual([trial.result, trial.log.state.segments[1]!.damage[0]!.kind], ['true, missing ', 'batches'])
+})
+
+test('offsets that were given up, or that are below the log start offset, may be missing', async () => {
+  const sources = [{ damaged: [5] }]
+  const { result, findings, log } = await repair({
+    sources,
+    expendable: [{ fromOffset: 5, toOffset: 7 }],
+    damaged: [5, 6],
+  })
+  assert.deepEqual(
+    [result, formatRanges(findings.givenUp), log.state.integrity.hasGaps],
+    ['....._2.........', '5', true],
+  )
+  assert.equal(await resultOf({ sources, expendable: [{ fromOffset: 6, toOffset: 7 }] }), 'false, missing 5')
+  const startAt = (logStartOffset: number) => (state: LogState) => Object.assign(state, { logStartOffset })
+  assert.equal(await resultOf({ sources: [null], prepare: startAt(6) }), '______..........')
+  assert.equal(await resultOf({ sources: [null], prepare: startAt(6), damaged: [5, 6] }), 'false, missing 6')
+})
+
+test('batches of another leader epoch are taken only if they are committed on both sides', async () => {
+  const result = (committedBelow: number, partition = {}) =>
+    resultOf({ sources: [{ epoch: 3, committedBelow }], partition })
+  for (const refused of [result(5), result(6, { highWatermark: 5 }), result(6, { isPassedOver: true })]) {
+    assert.equal(await refused, 'false, missing 5')
+  }
+  assert.equal((await repair({ sources: [{ epoch: 3, committedBelow: 6 }] })).findings.areEpochsWrong, true)
+})
+
+test('a source with a hole is the last choice, and is taken only if the log may have gaps', async () => {
+  const holed = { has: except(5) }
+  assert.equal(await resultOf({ sources: [holed, {}] }), '.....3..........')
+  assert.equal(await resultOf({ sources: [holed], damaged: [5, 6] }), 'false, missing 5')
+  assert.equal(await resultOf({ sources: [holed], prepare: state => state.integrity.noteGap() }), '....._..........')
+  assert.equal(await resultOf({ sources: [{ ...holed, cleanedBelow: 8 }, {}] }), '....._..........')
+  assert.equal(await resultOf({ sources: [{ ...holed, cleanedBelow: 5 }, {}] }), '.....3..........')
+})
+
+test('damaged or overlapping batches from a source are refused', async () => {
+  const broken = batchAt(5).fill(1, 70, 71)
+  const wide = batchOf({ values: ['a', 'b'], baseOffset: 4, partitionLeaderEpoch: 0 })
+  for (const batches of [
+    broken,
+    batchAt(5).subarray(0, -1),
+    Buffer.concat([batchAt(5), batchAt(5)]),
+    batchAt(6),
+    wide,
+    Buffer.alloc(70),
+  ]) {
+    assert.equal(await resultOf({ sources: [{ batches }, {}] }), '.....3..........')
+  }
+})
+
+test('once any replica has removed a tombstone, the log is replaced from its start', async () => {
+  const purged = { has: except(1, 6), purgedBelow: 7, cleanedBelow: 12 }
+  const { result, log } = await repair({ sources: [purged] })
+  assert.deepEqual([result, log.state.integrity.purgedBelow], ['2_2222_2........', 7])
+  const prepare = (state: LogState) => state.integrity.notePurged(10)
+  assert.equal(await resultOf({ sources: [{}], prepare }), '222222222222....')
+})
+
+test('a wide repair changes its source only where no deleted key can return', async () => {
+  const prepare = (state: LogState) => state.integrity.notePurged(7)
+  const first = { damaged: [5], cleanedBelow: 6 }
+  assert.equal(await resultOf({ sources: [first, { purgedBelow: 7 }], prepare }), 'false, missing 5')
+  assert.equal(await resultOf({ sources: [first, { purgedBelow: 6 }], prepare }), '22222333........')
+  // The later segments of this replica lack a tombstone that the source has not compacted with.
+  const later = (state: LogState) => state.integrity.notePurged(14)
+  assert.equal(await resultOf({ sources: [{ cleanedBelow: 12 }], prepare: later }), 'false, missing ')
+})

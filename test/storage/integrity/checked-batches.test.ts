@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { checkBatches, readChecked, suspectOffset } from '#storage/integrity/checked-batches.js'
+import { fileOf } from '../log/support.js'
+import { BATCH_BYTES, batchAt, corrupt, filled, flip, reopen, suspectsOf } from './support.js'
+
+const at = (...offsets: number[]) => Buffer.concat(offsets.map(offset => batchAt(offset)))
+const inEpochs = (...epochs: number[]) => Buffer.concat(epochs.map((epoch, offset) => batchAt(offset, epoch)))
+const count = (records: Buffer, epochMax?: number) => checkBatches(records, epochMax) / BATCH_BYTES
+
+test('the check stops at a cut batch, at a later epoch, and at a gap that no successor confirms', () => {
+  assert.deepEqual([count(at(5, 6, 7)), count(at(5, 6).subarray(0, -1)), count(Buffer.alloc(0))], [3, 1, 0])
+  assert.deepEqual([count(inEpochs(1, 2, 3), 2), count(inEpochs(3), 2)], [2, 0])
+  assert.deepEqual([count(at(5, 9)), count(at(5, 9, 10)), count(at(9))], [1, 3, 1])
+  const followedBy = (bytes: number) => count(at(5, 9, 10).subarray(0, 2 * BATCH_BYTES + bytes))
+  assert.deepEqual([followedBy(11), followedBy(12)], [1, 2])
+})
+
+test('a wrong checksum, length, offset or epoch is refused', () => {
+  const changed = (position: number, byte: number) => at(5, 6).fill(byte, position, position + 1)
+  const wrong = [
+    changed(70, 7),
+    changed(8, 0x80),
+    at(5, 5),
+    at(9, 6),
+    at(5, 9, 7),
+    at(5, 4).subarray(0, BATCH_BYTES + 12),
+  ]
+  for (const records of [...wrong, inEpochs(0, 4, 0), inEpochs(2, 1, 2), inEpochs(1, 4, 2)]) {
+    assert.throws(() => checkBatches(records), corrupt)
+  }
+  // Old versions of Kafka have written epochs that go backwards for good.
+  for (const epochs of [
+    [4, 1, 1],
+    [4, 4, 1],
+    [1, 2, 3],
+    [1, 1, 2],
+    [-1, 4, 2],
+    [1, 1, 4],
+  ])
+    assert.equal(count(inEpochs(...epochs)), 3)
+})
+
+test('a checked read reports its segments as suspects instead of returning damage', async () => {
+  for (const mode of ['inline', 'queued'] as const) {
+    const made = await reopen(await filled(), disk => flip(disk, fileOf(4, '.log'), 2 * BATCH_BYTES - 2), { mode })
+    assert.deepEqual((await readChecked(made.log, 0, 1.5 * BATCH_BYTES))?.buffer, batchAt(0))
+    assert.deepEqual([await readChecked(made.log, 16, 1000), suspectsOf(made)], [null, []])
+    await assert.rejects(async () => readChecked(made.log, 4, 1000), corrupt)
+    assert.deepEqual(suspectsOf(made), [4, 8])
+    suspectOffset(made.log, -1)
+    assert.deepEqual(suspectsOf(made), [0, 4])
+  }
+})

@@ -1,0 +1,82 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { wholeDamage } from '#storage/integrity/damage.js'
+import { rebuildDerived } from '#storage/integrity/derived.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { ProducerState } from '#storage/producers/producer-state.js'
+import { encodeSnapshot } from '#storage/producers/snapshot.js'
+import { fileOf, inTransaction } from '../log/support.js'
+import { append, batchOf, marker, put, startMs } from '../support.js'
+import { damageOf, examineAll, flip, open, overwrite, reopen, suspectsOf } from './support.js'
+
+/** Segments of two offsets. Producer 1 writes at 0 and aborts at 5; producer 2 writes at 2 and stays open. */
+async function transactions() {
+  const made = open()
+  const { log } = made
+  const steps = [
+    () => append(log, batchOf(inTransaction(1))),
+    () => append(log, batchOf(inTransaction(2))),
+    () => put(log, ['x']),
+    () => put(log, ['x']),
+  ]
+  for (const [index, step] of steps.entries()) {
+    log.roll(startMs)
+    step()
+    if (index === 2) marker(log, 'ABORT', 1)
+    else put(log, ['plain'])
+  }
+  await log.sync()
+  return made
+}
+
+function mark(log: PartitionLog, index: number, kind: 'derived' | 'batches' = 'derived') {
+  const segment = log.state.segments[index]!
+  segment.damage = wholeDamage(segment, log.state.endOffsetOf(segment), kind, 'test')
+  return segment
+}
+
+const viewOf = (log: PartitionLog) => [
+  log.abortedTransactions(0, 8).map(one => `${one.producerId}@${one.firstOffset}`),
+  log.lastStableOffset(8),
+]
+
+test('a damaged transaction index is rebuilt, and no later segment is read', async context => {
+  const made = await transactions()
+  flip(made.disk, fileOf(4, '.txnindex'), 9)
+  assert.deepEqual(await examineAll(made.log), ['derived 6-6'])
+  const { mock } = context.mock.method(made.log.state.active.file, 'readIntoAsync')
+  assert.equal(await rebuildDerived(made.log, made.log.state.segments[2]!), true)
+  assert.deepEqual([mock.callCount(), made.log.state.integrity.isDirty], [0, true])
+  const { log, restored } = await reopen(made)
+  assert.deepEqual([await examineAll(log), viewOf(log), restored], [[], [['1@0'], 2], []])
+})
+
+test('state that has spread from a damaged segment is corrected up to the log end', async () => {
+  for (const [first, purgedBelow] of [
+    [0, 0],
+    [2, 5],
+  ] as const) {
+    const old = await transactions()
+    const made = await reopen(old, disk => {
+      for (const offset of [2, 4, 6, 8])
+        disk.writeFile(fileOf(offset, '.snapshot'), encodeSnapshot(new ProducerState(offset)))
+    })
+    made.log.state.segments[2]!.aborted.rewrite([])
+    assert.deepEqual(viewOf(made.log), [[], 8])
+    made.log.state.integrity.purgedBelow = purgedBelow
+    assert.equal(await rebuildDerived(made.log, mark(made.log, first)), true)
+    assert.deepEqual([viewOf(made.log), damageOf(made.log)], [[['1@0'], 2], []])
+    assert.deepEqual(viewOf((await reopen(made)).log), [['1@0'], 2])
+  }
+})
+
+test('the rebuild goes on through marked segments, and stops at other damage', async () => {
+  const made = await transactions()
+  const { log } = made
+  mark(log, 1)
+  mark(log, 2, 'batches')
+  log.state.snapshots.remove(offset => offset === 4)
+  assert.deepEqual([await rebuildDerived(log, mark(log, 0)), damageOf(log)], [true, ['batches 4-6']])
+  overwrite(made.disk, fileOf(0, '.log'), 0, Buffer.alloc(20))
+  assert.deepEqual([await rebuildDerived(log, mark(log, 0)), suspectsOf(made)], [false, [0]])
+})

@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { SimDisk } from '../../support/disks/sim-disk.js'
+import { basesOf, fileOf } from '../log/support.js'
+import { put, rig, startMs, values } from '../support.js'
+import {
+  BATCH_BYTES,
+  corrupt,
+  damageOf,
+  filled,
+  flip,
+  listed,
+  open,
+  overwrite,
+  recordPath,
+  recover,
+  reopen,
+  stored,
+} from './support.js'
+
+const without =
+  (...bases: number[]) =>
+  (disk: SimDisk) => {
+    for (const base of bases) disk.remove(fileOf(base, '.log'))
+  }
+
+test('lost first or middle segments keep the log start offset, and count as damaged', async () => {
+  for (const start of [reopen, recover]) {
+    const { log } = await start(await filled(), without(0, 8))
+    assert.deepEqual([basesOf(log), log.logStartOffset, log.logEndOffset], [[0, 4, 8, 12], 0, 16])
+    assert.deepEqual([damageOf(log), log.state.integrity.hasLostTail], [['unexamined 0-4', 'unexamined 8-12'], false])
+    assert.throws(() => values(log, 4), corrupt)
+  }
+})
+
+test('lost last segments shorten the log, which then takes appends', async () => {
+  for (const [lost, end] of [
+    [[12], 12],
+    [[8, 12], 8],
+    [[0, 4, 8, 12], 0],
+  ] as const) {
+    const made = await reopen(await filled(), without(...lost))
+    assert.deepEqual([made.log.logEndOffset, made.log.state.integrity.hasLostTail, damageOf(made.log)], [end, true, []])
+    assert.ok(listed(made.disk).every(base => base < made.log.activeBaseOffset))
+    put(made.log, ['next'])
+    assert.deepEqual(damageOf((await reopen(made)).log), [])
+  }
+})
+
+test('an intact log has no damage after a stop, a kill or a truncation', async () => {
+  for (const start of [reopen, recover]) {
+    const made = await start(await filled())
+    assert.deepEqual(
+      [damageOf(made.log), made.log.state.integrity.hasLostTail, made.log.state.integrity.isDirty],
+      [[], false, false],
+    )
+    made.log.truncateTo(6)
+    put(made.log, ['a longer value'])
+    const { log } = await start(made)
+    assert.deepEqual([damageOf(log), log.logEndOffset, log.state.integrity.hasLostTail], [[], 7, false])
+  }
+})
+
+test('a record is void after Kafka or an older version has run, or if it is damaged', async () => {
+  const other = await reopen(await filled(), without(0, 8), { id: 'b', isNew: true })
+  const { integrity } = other.log.state
+  assert.deepEqual([basesOf(other.log), damageOf(other.log), other.restored], [[4, 12], [], []])
+  assert.deepEqual(
+    [integrity.deletedBelow, integrity.hasGaps, integrity.compactedBelow, other.disk.exists(recordPath)],
+    [4, true, 0, false],
+  )
+  await other.log.sync()
+  assert.deepEqual([stored(other.disk).lineage, listed(other.disk)], ['b', [4]])
+
+  const edit = (disk: SimDisk) => [flip(disk, recordPath, 30), without(0)(disk)]
+  const config = { cleanupPolicy: { compact: true, delete: false } }
+  const damaged = await reopen(await filled({ config }), edit)
+  assert.deepEqual(
+    [damaged.restored, damaged.log.state.integrity.deletedBelow, damaged.log.state.integrity.compactedBelow],
+    [[recordPath], 0, 12],
+  )
+})
+
+test('a directory without a lineage ignores records, and writes none', async () => {
+  const made = await filled()
+  await made.directory.close(7, log => log.logEndOffset)
+  const before = made.disk.readFile(recordPath)
+  const { log } = rig({}, made.disk)
+  log.roll(startMs)
+  log.truncateTo(2)
+  await log.sync()
+  assert.deepEqual(made.disk.readFile(recordPath), before)
+})
+
+test('a log with one segment needs no record', async () => {
+  const made = open()
+  put(made.log, ['a'])
+  await made.log.sync()
+  const { log, disk } = await reopen(made, undefined, { id: 'b', isNew: true })
+  await log.sync()
+  assert.deepEqual([disk.exists(recordPath), log.state.integrity.hasGaps], [false, false])
+})
+
+test('recovery skips damage among synced batches, and keeps the later ones', async () => {
+  const made = await filled()
+  made.log.state.recoveryPoint = 15
+  const { log } = await recover(made, disk => flip(disk, fileOf(12, '.log'), 2 * BATCH_BYTES - 2))
+  assert.deepEqual([damageOf(log), log.logEndOffset, values(log, 14)], [['unexamined 13-14'], 16, ['v14', 'v15']])
+})
+
+test('a wrong offset or epoch in the last batch is cut off, and reported as a lost tail', async () => {
+  for (const start of [reopen, recover]) {
+    const { log } = await start(await filled(), disk => flip(disk, fileOf(12, '.log'), 3 * BATCH_BYTES + 6))
+    assert.deepEqual([log.logEndOffset, log.state.integrity.hasLostTail], [15, true])
+  }
+  const { log } = await recover(await filled(), disk =>
+    overwrite(disk, fileOf(12, '.log'), 3 * BATCH_BYTES + 15, Buffer.of(10)),
+  )
+  assert.deepEqual([log.logEndOffset, log.latestEpoch], [15, 0])
+})

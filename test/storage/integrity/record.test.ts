@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { PartitionLog } from '#storage/log/log.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
+import { basesOf, fileOf, follow, settled } from '../log/support.js'
+import { put, startMs, values } from '../support.js'
+import { batchAt, damageOf, examineAll, filled, flip, listed, open, recordPath, reopen, stored } from './support.js'
+
+test('a segment is listed only when it is closed and synced', async () => {
+  const { log, disk } = await filled()
+  const release = disk.holdSyncs()
+  log.roll(startMs)
+  log.storeIntegrity()
+  assert.deepEqual([listed(disk), log.state.integrity.isDirty], [[0, 4, 8], true])
+  release()
+  await log.sync()
+  assert.deepEqual([listed(disk), log.state.integrity.isDirty], [[0, 4, 8, 12], false])
+  const { ioCount } = disk
+  log.state.integrity.noteChange()
+  await log.recordIntegrity()
+  assert.deepEqual([disk.ioCount, log.state.integrity.isDirty], [ioCount, false])
+})
+
+const CHANGES: Record<string, (log: PartitionLog) => unknown> = {
+  retention: log => [log.advanceStart(9), log.deleteOldSegments(startMs, 16)],
+  'retention with a write in the background': async log => [
+    await log.recordIntegrity(8),
+    log.advanceStart(8),
+    log.deleteOldSegments(startMs, 16),
+  ],
+  'a truncation': log => [log.truncateTo(6), put(log, ['another value'])],
+  'a restart at a later offset': log => [log.truncateFullyAndStartAt(20), put(log, ['x'])],
+  'a restart at an earlier offset': log => [log.truncateFullyAndStartAt(2), put(log, ['x'])],
+  'a roll': log => [put(log, ['x']), log.roll(startMs), put(log, ['y'])],
+  'a gap': log => follow(log, batchAt(20)),
+}
+
+for (const [name, change] of Object.entries(CHANGES)) {
+  test(`no power failure during ${name} causes a false alarm`, async () => {
+    for (let step = 1, isDone = false; !isDone; step++) {
+      const { log, disk } = await filled()
+      disk.failAt(disk.ioCount + step, 'crash')
+      isDone = await (async () => [await change(log), await log.sync()])().then(
+        () => true,
+        () => false,
+      )
+      for (let seed = 0; seed < 3; seed++) {
+        const after = open(disk.crashed(seed))
+        assert.deepEqual([damageOf(after.log), await examineAll(after.log)], [[], []], `step ${step}, seed ${seed}`)
+        values(after.log)
+      }
+    }
+  })
+}
+
+test('segments that retention has released are removed if they come back', async () => {
+  const made = await filled()
+  await made.log.recordIntegrity(8)
+  assert.deepEqual(
+    [listed(made.disk), made.log.state.integrity.listsBelow(8), made.log.state.integrity.listsBelow(9)],
+    [[8], false, true],
+  )
+  assert.deepEqual(basesOf((await reopen(made)).log), [8, 12])
+})
+
+test('facts are stored before they matter, survive a restart, and fall with a truncation', async () => {
+  const made = await filled()
+  const { integrity } = made.log.state
+  integrity.notePurged(14)
+  integrity.notePurged(3)
+  assert.equal(stored(made.disk).purgedBelow, 14)
+  follow(made.log, batchAt(20))
+  assert.equal(stored(made.disk).hasGaps, true)
+  await made.log.sync()
+  made.log.advanceStart(2)
+  integrity.noteDeleted(1)
+  await made.log.sync()
+  const { log, disk } = await reopen(made)
+  const facts = () =>
+    (({ deletedBelow, purgedBelow, hasGaps }) => [deletedBelow, purgedBelow, hasGaps])(log.state.integrity)
+  assert.deepEqual(facts(), [2, 14, true])
+  log.state.integrity.compactedBelow = 14
+  log.truncateTo(13)
+  assert.deepEqual([facts(), stored(disk).compactedBelow], [[2, 13, true], 13])
+})
+
+test('held segments are not listed, and a write in the background cannot undo that', async () => {
+  const { log, disk } = await filled()
+  const { integrity } = log.state
+  integrity.noteDeleted(1)
+  const release = disk.holdSyncs()
+  const writing = log.recordIntegrity()
+  await settled()
+  integrity.hold(4, 8)
+  release()
+  await writing
+  assert.deepEqual([listed(disk), integrity.isDirty], [[0, 8], true])
+  await log.sync()
+  integrity.resume()
+  await Promise.all([log.recordIntegrity(), log.recordIntegrity()])
+  assert.deepEqual(listed(disk), [0, 4, 8])
+})
+
+test('a single fact is reason enough for a record', async () => {
+  for (const facts of [{ deletedBelow: 1 }, { purgedBelow: 1 }, { compactedBelow: 1 }, { hasGaps: true }]) {
+    const { log, disk } = open(new SimDisk())
+    log.state.integrity.copyFacts({ deletedBelow: 0, purgedBelow: 0, compactedBelow: 0, hasGaps: false, ...facts })
+    await log.sync()
+    assert.equal(disk.exists(recordPath), true)
+  }
+})
+
+test('records below a log start offset that nobody has asked for are set aside, unless they have expired', async () => {
+  const cases = [
+    [0, {}, 1],
+    [4, {}, 1],
+    [8, {}, 0],
+    [0, { retentionMs: 10 }, 0],
+    [0, { retentionBytes: 10 }, 0],
+  ] as const
+  for (const [deletedBelow, config, count] of cases) {
+    const { log, directory } = await filled({ config })
+    log.advanceStart(8, deletedBelow)
+    log.deleteOldSegments(startMs + 20, 8)
+    await directory.setAside.refresh()
+    assert.deepEqual([log.logStartOffset, directory.setAside.entries.length], [8, count])
+  }
+})
+
+test('retention believes neither a damaged time index nor a clock that is in doubt', async () => {
+  const path = fileOf(0, '.timeindex')
+  const made = await filled({ config: { retentionMs: 1000 } })
+  const { log } = await reopen(made, disk => flip(disk, path, disk.fileSize(path) - 10))
+  assert.deepEqual(log.deleteOldSegments(startMs + 100, 16), [])
+  assert.deepEqual(log.deleteOldSegments(startMs + 1e6, 16, -Infinity), [])
+  assert.equal(log.deleteOldSegments(startMs + 1e6, 16).length, 4)
+})
