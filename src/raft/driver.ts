@@ -15,6 +15,7 @@ import type { MetadataRecord } from '../metadata/record.js'
 import { readLinkScope, writeLinkReport } from '../metadata/voter-links.js'
 import type { VoterSet } from '../metadata/voters.js'
 import type { Ticket } from '../runtime/machine.js'
+import { OnceLog } from '../runtime/once-log.js'
 import { atAfterPendingInput, pauseUntil } from '../runtime/pause.js'
 import type { Clock, Logger, Millis, Random, Timer } from '../runtime/ports.js'
 import { VoterAddresses } from './addresses/voter-addresses.js'
@@ -25,7 +26,7 @@ import { CommitFeed } from './log/commit-feed.js'
 import { CommitWaiters } from './log/commit-waiters.js'
 import { DiskWatch } from './log/disk-watch.js'
 import { RaftLogWriter } from './log/log-writer.js'
-import { writeQuorumState } from './log/quorum-state.js'
+import { encodeQuorumState, quorumStateName } from './log/quorum-state.js'
 import { logQueries, type RaftLog } from './log/raft-log.js'
 import { Raft } from './machine/raft.js'
 import type { InboundCall, LeaderPlace, OutboundResult } from './machine/raft-calls.js'
@@ -35,11 +36,18 @@ import { failureOf, type RaftChannel } from './network/channel.js'
 import { Outbox } from './network/outbox.js'
 import { Refusals } from './network/refusals.js'
 import { ResponseBytes } from './network/response-bytes.js'
+import { UnusableResponseError } from './network/wire-calls.js'
 import { type Ask, answerDescribeQuorum, type ResultWithBytes } from './network/wire-requests.js'
 import { recoverMetadata, storedRecords } from './recover.js'
+import { ABSTAINS_NAME } from './repair/folder-check.js'
+import { MetadataScrubber, type Pace } from './repair/metadata-scrubber.js'
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.js'
 import type { SnapshotStore } from './snapshots/snapshot-store.js'
 import { SnapshotGenerator, type SnapshotLimits } from './snapshots/snapshotter.js'
+
+const ABSTAINS_TEXT =
+  'this controller has lost metadata or its vote, and does not vote until it has caught up with a leader. Start the ' +
+  'other voters. If most voters log this, run `ottla recover-quorum`. See "A lost quorum" in docs/operate/quorum.md.'
 
 export interface RaftDriverOptions {
   readonly config: RaftConfig
@@ -54,6 +62,8 @@ export interface RaftDriverOptions {
   readonly snapshotLimits: SnapshotLimits
   /** The node fetches no more metadata while this many bytes wait to be written. */
   readonly unwrittenBytesMax: number
+  /** The result of `repairFolder`. */
+  readonly damageAtStart?: string | null
   /** Called once when the metadata log cannot be written or read any more. The node must stop. */
   readonly onFault: (error: Error) => void
 }
@@ -68,6 +78,7 @@ export interface RaftDriverOptions {
  */
 export class RaftDriver implements MetadataLog {
   readonly guard: HistoryGuard
+  readonly scrubber: MetadataScrubber
   readonly #options: RaftDriverOptions
   readonly #raft: Raft
   readonly #snapshots: SnapshotStore
@@ -84,6 +95,9 @@ export class RaftDriver implements MetadataLog {
   readonly #waiting = new Map<Ticket, (result: ResultWithBytes) => void>()
   readonly #waiters = new CommitWaiters()
   readonly #refusals = new Refusals()
+  readonly #warnings: OnceLog
+  /** The content of `quorum-state`; null until this process has written the file. */
+  #election: Buffer | null = null
   #queue: RaftEvent[] = []
   #isStepping = false
   #nextTicket: Ticket = 1
@@ -125,7 +139,17 @@ export class RaftDriver implements MetadataLog {
     this.#watch = new DiskWatch(log, clock, limits, state => this.#post({ type: 'disk', state }))
     this.#writer = new RaftLogWriter(log, this.#feed, clock, this.#watch, this.#history)
     this.#receiver = new SnapshotReceiver(log, snapshots, logger)
-    this.#bytes = new ResponseBytes(log, snapshots, logger)
+    this.#warnings = new OnceLog(clock, (fields, message) => logger.warn(fields, message))
+    this.scrubber = new MetadataScrubber({
+      ...options,
+      snapshots,
+      replaceLog: rewrites => this.#snapshotter.replaceLog(rewrites),
+      onUnreadable: offset => {
+        // No follower can fetch this batch, so only another leader can commit anything.
+        if (offset >= this.highWatermark && !this.#raft.isOnlyVoter) this.resign(this.#raft.epoch)
+      },
+    })
+    this.#bytes = new ResponseBytes(log, snapshots, this.scrubber, logger)
     this.#snapshotter = new SnapshotGenerator({
       clock,
       logger,
@@ -134,6 +158,7 @@ export class RaftDriver implements MetadataLog {
       limits: options.snapshotLimits,
       quorumAt: endOffset => this.#raft.quorumAt(endOffset),
       highWatermark: () => this.#raft.highWatermark,
+      deliveredOffset: () => this.#feed.deliveredOffset,
       onWritten: endOffset => this.#history.snapshotWritten(endOffset),
       onCleaned: () => this.#post({ type: 'logCleaned' }),
     })
@@ -148,6 +173,13 @@ export class RaftDriver implements MetadataLog {
     // Startup may have repaired files on disk. Send no messages until those repairs are written.
     this.#guarded(() => this.#holdUntilWritten())
     this.guard.announceRecovery()
+    const { damageAtStart, logger } = this.#options
+    if (this.#raft.abstains) logger.warn({ nodeId: this.nodeId }, ABSTAINS_TEXT)
+    if (damageAtStart != null) {
+      const ignore = (): void => {}
+      const onCaughtUp = (): void => this.scrubber.noteRepaired(damageAtStart)
+      this.register({ onSnapshot: ignore, onCommitted: ignore, onLeaderChange: ignore, onCaughtUp })
+    }
     this.#post({ type: 'start' })
   }
 
@@ -240,6 +272,22 @@ export class RaftDriver implements MetadataLog {
     return this.#snapshotter.take()
   }
 
+  /** Checks `quorum-state`, the snapshots and the log off the event loop, and repairs them. See `scrubber.repairs`. */
+  async scrub(pace?: Pace): Promise<void> {
+    if (this.#state !== 'running') return
+    const { log, logger } = this.#options
+    const [election, path] = [this.#election, `${log.directoryPath}/${quorumStateName}`]
+    await log.whenWritten()
+    const found = await this.scrubber.read(path, { position: 0, length: (election?.length ?? 0) + 1 })
+    if (this.#state === 'running' && election !== null && election === this.#election && !election.equals(found)) {
+      const reason = `${path} is missing or has changed`
+      logger.warn({ reason }, 'found damage in the metadata log')
+      this.#guarded(() => this.#writeElection(election))
+      this.scrubber.noteRepaired(reason)
+    }
+    await this.scrubber.scrub(pace)
+  }
+
   // Requests from other nodes
 
   /**
@@ -288,6 +336,7 @@ export class RaftDriver implements MetadataLog {
     if (this.#state === 'closing' || this.#state === 'closed') return
     if (this.#state === 'running') {
       this.#flush()
+      this.scrubber.close()
       // Await the snapshot only after resigning, so that a stalled disk cannot delay the resignation.
       const snapshotEnded = this.#snapshotter.close()
       await this.#drain()
@@ -300,7 +349,7 @@ export class RaftDriver implements MetadataLog {
       await snapshotEnded
       if (this.#state === 'running') {
         this.#state = 'closing'
-        await this.#options.log.sync()
+        await this.#syncLog()
       }
     }
     this.#stop('closed', new NotLeaderError('the node is stopping'))
@@ -325,6 +374,7 @@ export class RaftDriver implements MetadataLog {
     this.#flushTimer?.cancel()
     this.#watch.close()
     this.guard.close()
+    this.scrubber.close()
     void this.#snapshotter.close()
     try {
       this.#history.close()
@@ -462,8 +512,7 @@ export class RaftDriver implements MetadataLog {
     const { log, logger } = this.#options
     switch (effect.type) {
       case 'persistElection':
-        writeQuorumState(log.io.disk, log.directoryPath, effect.state, this.#raft.kraftVersion, this.#raft.voters)
-        this.#holdUntilWritten()
+        this.#writeElection(Buffer.from(encodeQuorumState(effect.state, this.#raft.kraftVersion, this.#raft.voters)))
         break
       case 'call':
         this.#call(effect)
@@ -502,6 +551,11 @@ export class RaftDriver implements MetadataLog {
       case 'installSnapshot':
         this.#install(effect.id)
         break
+      case 'caughtUp':
+        log.io.disk.remove(`${log.directoryPath}/${ABSTAINS_NAME}`)
+        log.io.disk.syncDirectory(log.directoryPath)
+        logger.info({ nodeId: this.nodeId }, 'this controller has caught up with the leader, and votes again')
+        break
       case 'warn':
         logger.warn({ nodeId: this.nodeId }, `metadata quorum: ${effect.message}`)
         break
@@ -509,6 +563,13 @@ export class RaftDriver implements MetadataLog {
         this.#onShutdown?.()
         break
     }
+  }
+
+  #writeElection(content: Buffer): void {
+    const { io, directoryPath } = this.#options.log
+    this.#election = content
+    io.disk.replaceFile(`${directoryPath}/${quorumStateName}`, content)
+    this.#holdUntilWritten()
   }
 
   #call(effect: Extract<RaftEffect, { type: 'call' }>): void {
@@ -536,6 +597,8 @@ export class RaftDriver implements MetadataLog {
       },
       (error: unknown) => {
         this.#options.logger.debug({ nodeId, ...address, error: String(error) }, `no response to ${call.api}`)
+        if (error instanceof UnusableResponseError)
+          this.#warnings.warn({ nodeId }, `metadata quorum: refused a response of node ${nodeId}: ${error.message}`)
         const failure = failureOf(error)
         this.#refusals.called(nodeId, failure === 'refused')
         this.#post({ type: 'callFailed', correlationId, failure })
@@ -557,8 +620,18 @@ export class RaftDriver implements MetadataLog {
     if (this.#waiting.has(ticket)) this.#outbox.add(send, () => this.#waiting.has(ticket))
   }
 
+  /** Syncs the log, and then records its end in `quorum-synced`. */
+  #syncLog(): Promise<void> {
+    const { log } = this.#options
+    const [cuts, endOffset] = [this.#cuts, log.logEndOffset]
+    const epoch = endOffset > log.logStartOffset ? log.epochOf(endOffset - 1) : -1
+    return log.sync().then(() => {
+      if (cuts === this.#cuts && epoch > 0) this.#whileRunning(() => this.#history.synced({ endOffset, epoch }))
+    })
+  }
+
   #sync(token: number): void {
-    const synced = this.#options.log.sync()
+    const synced = this.#syncLog()
     // Report the sync through the outbox, which waits for `quorum-state` to be written. Otherwise a sole voter could
     // commit records before its own election is on disk.
     const report = (): void => this.#post({ type: 'synced', token })

@@ -1,7 +1,7 @@
 /** The files beside the metadata log, as the first release with histories wrote them. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { readCommittedFile, readHistoryFile } from '#src/raft/history/history-files.js'
+import { readHistoryFile, readPositionFile } from '#src/raft/history/history-files.js'
 import { SimDisk } from '../support/disks/sim-disk.js'
 
 const FILES = {
@@ -16,5 +16,5 @@ test('the history and the committed offset of a released version are read', () =
   const recovery = { epoch: 10_003, startOffset: 50, endOffset: 100_000_050, timeMs: 1_767_225_600_000 }
   const spans = [{ ...recovery, isFromStart: true, lost: [2, 3] }]
   assert.deepEqual(readHistoryFile(disk, '/log'), { followsRecovery: true, spans })
-  assert.deepEqual(readCommittedFile(disk, '/log'), { endOffset: 100_000_060, epoch: 10_004 })
+  assert.deepEqual(readPositionFile(disk, '/log'), { endOffset: 100_000_060, epoch: 10_004 })
 })

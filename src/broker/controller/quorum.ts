@@ -8,6 +8,7 @@ import { RaftDriver } from '../../raft/driver.js'
 import { metadataLogConfig } from '../../raft/log/raft-log.js'
 import type { RaftConfig } from '../../raft/machine/raft-config.js'
 import { PeerChannel } from '../../raft/network/peer-channel.js'
+import { repairFolder } from '../../raft/repair/folder-check.js'
 import type { NodeDirectories } from '../directories/directories.js'
 import type { BrokerPorts } from '../ports.js'
 
@@ -30,6 +31,11 @@ export function openQuorum(
 ): RaftDriver {
   const { clock, random, network, logger } = ports
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
+  const { path, metaProperties, wasCleanShutdown } = directories.metadata
+  const raftConfig = buildRaftConfig(config, metaProperties?.directoryId ?? '', localEndpoints)
+  const folder = `${path}/${METADATA_TOPIC}-0`
+  const nowMs = clock.wallTime()
+  const damageAtStart = repairFolder({ disk: ports.disk, folder, config: raftConfig, wasCleanShutdown, logger, nowMs })
   const { log, recovery } = directories.metadata.openMetadataLog({
     topic: METADATA_TOPIC,
     partition: 0,
@@ -38,12 +44,13 @@ export function openQuorum(
       config.get('internal.metadata.log.segment.bytes') ?? config.get('metadata.log.segment.bytes'),
       config.get('metadata.log.segment.ms'),
     ),
-    nowMs: clock.wallTime(),
+    nowMs,
   })
   if (recovery !== null && recovery.truncated !== null)
     logger.warn({ ...recovery }, 'truncated the metadata log to its last valid batch')
   return new RaftDriver({
-    config: buildRaftConfig(config, directories.metadata.metaProperties?.directoryId ?? '', localEndpoints),
+    config: raftConfig,
+    damageAtStart,
     clusterId: directories.clusterId,
     log,
     clock,

@@ -24,6 +24,7 @@ import { SnapshotWriter } from '../../metadata/snapshot-file.js'
 import type { Voter } from '../../metadata/voters.js'
 import type { EpochSpan } from '../../raft/history/history.js'
 import { writeHistoryFile } from '../../raft/history/history-files.js'
+import { ABSTAINS_NAME } from '../../raft/repair/folder-check.js'
 
 /**
  * How far a recovery skips ahead in offsets, epochs and producer ids. The lost nodes may have used higher numbers than
@@ -78,6 +79,9 @@ export function writeNewQuorum(
     writer.discard()
     throw error
   }
+  // The operator has chosen this metadata, so the node may lead even if damage has taken records from it.
+  disk.remove(`${folder}/${ABSTAINS_NAME}`)
+  disk.syncDirectory(folder)
   return copy.path
 }
 

@@ -1,8 +1,9 @@
 /**
- * Two files beside the metadata log, which Kafka and earlier versions ignore:
+ * Three files beside the metadata log, which Kafka and earlier versions ignore:
  *
  *   quorum-history     the spans up to the newest snapshot, because their records will be deleted
  *   quorum-committed   committed offsets with their epochs; the last intact entry counts
+ *   quorum-synced      the same for the synced end of the log, to tell lost records from a torn write
  *
  * Each entry ends with a CRC-32C. A missing or damaged file is not an error: the history is just less complete.
  */
@@ -18,6 +19,7 @@ import { Spans } from './history-tag.js'
 
 export const HISTORY_NAME = 'quorum-history'
 export const COMMITTED_NAME = 'quorum-committed'
+export const SYNCED_NAME = 'quorum-synced'
 const CRC_BYTES = 4
 /** The size of an entry in `quorum-committed`: an int64 end offset, an int32 epoch and a checksum. */
 const ENTRY_BYTES = 16
@@ -56,8 +58,8 @@ export function writeHistoryFile(disk: Disk, folder: string, history: SavedHisto
   disk.replaceFile(`${folder}/${HISTORY_NAME}`, withChecksum(encodeMessage(HistoryFile, 0, history)))
 }
 
-export function readCommittedFile(disk: Disk, folder: string): EpochEnd | null {
-  const bytes = readIfPresent(disk, `${folder}/${COMMITTED_NAME}`)
+export function readPositionFile(disk: Disk, folder: string, name = COMMITTED_NAME): EpochEnd | null {
+  const bytes = readIfPresent(disk, `${folder}/${name}`)
   for (let end = bytes.length - (bytes.length % ENTRY_BYTES); end > 0; end -= ENTRY_BYTES) {
     const entry = bytes.subarray(end - ENTRY_BYTES, end)
     if (isIntact(entry)) return { endOffset: readInt64(entry, 0), epoch: entry.readInt32BE(8) }
@@ -65,15 +67,15 @@ export function readCommittedFile(disk: Disk, folder: string): EpochEnd | null {
   return null
 }
 
-/** Writes the file `quorum-committed`. The file is never synced, to avoid a second disk wait per commit. */
-export class CommittedFile {
+/** Writes `quorum-committed` or `quorum-synced`. Appends are not synced, to avoid a second disk wait per commit. */
+export class PositionFile {
   readonly #disk: Disk
   readonly #path: string
   #file: File | null
 
-  constructor(disk: Disk, folder: string) {
+  constructor(disk: Disk, folder: string, name = COMMITTED_NAME) {
     this.#disk = disk
-    this.#path = `${folder}/${COMMITTED_NAME}`
+    this.#path = `${folder}/${name}`
     this.#file = disk.open(this.#path, { create: true })
   }
 
@@ -89,6 +91,13 @@ export class CommittedFile {
     }
     this.close()
     this.#disk.writeFile(this.#path, withChecksum(content))
+    this.#file = this.#disk.open(this.#path)
+  }
+
+  /** Removes all entries durably. */
+  clear(): void {
+    this.close()
+    this.#disk.replaceFile(this.#path, Buffer.alloc(0))
     this.#file = this.#disk.open(this.#path)
   }
 

@@ -11,7 +11,7 @@ import {
   spanOfBatch,
   spansBelow,
 } from './history.js'
-import { readCommittedFile, readHistoryFile, type SavedHistory } from './history-files.js'
+import { readHistoryFile, readPositionFile, type SavedHistory } from './history-files.js'
 
 /** Builds an epoch span that covers only the last record in a snapshot. */
 export function spanOfSnapshot({ id, lastContainedLogTimestamp: timeMs }: SnapshotContent): EpochSpan {
@@ -40,7 +40,7 @@ export class HistoryReader {
     const endOffset = newest?.id.endOffset ?? 0
     const saved = readHistoryFile(disk, folder)
     this.#saved = { ...saved, spans: spansBelow(saved.spans, endOffset) }
-    this.#committed = readCommittedFile(disk, folder)
+    this.#committed = readPositionFile(disk, folder)
     this.#snapshot = endOffset > 0 ? spanOfSnapshot(newest!) : null
     this.needsWholeLog = (this.#saved.spans.at(-1)?.endOffset ?? 0) < endOffset
   }

@@ -1,6 +1,7 @@
 import { strict as assert } from 'node:assert'
 import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
+import type { EpochEnd } from '#storage/log/log-types.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { CommittedBatch } from '../../metadata/metadata-log.js'
 import type { SnapshotContent } from '../../metadata/snapshot-file.js'
@@ -16,21 +17,23 @@ import {
   spanOfBatch,
   spansBelow,
 } from './history.js'
-import { CommittedFile, writeHistoryFile } from './history-files.js'
+import { PositionFile, SYNCED_NAME, writeHistoryFile } from './history-files.js'
 import { spanOfSnapshot } from './history-reader.js'
 
-/** Tracks this node's log history as the log changes, and saves it in `quorum-history` and `quorum-committed`. */
+/** Tracks this node's log history as the log changes, and saves it in the files of `history-files.ts`. */
 export class OwnHistory {
   readonly #disk: Disk
   readonly #folder: string
-  readonly #committedFile: CommittedFile
+  readonly #committedFile: PositionFile
+  readonly #syncedFile: PositionFile
   #current: NodeHistory
 
   constructor(disk: Disk, folder: string, history: NodeHistory) {
     this.#disk = disk
     this.#folder = folder
     this.#current = history
-    this.#committedFile = new CommittedFile(disk, folder)
+    this.#committedFile = new PositionFile(disk, folder)
+    this.#syncedFile = new PositionFile(disk, folder, SYNCED_NAME)
   }
 
   /** The current history. It is immutable: each change creates a new object. */
@@ -49,6 +52,12 @@ export class OwnHistory {
     const { spans, committedOffset: committed } = this.#current
     assert(endOffset >= committed, `committed metadata is kept: truncation to ${endOffset} below ${committed}`)
     this.#current = { ...this.#current, spans: spansBelow(spans, endOffset) }
+    this.#syncedFile.clear()
+  }
+
+  /** Records that the log is on disk up to `end`. If the next start finds less, the log is damaged. */
+  synced(end: EpochEnd): void {
+    this.#syncedFile.append(end)
   }
 
   /**
@@ -71,10 +80,12 @@ export class OwnHistory {
     const spans = spansBelow(leader?.spans ?? committedSpans(this.#current), snapshot.id.endOffset)
     extend(spans, spanOfSnapshot(snapshot))
     this.#save(spans, snapshot.id.endOffset)
+    this.#syncedFile.clear()
   }
 
   close(): void {
     this.#committedFile.close()
+    this.#syncedFile.close()
   }
 
   #save(all: readonly EpochSpan[], committedOffset: number): void {

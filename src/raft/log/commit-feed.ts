@@ -4,6 +4,7 @@ import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { CommittedBatch, LeaderAndEpoch, MetadataLogListener } from '../../metadata/metadata-log.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { decodeMetadataRecords, type OpenedSnapshot } from '../../metadata/snapshot-file.js'
+import { checkHeader, isIntact } from '../repair/batch-check.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 import type { RaftLog } from './raft-log.js'
 
@@ -172,9 +173,14 @@ export class CommitFeed {
     const { buffer } = found
     const before = next
     for (const position of batch.batchPositions(buffer)) {
+      if (next >= this.#highWatermark || this.#own.has(next)) break
+      // Damaged records must never reach the listeners, which delete partitions on their word.
+      if (!isIntact(buffer, position) || checkHeader(buffer, position, next, this.#log.epochOf(next)) !== null) {
+        throw new Error(`${this.#log.directoryPath}: the batch at offset ${next} is damaged. Start this node again.`)
+      }
       const baseOffset = batch.baseOffset(buffer, position)
       const lastOffset = batch.lastOffset(buffer, position)
-      if (lastOffset >= this.#highWatermark || this.#own.has(baseOffset)) break
+      if (lastOffset >= this.#highWatermark) break
       this.#hand(this.#decode(buffer, position), baseOffset, lastOffset + 1)
       next = lastOffset + 1
     }

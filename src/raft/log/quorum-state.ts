@@ -15,7 +15,7 @@ export class MetadataStartError extends Error {
 }
 
 /** The content of the file, byte for byte as Kafka writes it. */
-function encodeQuorumState(state: ElectionState, kraftVersion: number, voters: VoterSet): string {
+export function encodeQuorumState(state: ElectionState, kraftVersion: number, voters: VoterSet): string {
   const { leaderId, epoch: leaderEpoch, voted } = state
   const votedId = voted?.id ?? -1
   if (kraftVersion > 0) {
@@ -70,15 +70,4 @@ export function readQuorumState(disk: Disk, directory: string): ElectionState | 
     throw refuse(`invalid votedDirectoryId: ${JSON.stringify(directoryId)}`)
   }
   return { epoch, leaderId, voted: votedId === -1 ? null : replicaKey(votedId, directoryId) }
-}
-
-/** Replaces the file durably. */
-export function writeQuorumState(
-  disk: Disk,
-  directory: string,
-  state: ElectionState,
-  kraftVersion: number,
-  voters: VoterSet,
-): void {
-  disk.replaceFile(`${directory}/${quorumStateName}`, Buffer.from(encodeQuorumState(state, kraftVersion, voters)))
 }

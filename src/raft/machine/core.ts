@@ -63,6 +63,15 @@ export class RaftCore {
   shutdownDeadline: Millis | null = null
   isShutDown = false
   disk: DiskState = { isStalled: false, isFull: false }
+  /**
+   * Set while this node neither votes nor stands for election, because it has lost records or its vote. Otherwise it
+   * could elect a leader that lacks committed records, or vote twice in one epoch.
+   *
+   * It may also have forgotten a newer epoch, so it acknowledges nothing before `anonymousUntil`. By then, a leader of
+   * an older epoch has resigned for lack of a majority. `acknowledgedEpoch` is the last epoch whose leader has answered
+   * a fetch with our replica id. That leader no longer counts the records that this node has lost.
+   */
+  abstention: { anonymousUntil: Millis; acknowledgedEpoch: number } | null
 
   constructor(config: RaftConfig, log: LogQueries, start: RaftStart, randomBelow: (bound: number) => number) {
     this.config = config
@@ -73,6 +82,7 @@ export class RaftCore {
     for (const change of start.changes) this.history.add(change)
     this.connections = new QuorumConnections(config.requestTimeoutMs, config.retryBackoffMs)
     this.#persisted = start.election
+    this.abstention = start.abstains === true ? { anonymousUntil: Infinity, acknowledgedEpoch: -1 } : null
     this.positions = new LogPositions(log, start, config.isController, effect => this.emit(effect))
   }
 
@@ -109,11 +119,13 @@ export class RaftCore {
   }
 
   /**
-   * Whether this controller fetches without its replica id, because its disk is stalled. Such a fetch acknowledges
-   * nothing, so the node can keep receiving committed records without syncing them first.
+   * Whether this controller fetches without its replica id, because its disk is stalled or it abstains. Such a fetch
+   * acknowledges nothing, so the node can keep receiving committed records without syncing them first.
    */
   get isAnonymous(): boolean {
-    return this.disk.isStalled && this.config.isController
+    return (
+      (this.disk.isStalled && this.config.isController) || this.#now < (this.abstention?.anonymousUntil ?? -Infinity)
+    )
   }
 
   get isVoter(): boolean {
@@ -125,6 +137,7 @@ export class RaftCore {
    * committed, because its log may be needed to commit the removal (Ongaro's thesis, 4.2.2).
    */
   get mayLead(): boolean {
+    if (this.abstention !== null) return false
     if (this.isVoter) return true
     const { votersOffset, previousVoters } = this.history
     const isOpen = votersOffset !== null && votersOffset >= this.highWatermark
@@ -132,7 +145,7 @@ export class RaftCore {
   }
 
   get isOnlyVoter(): boolean {
-    return this.isVoter && this.history.voters.length === 1
+    return this.isVoter && this.history.voters.length === 1 && this.abstention === null
   }
 
   /** The leader as this node knows it; -1 if unknown. */
@@ -236,6 +249,7 @@ export class RaftCore {
     const found = this.#persisted ?? { epoch: 0, leaderId: -1, voted: null }
     const { nodeId } = this.config
     this.#epoch = Math.max(found.epoch, this.lastEpoch)
+    if (this.abstention !== null) this.abstention.anonymousUntil = this.#now + 2 * this.config.fetchTimeoutMs
     const unattached = (leaderId: number, voted: ReplicaKey | null): UnattachedRole => ({
       name: 'unattached',
       leaderId,

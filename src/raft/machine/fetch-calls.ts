@@ -202,6 +202,7 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
     const batches = call.replica.id < 0 ? response.batches.filter(isCommitted) : response.batches
     if (!appendFetched(core, follower, { ...response, batches })) return false
     follower.leaderHighWatermark = Math.max(follower.leaderHighWatermark, response.highWatermark)
+    if (core.abstention !== null && call.replica.id >= 0) core.abstention.acknowledgedEpoch = core.epoch
     advanceFollower(core)
   }
   noteSuccess(core, follower)
@@ -237,7 +238,12 @@ function appendFetched(core: RaftCore, follower: FollowerRole, response: Fetched
     lastEpoch = batch.epoch
     taken.push(batch)
   }
-  if (taken.length === 0) return response.batches.length === 0
+  const [first] = response.batches
+  if (first === undefined) return true
+  if (taken.length === 0) {
+    core.warn(`leader ${follower.leaderId} of epoch ${core.epoch} sent a batch of epoch ${first.epoch}`)
+    return false
+  }
   core.emit({ type: 'appendFetched', handle: response.handle, batchCount: taken.length, endOffset })
   for (const batch of taken) for (const change of batch.changes) core.history.add(change)
   core.positions.extend(endOffset, lastEpoch)
@@ -253,6 +259,12 @@ export function advanceFollower(core: RaftCore): void {
   if (role.name !== 'follower') return
   const held = core.disk.isStalled ? core.endOffset : core.syncedOffset
   core.positions.raiseHighWatermark(Math.min(role.leaderHighWatermark, held))
+  // A leader has no high watermark until it has committed a record of its own epoch, and with it all earlier ones.
+  const hasAll = role.leaderHighWatermark > 0 && core.syncedOffset >= role.leaderHighWatermark
+  if (hasAll && core.abstention?.acknowledgedEpoch === core.epoch) {
+    core.abstention = null
+    core.emit({ type: 'caughtUp' })
+  }
 }
 
 export function handleFetchSnapshotResponse(

@@ -101,6 +101,8 @@ export type RaftEffect =
    * `snapshotRejected` event.
    */
   | { readonly type: 'installSnapshot'; readonly id: SnapshotId }
+  /** A node that abstained has all committed records on disk again, and votes from now on. */
+  | { readonly type: 'caughtUp' }
   /** Log a warning: a peer violated the protocol. */
   | { readonly type: 'warn'; readonly message: string }
   /** The node may stop, because each other voter has acknowledged the resignation or is not responding. */

@@ -98,6 +98,15 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     return role.name === 'follower' ? role.leaderHighWatermark : -1
   }
 
+  get isOnlyVoter(): boolean {
+    return this.#core.isOnlyVoter
+  }
+
+  /** Whether this node has lost records or its vote, and has not caught up with a leader yet. */
+  get abstains(): boolean {
+    return this.#core.abstention !== null
+  }
+
   isLeaderOf(epoch: number): boolean {
     return this.#core.role.name === 'leader' && this.#core.epoch === epoch
   }

@@ -25,6 +25,8 @@ export function handleVote(core: RaftCore, call: VoteCall): VoteResult {
   if (call.epoch > core.epoch) core.becomeUnattached(call.epoch)
   if (!isMeantForMe(core, call.voter)) return respond(ErrorCode.INVALID_VOTER_KEY)
 
+  if (core.abstention !== null) return respond(ErrorCode.NONE)
+
   const isUpToDate =
     call.lastEpoch > core.lastEpoch || (call.lastEpoch === core.lastEpoch && call.lastOffset >= core.endOffset)
   const granted = mayGrantVote(votingRole(core.role), {

@@ -20,7 +20,7 @@ import { type QuorumChange, type RaftEndpoint, votersFromRecord } from '../../me
 import type { FetchedBatch, InboundResult, OutboundCall, QuorumHint } from '../machine/raft-calls.js'
 
 /** Thrown if a response names the wrong partition or has damaged records. The request then counts as unanswered. */
-class UnusableResponseError extends Error {
+export class UnusableResponseError extends Error {
   override readonly name = 'UnusableResponseError'
 }
 

@@ -52,8 +52,12 @@ export class SnapshotStore {
     return this.#snapshots
   }
 
+  find(id: SnapshotId): StoredSnapshot | undefined {
+    return this.#snapshots.find(snapshot => sameSnapshot(snapshot.id, id))
+  }
+
   sizeOf(id: SnapshotId): number | null {
-    return this.#snapshots.find(snapshot => sameSnapshot(snapshot.id, id))?.sizeInBytes ?? null
+    return this.find(id)?.sizeInBytes ?? null
   }
 
   pathOf(id: SnapshotId): string {
@@ -103,7 +107,9 @@ export class SnapshotStore {
   openNewest(onDamaged: (message: string) => void): OpenedSnapshot | null {
     for (const { id } of this.#snapshots.toReversed()) {
       try {
-        return this.open(id)
+        const snapshot = this.open(id)
+        this.add(id, snapshot.sizeInBytes, snapshot.lastContainedLogTimestamp)
+        return snapshot
       } catch (error) {
         if (!(error instanceof SnapshotDamagedError)) throw error
         this.#disk.rename(this.pathOf(id), `${this.pathOf(id)}.damaged`)

@@ -1,7 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import { lookUp, readRecordsUnblocked } from '#storage/log/unblocked-read.js'
-import type { CommittedBatch, SnapshotImage, SnapshotSource } from '../../metadata/metadata-log.js'
-import { compareSnapshots, SnapshotWriter } from '../../metadata/snapshot-file.js'
+import type { CommittedBatch, SnapshotId, SnapshotImage, SnapshotSource } from '../../metadata/metadata-log.js'
+import { compareSnapshots, type SnapshotContent, SnapshotWriter } from '../../metadata/snapshot-file.js'
 import type { VoterSet } from '../../metadata/voters.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { RaftLog } from '../log/raft-log.js'
@@ -33,6 +33,8 @@ export interface SnapshotterOptions {
   readonly quorumAt: (endOffset: number) => { readonly kraftVersion: number; readonly voters: VoterSet | null }
   /** Returns the offset below which all records are committed. */
   readonly highWatermark: () => number
+  /** Returns the offset below which the listeners have received all records. */
+  readonly deliveredOffset: () => number
   /** Called after a snapshot is written, and before the log records that it covers are deleted. */
   readonly onWritten: (endOffset: number) => void
   /** Called after old snapshots were deleted, along with the log records before the oldest remaining snapshot. */
@@ -44,6 +46,8 @@ export class SnapshotGenerator {
   readonly #options: SnapshotterOptions
   #source: SnapshotSource | null = null
   #countedOffset: number
+  /** The timestamp of the batch at `#countedOffset`, ms since 1970; null if only a snapshot has that batch. */
+  #countedTimestamp: number | null = null
   #bytesSince = 0
   #lastTime: Millis
   #timer: Timer | null = null
@@ -66,6 +70,7 @@ export class SnapshotGenerator {
   noteCommitted(committed: CommittedBatch): void {
     if (committed.lastOffset <= this.#countedOffset) return
     this.#countedOffset = committed.lastOffset
+    this.#countedTimestamp = committed.appendTimestamp
     this.#bytesSince += committed.sizeInBytes
     if (this.#bytesSince >= this.#options.limits.recordBytesBetween) this.#begin('size')
   }
@@ -80,6 +85,31 @@ export class SnapshotGenerator {
   async take(): Promise<void> {
     this.#begin('request')
     await this.#writing
+  }
+
+  /**
+   * Writes a snapshot without reading the log, which may be damaged, and deletes everything before it. With `rewrites`,
+   * it may replace the latest snapshot with one of the same offset. Returns whether it has written a snapshot.
+   */
+  async replaceLog(rewrites: boolean): Promise<boolean> {
+    const { log, snapshots, clock, deliveredOffset, quorumAt } = this.#options
+    while (this.#writing !== null) await this.#writing
+    const image = this.#isClosed ? null : (this.#source?.() ?? null)
+    if (image === null) return false
+    // An image does not count control batches. If only those follow, it is also the image at the delivered offset.
+    const endOffset = Math.max(image.offset + 1, image.offset >= this.#countedOffset ? deliveredOffset() : 0)
+    const id = { endOffset, epoch: endOffset > image.offset + 1 ? log.epochOf(endOffset - 1) : image.epoch }
+    const leastOffset = (snapshots.latest?.endOffset ?? 0) + (rewrites ? 0 : 1)
+    const isDue = endOffset >= Math.max(1, leastOffset)
+    if (isDue) {
+      const lastContainedLogTimestamp = this.#countedTimestamp ?? clock.wallTime()
+      const writing = this.#writeImage(image, { id, lastContainedLogTimestamp, ...quorumAt(endOffset) }, 'repair')
+      await this.#track(writing)
+      await writing
+    }
+    if (this.#isClosed || (rewrites && !isDue)) return false
+    this.#deleteBefore(snapshots.latest!)
+    return isDue
   }
 
   /** Stops, and discards a snapshot that is being written. */
@@ -105,7 +135,12 @@ export class SnapshotGenerator {
   #begin(reason: 'size' | 'time' | 'request'): void {
     if (this.#writing !== null || this.#source === null || this.#isClosed) return
     // `#write` yields before it starts, so that the listeners see the committed batch first.
-    this.#writing = this.#write(this.#source, reason)
+    void this.#track(this.#write(this.#source, reason))
+  }
+
+  /** Keeps other snapshots from starting until `writing` has ended, and logs its error. */
+  #track(writing: Promise<void>): Promise<void> {
+    this.#writing = writing
       .catch((error: unknown) => {
         const directory = this.#options.log.directoryPath
         this.#options.logger.error({ directory, error: String(error) }, 'cannot write a metadata snapshot')
@@ -113,21 +148,29 @@ export class SnapshotGenerator {
       .finally(() => {
         this.#writing = null
       })
+    return this.#writing
   }
 
   async #write(source: SnapshotSource, reason: string): Promise<void> {
-    const { clock, log, snapshots, logger } = this.#options
+    const { log } = this.#options
     await this.#turn()
     const image = source()
     if (image === null || this.#isClosed || !this.#isWorthIt(image)) return
     const id = { endOffset: image.offset + 1, epoch: image.epoch }
-    const began = clock.now()
     const quorum = this.#options.quorumAt(id.endOffset)
     const reading = readRecordsUnblocked(log, image.offset, 1, log.logEndOffset)
     const last = reading instanceof Promise ? await reading : reading
     if (this.#isClosed) return
     if (last === null) throw new Error(`cannot read the metadata log at offset ${image.offset}`)
     const content = { id, lastContainedLogTimestamp: batch.maxTimestamp(last.buffer, 0), ...quorum }
+    await this.#writeImage(image, content, reason)
+    if (!this.#isClosed) await this.#clean()
+  }
+
+  async #writeImage(image: SnapshotImage, content: SnapshotContent, reason: string): Promise<void> {
+    const { clock, log, snapshots, logger } = this.#options
+    const { id } = content
+    const began = clock.now()
     const writer = new SnapshotWriter(log.io.disk, log.directoryPath, content, () => clock.wallTime())
     this.#bytesSince = 0
     this.#lastTime = began
@@ -159,7 +202,6 @@ export class SnapshotGenerator {
       throw error
     }
     this.#arm()
-    await this.#clean()
   }
 
   /** Whether the image contains only committed records, and is newer than the latest snapshot. */
@@ -176,14 +218,20 @@ export class SnapshotGenerator {
 
   /** Removes old snapshots, and the log before the oldest remaining one. */
   async #clean(): Promise<void> {
-    const { clock, log, snapshots, limits, logger } = this.#options
+    const { clock, log, snapshots, limits } = this.#options
     const find = () => snapshots.oldestToKeep(log.size, limits.retentionBytes, limits.retentionMs, clock.wallTime())
     const found = lookUp(log, find)
     const oldest = found instanceof Promise ? await found : found
-    if (oldest === null || this.#isClosed || !log.advanceStart(oldest.endOffset)) return
-    log.deleteOldSegments(clock.wallTime(), this.#options.highWatermark())
-    this.#removeSegmentsIn(log.config.fileDeleteDelayMs)
+    if (oldest !== null && !this.#isClosed && oldest.endOffset > log.logStartOffset) this.#deleteBefore(oldest)
+  }
+
+  #deleteBefore(oldest: SnapshotId): void {
+    const { clock, log, snapshots, limits, logger } = this.#options
+    log.advanceStart(oldest.endOffset)
+    const segments = log.deleteOldSegments(clock.wallTime(), Math.max(oldest.endOffset, this.#options.highWatermark()))
     const paths = snapshots.forgetBefore(oldest)
+    if (segments.length + paths.length === 0) return
+    this.#removeSegmentsIn(log.config.fileDeleteDelayMs)
     logger.info(
       { ...oldest, removed: paths.length },
       `deleted old metadata snapshots and the log before offset ${oldest.endOffset}`,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CommittedFile, readCommittedFile, readHistoryFile, writeHistoryFile } from '#src/raft/history/history-files.js'
+import { PositionFile, readHistoryFile, readPositionFile, writeHistoryFile } from '#src/raft/history/history-files.js'
 import { HistoryReader } from '#src/raft/history/history-reader.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 
@@ -14,15 +14,15 @@ function emptyDisk(): SimDisk {
 
 test('the file of committed offsets stays small, and survives a torn end', () => {
   const disk = emptyDisk()
-  const file = new CommittedFile(disk, '/log')
+  const file = new PositionFile(disk, '/log')
   for (let endOffset = 1; endOffset <= 5000; endOffset++) file.append({ endOffset, epoch: 2 })
   file.close()
   const bytes = disk.readFile('/log/quorum-committed')
   assert(bytes.length <= 64 * 1024)
   disk.writeFile('/log/quorum-committed', Buffer.concat([bytes, Buffer.alloc(21)]))
-  assert.deepEqual(readCommittedFile(disk, '/log'), { endOffset: 5000, epoch: 2 })
-  new CommittedFile(disk, '/log').append({ endOffset: 5001, epoch: 3 })
-  assert.deepEqual(readCommittedFile(disk, '/log'), { endOffset: 5001, epoch: 3 })
+  assert.deepEqual(readPositionFile(disk, '/log'), { endOffset: 5000, epoch: 2 })
+  new PositionFile(disk, '/log').append({ endOffset: 5001, epoch: 3 })
+  assert.deepEqual(readPositionFile(disk, '/log'), { endOffset: 5001, epoch: 3 })
 })
 
 test('saved spans do not count if they are damaged, or if another program has replaced the log', () => {

@@ -473,6 +473,8 @@ export function describeEffect(effect: RaftEffect): string {
       return `install snapshot ${effect.id.endOffset}-${effect.id.epoch}`
     case 'warn':
       return `warn ${effect.message}`
+    case 'caughtUp':
+      return 'caught up'
     case 'shutdownReady':
       return 'ready to stop'
   }

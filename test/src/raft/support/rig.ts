@@ -18,6 +18,7 @@ import { metadataLogConfig } from '#src/raft/log/raft-log.js'
 import type { RaftConfig } from '#src/raft/machine/raft-config.js'
 import { CallFailedError, type RaftChannel } from '#src/raft/network/channel.js'
 import * as wire from '#src/raft/network/wire-requests.js'
+import { repairFolder } from '#src/raft/repair/folder-check.js'
 import type { SnapshotLimits } from '#src/raft/snapshots/snapshotter.js'
 import type { Logger } from '#src/runtime/ports.js'
 import { type LogDirectory, openLogDirectory } from '#storage/directory/log-directory.js'
@@ -181,6 +182,15 @@ export function openNode(options: NodeOptions = {}): RaftNode {
     path: directoryPath,
     io: { mode: options.mode ?? 'inline', now: () => clock.now(), wallTime: () => disk.nowMs },
   })
+  const raft = raftConfig(nodeId, {
+    directoryId: directory.metaProperties!.directoryId!,
+    localEndpoints: [endpoint(nodeId)],
+    staticVoters: options.voters ?? (options.format?.quorum === undefined ? staticVoters([1]) : []),
+    fetchSnapshotBytesMax: 100,
+    ...options.config,
+  })
+  const { wasCleanShutdown } = directory
+  const damageAtStart = repairFolder({ disk, folder: partitionPath, config: raft, wasCleanShutdown, logger, nowMs: 0 })
   const config = metadataLogConfig(options.segmentBytes ?? 8 * 1024 * 1024, 604_800_000)
   const { log } = directory.openMetadataLog({
     topic: METADATA_TOPIC,
@@ -190,13 +200,8 @@ export function openNode(options: NodeOptions = {}): RaftNode {
     nowMs: clock.wallTime(),
   })
   const driver = new RaftDriver({
-    config: raftConfig(nodeId, {
-      directoryId: directory.metaProperties!.directoryId!,
-      localEndpoints: [endpoint(nodeId)],
-      staticVoters: options.voters ?? (options.format?.quorum === undefined ? staticVoters([1]) : []),
-      fetchSnapshotBytesMax: 100,
-      ...options.config,
-    }),
+    config: raft,
+    damageAtStart,
     clusterId,
     log,
     clock,

@@ -1,0 +1,215 @@
+/** Checks the metadata folder of a node that starts, before the recovery of the log changes any file. */
+import * as batch from '#protocol/records/batch.js'
+import type { Disk } from '#storage/disk.js'
+import { epochCheckpointName, offsetOfName } from '#storage/file-names.js'
+import { isSegmentName } from '#storage/set-aside/entry.js'
+import { setFolderAside } from '#storage/set-aside/write-entry.js'
+import { METADATA_TOPIC, METADATA_TOPIC_ID, type SnapshotId } from '../../metadata/metadata-log.js'
+import {
+  compareSnapshots,
+  decodeControlRecords,
+  openSnapshot,
+  parseSnapshotFileName,
+  SnapshotDamagedError,
+} from '../../metadata/snapshot-file.js'
+import { isVoter, replicaKey } from '../../metadata/voters.js'
+import type { Logger } from '../../runtime/ports.js'
+import { readPositionFile, SYNCED_NAME } from '../history/history-files.js'
+import { MetadataStartError, quorumStateName, readQuorumState } from '../log/quorum-state.js'
+import type { ElectionState } from '../machine/log-queries.js'
+import type { RaftConfig } from '../machine/raft-config.js'
+import { decodeQuorumChanges } from '../network/wire-calls.js'
+import { type BatchVisitor, checkBatchesNow, checkHeader, headerTimeOf } from './batch-check.js'
+
+/** While this file is in the metadata folder, the node neither votes nor stands for election. It holds the reason. */
+export const ABSTAINS_NAME = 'quorum-abstains'
+
+export interface FolderCheckOptions {
+  /** The disk without a write queue, and the folder in a log directory that this process has locked. */
+  readonly disk: Disk
+  readonly folder: string
+  readonly config: RaftConfig
+  readonly wasCleanShutdown: boolean
+  readonly logger: Logger
+  readonly nowMs: number
+}
+
+/**
+ * Sets damaged metadata aside, so that the node fetches it again, and returns the reason. Returns null if nothing is
+ * damaged, or if the quorum is too small to elect a leader without this node: `recoverMetadata` then decides.
+ */
+export function repairFolder(options: FolderCheckOptions): string | null {
+  const { disk, folder, config, logger } = options
+  if (!disk.exists(folder)) return null
+  const check = new FolderCheck(options)
+  if (!check.isReplicated) return null
+  const election = readElection(disk, folder)
+  const electionPath = `${folder}/${quorumStateName}`
+  // A batch's epoch has no checksum, and neither has `quorum-state`. If the two disagree, either may be wrong.
+  const isContradicted = typeof election === 'object' && election !== null && check.contradicts(election)
+  const logDamage = check.damage ?? (isContradicted ? `${electionPath} contradicts the leader epochs of the log` : null)
+  const isVoteLost = typeof election === 'string' || (election === null && check.end.epoch > 0)
+  const reason = logDamage ?? (isVoteLost && config.isController ? `${electionPath} ${election ?? 'is missing'}` : null)
+
+  // Recovery rebuilds the leader epochs from the batches, but would believe the file about earlier offsets.
+  if (check.startOffset > 0) disk.remove(`${folder}/${epochCheckpointName}`)
+  // A broker has no vote to remember, and an epoch that is too high would keep it from following any leader.
+  const isUnconfirmed = isVoteLost || (election?.epoch ?? 0) > check.end.epoch
+  if (!config.isController && isUnconfirmed) disk.remove(electionPath)
+  if (reason === null) return null
+
+  const log = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID, startOffset: 0, endOffset: null }
+  const copy = setFolderAside(disk, folder, { ...log, kind: 'precaution', reason, timeMs: options.nowMs })
+  logger.warn({ reason, setAside: copy.path }, 'found damage in the metadata log')
+  if (config.isController) disk.replaceFile(`${folder}/${ABSTAINS_NAME}`, Buffer.from(reason))
+  // The names are sorted, so `quorum-synced` is removed last. After a crash, it still reveals the loss.
+  for (const { name, isDirectory } of disk.list(folder)) {
+    const isDropped = name === quorumStateName ? isVoteLost || isContradicted : logDamage !== null
+    if (isDropped && !isDirectory && name !== ABSTAINS_NAME) disk.remove(`${folder}/${name}`)
+  }
+  disk.syncDirectory(folder)
+  return reason
+}
+
+function readElection(disk: Disk, folder: string): ElectionState | 'is invalid' | null {
+  try {
+    return readQuorumState(disk, folder)
+  } catch (error) {
+    if (error instanceof MetadataStartError) return 'is invalid'
+    throw error
+  }
+}
+
+/** Reads all batches of the folder, and tells damage from what a power failure leaves. */
+class FolderCheck {
+  readonly damage: string | null
+  readonly startOffset: number
+  /** The end of the intact batches at the start of the log. The epoch is 0 if there are none. */
+  end: SnapshotId
+  readonly #options: FolderCheckOptions
+  readonly #snapshots: SnapshotId[]
+  /** The timestamp of the last batch before each snapshot's end offset, if the log has that batch. */
+  readonly #timesBefore = new Map<number, number>()
+  /** The leader of the epoch `end.epoch`; -1 if unknown. */
+  #leaderId = -1
+  /** The newest voter set in any readable batch. */
+  #voters: { readonly offset: number; readonly voters: RaftConfig['staticVoters'] }
+  /** Whether a batch has a right checksum and a wrong header, which no torn write explains. */
+  #hasWrongHeader = false
+
+  constructor(options: FolderCheckOptions) {
+    const names = options.disk.list(options.folder).map(({ name }) => name)
+    const segments = names.filter(isSegmentName)
+    this.#options = options
+    this.#voters = { offset: -Infinity, voters: options.config.staticVoters }
+    this.#snapshots = names.map(parseSnapshotFileName).flatMap(file => (file?.state === 'complete' ? [file.id] : []))
+    this.startOffset = Math.max(0, offsetOfName(segments[0] ?? ''))
+    this.end = { endOffset: this.startOffset, epoch: 0 }
+    let problem: string | null = null
+    for (const name of segments) {
+      problem ??= this.#checkSegment(name)
+      if (problem !== null) this.#read(name, (buffer, at) => this.#noteVoters(buffer, at, null))
+    }
+    const snapshots = names.filter(name => parseSnapshotFileName(name)?.state === 'complete')
+    const misplaced = snapshots.map(name => this.#checkSnapshot(name)).find(found => found !== null)
+    this.damage = misplaced ?? this.#judge(problem)
+  }
+
+  /** Whether the other voters have all committed metadata, and can elect a leader without this node. */
+  get isReplicated(): boolean {
+    const { isController, nodeId, directoryId, bootstrapServers } = this.#options.config
+    const { voters } = this.#voters
+    if (!isController) return true
+    if (voters.length === 0) return bootstrapServers.length >= 3
+    return voters.length >= 3 || !isVoter(voters, replicaKey(nodeId, directoryId))
+  }
+
+  /** A node stores an epoch before it appends that epoch's batches. */
+  contradicts({ epoch, leaderId }: ElectionState): boolean {
+    const isOtherLeader = leaderId !== -1 && this.#leaderId !== -1 && leaderId !== this.#leaderId
+    return epoch < this.end.epoch || (epoch === this.end.epoch && isOtherLeader)
+  }
+
+  #judge(problem: string | null): string | null {
+    const { disk, folder, wasCleanShutdown } = this.#options
+    const synced = readPositionFile(disk, folder, SYNCED_NAME)
+    const wasSynced = synced === null ? wasCleanShutdown : this.end.endOffset < synced.endOffset
+    if (problem !== null && (wasSynced || this.#hasWrongHeader)) return problem
+    const snapshot = this.#snapshots.findLast(id => this.#opens(id)) ?? { endOffset: 0, epoch: 0 }
+    if (snapshot.endOffset < this.startOffset) {
+      return `${folder} has no intact snapshot of the records before offset ${this.startOffset}`
+    }
+    // Compare the epochs first: Kafka does not update `quorum-synced` when it replaces uncommitted records.
+    if (synced === null || [this.end, snapshot].some(end => compareSnapshots(end, synced) >= 0)) return null
+    return `${folder} ends at offset ${this.end.endOffset}, but was synced up to offset ${synced.endOffset}`
+  }
+
+  #checkSegment(name: string): string | null {
+    if (offsetOfName(name) !== this.end.endOffset) {
+      return `${this.#options.folder}/${name} does not continue the log, which ends at offset ${this.end.endOffset}`
+    }
+    return this.#read(name, (buffer, at) => {
+      const first = batch.isControl(buffer, at) ? decodeControlRecords(buffer, at)[0] : undefined
+      const beginsEpoch = first?.type === 'LEADER_CHANGE'
+      const found = batch.partitionLeaderEpoch(buffer, at)
+      // The epoch rises at each LeaderChangeMessage, and nowhere else.
+      const epoch = beginsEpoch || this.end.epoch === 0 ? Math.max(found, this.end.epoch + 1) : this.end.epoch
+      const problem = checkHeader(buffer, at, this.end.endOffset, epoch)
+      this.#hasWrongHeader = problem !== null
+      if (problem !== null) return problem
+      // The message begins with an int16 version and the leader's id.
+      if (beginsEpoch) this.#leaderId = first.value.readInt32BE(2)
+      const endOffset = batch.lastOffset(buffer, at) + 1
+      this.end = { endOffset, epoch }
+      if (this.#snapshots.some(id => id.endOffset === endOffset))
+        this.#timesBefore.set(endOffset, batch.maxTimestamp(buffer, at))
+      return this.#noteVoters(buffer, at, null)
+    })
+  }
+
+  /**
+   * Finds a file with the content of another snapshot, which would pass all checksums and load the wrong metadata. Its
+   * batches have another epoch, or its header has the timestamp that belongs to another snapshot.
+   */
+  #checkSnapshot(name: string): string | null {
+    const { id } = parseSnapshotFileName(name)!
+    let isMisplaced = false
+    this.#read(name, (buffer, at) => {
+      const timeMs = headerTimeOf(buffer, at)
+      if (timeMs === null) return this.#noteVoters(buffer, at, id.endOffset - 1)
+      const isOthers =
+        this.#timesBefore.get(id.endOffset) !== timeMs && [...this.#timesBefore.values()].includes(timeMs)
+      isMisplaced = id.endOffset > 0 && (isOthers || batch.partitionLeaderEpoch(buffer, at) !== id.epoch)
+      return isMisplaced ? null : this.#noteVoters(buffer, at, id.endOffset - 1)
+    })
+    return isMisplaced ? `${this.#options.folder}/${name} has the content of another snapshot` : null
+  }
+
+  #noteVoters(buffer: Buffer, position: number, snapshotOffset: number | null): null {
+    for (const { offset: own, voters } of decodeQuorumChanges(buffer, position)) {
+      const offset = snapshotOffset ?? own
+      if (voters !== undefined && offset > this.#voters.offset) this.#voters = { offset, voters }
+    }
+    return null
+  }
+
+  #opens(id: SnapshotId): boolean {
+    try {
+      openSnapshot(this.#options.disk, this.#options.folder, id)
+      return true
+    } catch (error) {
+      if (error instanceof SnapshotDamagedError) return false
+      throw error
+    }
+  }
+
+  #read(name: string, visit: BatchVisitor): string | null {
+    const file = this.#options.disk.open(`${this.#options.folder}/${name}`, { readOnly: true })
+    try {
+      const problem = checkBatchesNow(file.size, ({ position, length }) => file.read(position, length), visit)
+      return problem && `${file.path}: ${problem}`
+    } finally {
+      file.close()
+    }
+  }
+}

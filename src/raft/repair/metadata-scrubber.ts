@@ -1,0 +1,216 @@
+import * as batch from '#protocol/records/batch.js'
+import { isMissing } from '#storage/disk.js'
+import { done, type FileCalls, type FileSteps } from '#storage/file-job.js'
+import { logSuffix } from '#storage/file-names.js'
+import { METADATA_TOPIC, METADATA_TOPIC_ID, type SnapshotId } from '../../metadata/metadata-log.js'
+import { OnceLog } from '../../runtime/once-log.js'
+import { pauseUntil } from '../../runtime/pause.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { RaftLog } from '../log/raft-log.js'
+import type { SnapshotStore, StoredSnapshot } from '../snapshots/snapshot-store.js'
+import { type BatchVisitor, checkBatches, checkHeader, type FileRange, headerTimeOf } from './batch-check.js'
+
+const RETRY_MS: Millis = 200
+/** How long `scrub` waits for a repair. The repair continues afterwards. */
+const REPAIR_WAIT_MS: Millis = 10_000
+/** How long a follower's request waits for a repair. Without the wait, the follower would ask again at once. */
+const REQUEST_WAIT_MS: Millis = 200
+const REPAIRS_MAX = 100
+
+/** Called after each read. The scrub continues when the promise resolves. */
+export type Pace = (bytes: number) => Promise<void>
+
+export interface MetadataRepair {
+  /** What was wrong, as a sentence that names the file. */
+  readonly reason: string
+  /** When the repair ended, ms since 1970. */
+  readonly timeMs: number
+}
+
+export interface MetadataScrubberOptions {
+  readonly log: RaftLog
+  readonly snapshots: SnapshotStore
+  readonly clock: Clock
+  readonly logger: Logger
+  /** See `SnapshotGenerator.replaceLog`. */
+  readonly replaceLog: (rewrites: boolean) => Promise<boolean>
+  /** Called with the offset of a batch that cannot be read. */
+  readonly onUnreadable: (offset: number) => void
+}
+
+interface Damage {
+  readonly path: string
+  readonly reason: string
+}
+
+/**
+ * Finds damage in the metadata log and the snapshots of a running node, and repairs it. The node has the metadata in
+ * memory, so it needs no peer: it writes a new snapshot, and deletes all older snapshots and segments.
+ */
+export class MetadataScrubber {
+  /** The last 100 repairs, oldest first, and the number of all repairs. */
+  readonly repairs: MetadataRepair[] = []
+  repairCount = 0
+  readonly #options: MetadataScrubberOptions
+  readonly #errors: OnceLog
+  #timer: Timer | null = null
+  #isClosed = false
+  #repair: { readonly reason: string; readonly ended: Promise<void> } | null = null
+  #urgentScrub: Promise<void> | null = null
+
+  constructor(options: MetadataScrubberOptions) {
+    this.#options = options
+    this.#errors = new OnceLog(options.clock, (fields, message) => options.logger.error(fields, message))
+  }
+
+  /** What is being repaired now; null if no damage is known. */
+  get damage(): string | null {
+    return this.#repair?.reason ?? null
+  }
+
+  async scrub(pace?: Pace): Promise<void> {
+    const { log, snapshots, clock } = this.#options
+    const checks = [
+      ...snapshots.all.map(snapshot => () => this.#checkSnapshot(snapshot, pace)),
+      ...log.state.segments.map(segment => () => this.#checkSegment(segment, pace)),
+    ]
+    for (const check of checks) if (this.#repair === null && !this.#isClosed) this.#begin(await check())
+    if (this.#repair !== null) await pauseUntil(clock, clock.now() + REPAIR_WAIT_MS, this.#repair.ended)
+  }
+
+  /** Scrubs at full speed, because a read for a follower has failed. Resolves when the follower may ask again. */
+  suspect(): Promise<void> {
+    const { clock } = this.#options
+    this.#urgentScrub ??= this.scrub()
+      .catch(error => this.#errors.warn({}, `cannot check the metadata log: ${error}`))
+      .finally(() => {
+        this.#urgentScrub = null
+      })
+    return pauseUntil(clock, clock.now() + REQUEST_WAIT_MS)
+  }
+
+  /** Whether a snapshot may be sent. Kafka installs a snapshot without checking it. */
+  async isIntact(id: SnapshotId): Promise<boolean> {
+    const snapshot = this.#options.snapshots.find(id)
+    return snapshot !== undefined && (await this.#checkSnapshot(snapshot)) === null
+  }
+
+  noteRepaired(reason: string): void {
+    this.repairCount++
+    if (this.repairs.push({ reason, timeMs: this.#options.clock.wallTime() }) > REPAIRS_MAX) this.repairs.shift()
+    this.#options.logger.warn({ reason }, 'repaired the metadata log')
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  /** Reads a file by its name, not through an open descriptor, because the next start will do so too. */
+  read(path: string, range: FileRange): Promise<Buffer> {
+    return this.#options.log.io
+      .runInBackground(calls => readRange(calls, path, range))
+      .catch(error => {
+        if (isMissing(error)) return Buffer.alloc(0)
+        throw error
+      })
+  }
+
+  async #checkSnapshot(snapshot: StoredSnapshot, pace?: Pace): Promise<Damage | null> {
+    const { snapshots } = this.#options
+    const isGone = (): boolean => !snapshots.all.includes(snapshot)
+    const visit: BatchVisitor = (buffer, at) => {
+      const timeMs = headerTimeOf(buffer, at)
+      return timeMs === null || timeMs === (snapshot.timestamp ?? timeMs) ? null : 'begins another snapshot'
+    }
+    return this.#checkFile(snapshots.pathOf(snapshot.id), snapshot.sizeInBytes, visit, isGone, pace)
+  }
+
+  async #checkSegment(segment: RaftLog['state']['active'], pace?: Pace): Promise<Damage | null> {
+    if (segment.isRemoved) return null
+    const { log, onUnreadable } = this.#options
+    const { truncations } = segment
+    let offset = segment.baseOffset
+    const visit: BatchVisitor = (buffer, at) => {
+      // The log has forgotten the epochs before its start offset.
+      const epoch = offset < log.logStartOffset ? batch.partitionLeaderEpoch(buffer, at) : log.epochOf(offset)
+      const problem = checkHeader(buffer, at, offset, epoch)
+      if (problem === null) offset = batch.lastOffset(buffer, at) + 1
+      return problem
+    }
+    const isGone = (): boolean => segment.isRemoved || segment.truncations !== truncations
+    const damage = await this.#checkFile(segment.pathOf(logSuffix), segment.size, visit, isGone, pace)
+    if (damage !== null) onUnreadable(offset)
+    return damage
+  }
+
+  /** `isGone` tells whether the node has changed or deleted the file meanwhile, which makes the result void. */
+  async #checkFile(path: string, size: number, visit: BatchVisitor, isGone: () => boolean, pace?: Pace) {
+    await this.#options.log.whenWritten()
+    const steps = checkBatches(size, visit)
+    let step = steps.next()
+    while (step.done !== true) {
+      const buffer = await this.read(path, step.value)
+      await pace?.(buffer.length)
+      if (this.#isClosed || isGone()) return null
+      step = steps.next(buffer)
+    }
+    return step.value === null ? null : { path, reason: `${path}: ${step.value}` }
+  }
+
+  #begin(damage: Damage | null): void {
+    if (damage === null || this.#repair !== null) return
+    const { log, snapshots, clock, logger } = this.#options
+    const { path, reason } = damage
+    logger.warn({ reason }, 'found damage in the metadata log')
+    // Renaming a file that somebody has deleted would take the directory offline, so create such files again.
+    const paths = [
+      ...log.state.segments.flatMap(one => one.paths()),
+      ...snapshots.all.map(({ id }) => snapshots.pathOf(id)),
+    ]
+    log.io.runInOrder(log.directoryPath, function* (calls) {
+      for (const one of paths) (yield* done(calls.open(one, { create: true }))).close()
+    })
+    const names = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID }
+    const cause = { kind: 'precaution', reason, timeMs: clock.wallTime() } as const
+    const manifest = { ...names, ...cause, startOffset: 0, endOffset: null }
+    log.state.environment.setAside.add(log.directoryPath, manifest, [
+      { name: path.slice(log.directoryPath.length + 1) },
+    ])
+    const ended = this.#replaceFiles(reason).finally(() => {
+      this.#repair = null
+    })
+    this.#repair = { reason, ended }
+  }
+
+  /** Takes snapshots until one covers all segments that exist now. That needs their records to be committed. */
+  async #replaceFiles(reason: string): Promise<void> {
+    const { log, clock, replaceLog } = this.#options
+    let endOffset = Infinity
+    let isWritten = false
+    while (!this.#isClosed) {
+      try {
+        // Roll again if a truncation has made one of the old segments the active one.
+        if (log.activeBaseOffset < endOffset) {
+          log.roll(clock.wallTime())
+          endOffset = log.logEndOffset
+        }
+        isWritten = (await replaceLog(!isWritten)) || isWritten
+        if (isWritten && log.state.segments[0]!.baseOffset >= endOffset) return this.noteRepaired(reason)
+      } catch (error) {
+        this.#errors.warn({ reason }, `cannot repair the metadata log: ${error}`)
+      }
+      await pauseUntil(clock, clock.now() + RETRY_MS)
+    }
+  }
+}
+
+function* readRange(calls: FileCalls, path: string, { position, length }: FileRange): FileSteps<Buffer> {
+  const file = yield* done(calls.open(path, { readOnly: true }))
+  try {
+    const buffer = Buffer.allocUnsafe(length)
+    return buffer.subarray(0, yield* done(calls.read(file, buffer, position)))
+  } finally {
+    file.close()
+  }
+}

@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { batchPositions } from '#protocol/records/batch.js'
+import {
+  assertRepairedOnce,
+  change,
+  countLines,
+  fileOf,
+  filledCluster,
+  segmentDamage,
+  snapshotDamage,
+  swap,
+  takeSnapshots,
+  topics,
+  voters,
+} from '../support/damage.js'
+import { type Cluster, threeVoters } from '../support/driver-cluster.js'
+import { partitionPath, type RaftNode, snapshotsOf, topicRecord } from '../support/rig.js'
+
+async function scrub(node: RaftNode): Promise<void> {
+  const scrubbed = node.driver.scrub()
+  await node.clock.advance(1000)
+  await scrubbed
+}
+
+/** Checks that a new broker gets all metadata from the node, and that the node starts again from its own files. */
+async function assertIntact(cluster: Cluster, node: RaftNode, expected = topics): Promise<void> {
+  const broker = cluster.start(4, { voters, config: { isController: false } })
+  await cluster.clock.advance(1000)
+  assert.deepEqual(broker.witness.topics, expected)
+  cluster.assertHealthy()
+  const next = cluster.start(node.nodeId, { voters, disk: cluster.kill(node.nodeId).disk.killed() })
+  assert.deepEqual(next.witness.topics, expected)
+  assert.equal(countLines(next, 'warn found damage'), 0)
+}
+
+const swappedSnapshots = ({ disk }: RaftNode) =>
+  swap(disk, fileOf(disk, '.checkpoint', -1), fileOf(disk, '.checkpoint', -2))
+
+for (const [index, [what, damage]] of Object.entries({ ...segmentDamage, ...snapshotDamage }).entries()) {
+  const mode = index % 2 === 0 || what.includes('deleted') ? 'queued' : 'inline'
+  test(`a scrub finds ${what}, and the leader repairs it from memory (${mode})`, async () => {
+    const cluster = await filledCluster({ mode })
+    const { leader } = cluster
+    damage(leader.disk)
+    await scrub(leader)
+    assertRepairedOnce(leader)
+    await scrub(leader)
+    assertRepairedOnce(leader)
+    assert.equal(cluster.leader, leader)
+    await assertIntact(cluster, leader)
+  })
+}
+
+test('a scrub finds swapped snapshots, even if they have the same size', async () => {
+  const cluster = await filledCluster()
+  const { driver, witness } = cluster.leader
+  driver.setSnapshotSource(() => ({ offset: witness.offset, epoch: witness.epoch, records: [] }))
+  for (const name of ['i', 'j']) {
+    await cluster.append(name)
+    await takeSnapshots(cluster)
+  }
+  swappedSnapshots(cluster.leader)
+  await scrub(cluster.leader)
+  assertRepairedOnce(cluster.leader)
+})
+
+test('a scrub of intact files reads all of them at the given pace, and changes nothing', async () => {
+  const { leader } = await filledCluster()
+  const sizes = leader.disk.list(partitionPath).filter(({ name }) => /\.(log|checkpoint)$/.test(name))
+  let bytes = 0
+  await leader.driver.scrub(async count => void (bytes += count))
+  assert.equal(
+    bytes,
+    sizes.reduce((sum, { name }) => sum + leader.disk.fileSize(`${partitionPath}/${name}`), 0),
+  )
+  assert.equal(countLines(leader, 'warn'), 0)
+})
+
+test('files that retention deletes during a scrub are no damage', async () => {
+  const cluster = await filledCluster({ limits: { retentionBytes: 1 } })
+  let isFirst = true
+  await cluster.leader.driver.scrub(async () => {
+    if (isFirst) await takeSnapshots(cluster)
+    isFirst = false
+  })
+  assert.equal(countLines(cluster.leader, 'warn'), 0)
+})
+
+for (const what of [
+  'a bit of a record',
+  'a bit of a base offset',
+  'a bit of a leader epoch',
+  'a bit of a length',
+  'a zeroed block',
+] as const) {
+  test(`the leader finds ${what} when a new node fetches it`, async () => {
+    const cluster = await threeVoters({ segmentBytes: 350 })
+    for (const name of topics) await cluster.append(name)
+    const { leader } = cluster
+    snapshotsOf(leader)
+    segmentDamage[what](leader.disk)
+    await assertIntact(cluster, leader)
+    assertRepairedOnce(leader)
+  })
+}
+
+test('the leader of an idle cluster writes a damaged snapshot again instead of sending it', async () => {
+  const cluster = await filledCluster()
+  await takeSnapshots(cluster)
+  const { leader } = cluster
+  const path = fileOf(leader.disk, '.checkpoint', -1)
+  snapshotDamage['a bit of a snapshot'](leader.disk)
+  await assertIntact(cluster, leader)
+  assertRepairedOnce(leader)
+  assert.equal(fileOf(leader.disk, '.checkpoint', 0), path)
+  assert.equal(countLines(cluster.nodes.get(4)!, 'error'), 0)
+})
+
+test('a repair covers a control batch at the end of the log', async () => {
+  const cluster = await filledCluster()
+  cluster.leader.driver.resign(cluster.leader.driver.leader.epoch)
+  await cluster.clock.advance(3000)
+  const { leader } = cluster
+  segmentDamage['a bit of the last batch'](leader.disk)
+  await scrub(leader)
+  assertRepairedOnce(leader)
+  await assertIntact(cluster, leader)
+})
+
+test('a leader with a damaged uncommitted batch resigns, and ends its repair under the next leader', async () => {
+  const cluster = await filledCluster()
+  const { leader } = cluster
+  for (const other of [1, 2, 3]) cluster.network.cut(leader.nodeId, other)
+  leader.driver.append(leader.driver.leader.epoch, [topicRecord('lost')])
+  await cluster.clock.settle()
+  segmentDamage['a bit of the last batch'](leader.disk)
+  cluster.network.heal()
+  await cluster.clock.advance(3000)
+  assert.notEqual(cluster.leader, leader)
+  await cluster.append('i')
+  assertRepairedOnce(leader)
+  assert.deepEqual(leader.witness.topics, [...topics, 'i'])
+  cluster.assertHealthy()
+})
+
+test('a scrub writes a changed quorum-state again', async () => {
+  const { leader } = await filledCluster()
+  const path = `${partitionPath}/quorum-state`
+  const content = Buffer.from(leader.disk.readFile(path))
+  change(leader.disk, path, bytes => bytes.write('7', bytes.indexOf('"leaderEpoch":') + 14))
+  await scrub(leader)
+  assert.deepEqual(leader.disk.readFile(path), content)
+  assert.equal(leader.driver.scrubber.repairCount, 1)
+})
+
+test('listeners never get a damaged batch', async () => {
+  const { leader } = await filledCluster()
+  segmentDamage['a bit of the last batch'](leader.disk)
+  let offset = -1
+  const onCommitted = ({ lastOffset }: { lastOffset: number }) => void (offset = lastOffset)
+  leader.driver.register({ onSnapshot: () => {}, onLeaderChange: () => {}, onCommitted })
+  assert.equal(offset, leader.log.logEndOffset - 2)
+  assert.match(leader.faults[0]!.message, /the batch at offset \d+ is damaged/)
+})
+
+for (const [what, byte, line] of [
+  ['checksum', 70, /^warn metadata quorum: refused a response of node \d: .* offset 0 is damaged/],
+  ['epoch', 14, /^warn metadata quorum: leader \d of epoch \d sent a batch of epoch 10\d\d/],
+] as const) {
+  test(`a follower logs that it refuses a batch with a wrong ${what}`, async () => {
+    const cluster = await threeVoters()
+    // The leader behaves like Kafka, which sends what its disk returns.
+    const { driver } = cluster.leader
+    const ask = driver.ask.bind(driver)
+    driver.ask = async (call, onGone) => {
+      const result = await ask(call, onGone)
+      for (const position of batchPositions(result.bytes)) result.bytes[position + byte]! ^= 4
+      return result
+    }
+    const broker = cluster.start(4, { voters, config: { isController: false } })
+    await cluster.clock.advance(200)
+    assert(
+      broker.logger.lines.some(text => line.test(text)),
+      broker.logger.lines.join('\n'),
+    )
+  })
+}
