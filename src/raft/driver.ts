@@ -36,7 +36,7 @@ import { failureOf, type RaftChannel } from './network/channel.js'
 import { Outbox } from './network/outbox.js'
 import { Refusals } from './network/refusals.js'
 import { ResponseBytes } from './network/response-bytes.js'
-import { UnusableResponseError } from './network/wire-calls.js'
+import { DamagedRecordsError } from './network/wire-calls.js'
 import { type Ask, answerDescribeQuorum, type ResultWithBytes } from './network/wire-requests.js'
 import { recoverMetadata, storedRecords } from './recover.js'
 import { ABSTAINS_NAME } from './repair/folder-check.js'
@@ -597,7 +597,7 @@ export class RaftDriver implements MetadataLog {
       },
       (error: unknown) => {
         this.#options.logger.debug({ nodeId, ...address, error: String(error) }, `no response to ${call.api}`)
-        if (error instanceof UnusableResponseError)
+        if (error instanceof DamagedRecordsError)
           this.#warnings.warn({ nodeId }, `metadata quorum: refused a response of node ${nodeId}: ${error.message}`)
         const failure = failureOf(error)
         this.#refusals.called(nodeId, failure === 'refused')

@@ -219,8 +219,8 @@ function receive<T>(program: Program, count: number): Promise<T> {
 
 /** Returns the size of each file below a path, and 0 for each folder. The nodes may delete files meanwhile. */
 function sizesIn(path: string): number[] {
-  // This file grows with each commit, and starts again at 64 KiB. A short run would see only its growth.
-  if (path.endsWith('quorum-committed')) return [Math.max(statSync(path).size, 64 * 1024)]
+  // These files grow with each commit, and start again at 64 KiB. A short run would see only their growth.
+  if (/quorum-(committed|synced)$/.test(path)) return [Math.max(statSync(path).size, 64 * 1024)]
   try {
     const stats = statSync(path)
     return stats.isDirectory() ? [0, ...readdirSync(path).flatMap(name => sizesIn(join(path, name)))] : [stats.size]

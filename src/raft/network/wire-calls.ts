@@ -19,8 +19,13 @@ import { decodeControlRecords } from '../../metadata/snapshot-file.js'
 import { type QuorumChange, type RaftEndpoint, votersFromRecord } from '../../metadata/voters.js'
 import type { FetchedBatch, InboundResult, OutboundCall, QuorumHint } from '../machine/raft-calls.js'
 
+/** A fetch response has a batch that cannot be read. */
+export class DamagedRecordsError extends Error {
+  override readonly name = 'DamagedRecordsError'
+}
+
 /** Thrown if a response names the wrong partition or has damaged records. The request then counts as unanswered. */
-export class UnusableResponseError extends Error {
+class UnusableResponseError extends Error {
   override readonly name = 'UnusableResponseError'
 }
 
@@ -47,7 +52,7 @@ export interface FetchedRecords {
   readonly ends: readonly number[]
 }
 
-/** Sends a request and returns the response. Rejects with the error of `sender` or with UnusableResponseError. */
+/** Sends a request and returns the response. Rejects with the error of `sender`, or with one of this file. */
 export async function sendCall(
   sender: RequestSender,
   context: WireContext,
@@ -292,7 +297,7 @@ function splitBatches(records: Uint8Array): {
       ends.push(position + batch.sizeInBytes(buffer, position))
     }
   } catch (error) {
-    throw new UnusableResponseError(`cannot read the fetched records: ${(error as Error).message}`)
+    throw new DamagedRecordsError(`cannot read the fetched records: ${(error as Error).message}`)
   }
   return { batches, handle: { buffer, ends } }
 }

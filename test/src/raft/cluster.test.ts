@@ -166,11 +166,13 @@ test('a damaged snapshot is fetched again', async () => {
   const taken = leader.driver.takeSnapshot()
   await cluster.clock.settle()
   await taken
-  const path = `${partitionPath}/00000000000000000004-0000000001.checkpoint`
-  const whole = leader.disk.readFile(path)
-  const damaged = Buffer.from(whole)
-  damaged[100]! ^= 1
-  leader.disk.replaceFile(path, damaged)
+  // The leader behaves like Kafka, which sends what its disk returns.
+  const ask = leader.driver.ask.bind(leader.driver)
+  leader.driver.ask = async (call, onGone) => {
+    const result = await ask(call, onGone)
+    if (call.api === 'fetchSnapshot' && call.position === 100) result.bytes[0]! ^= 1
+    return result
+  }
   const observer = cluster.start(4, {
     voters: staticVoters([1, 2, 3]),
     config: { isController: false },
@@ -179,7 +181,7 @@ test('a damaged snapshot is fetched again', async () => {
   await cluster.clock.advance(500)
   assert.equal(observer.witness.snapshot, null)
   assert(observer.logger.lines.some(line => line.includes('the leader sent a damaged metadata snapshot')))
-  leader.disk.replaceFile(path, whole)
+  leader.driver.ask = ask
   await cluster.clock.advance(5000)
   assert.deepEqual(observer.witness.topics, ['a', 'b', 'c'])
   cluster.assertHealthy()

@@ -225,7 +225,9 @@ test('a follower appends nothing of a response with a gap, an overlap, a falling
 test('a follower stops at a batch of a later epoch, and backs off if that leaves nothing', () => {
   const node = follower()
   assert.equal(node.respond(2, { batches: [batch(4, 3), batch(5, 4)] })[0], 'append fetched up to 5')
-  assert.deepEqual(node.respond(2, { batches: [batch(5, 4)], highWatermark: 5 }), [])
+  assert.deepEqual(node.respond(2, { batches: [batch(5, 4)], highWatermark: 5 }), [
+    'warn leader 2 of epoch 3 sent a batch of epoch 4',
+  ])
   assert.equal(node.dueIn, 20)
 })
 
