@@ -128,7 +128,8 @@ export class ClusterMembership {
       ? 'The log directories are not formatted yet. Set --cluster-id (in a container: CLUSTER_ID) to the id of the ' +
         'cluster, or check the addresses of the controllers.'
       : `The id is in ${this.#config.node.metadataLogDir}/meta.properties. Check log.dirs and the addresses of the ` +
-        'controllers. Only if the data of this node is not needed, empty its log directories to join their cluster.'
+        'controllers. If the file is damaged, correct its cluster.id. ' +
+        'Only if the data of this node is not needed, empty its log directories to join their cluster.'
     return { problem: `${found}. ${remedy}` }
   }
 }

@@ -45,8 +45,8 @@ export function expectNeverRan(disk: Disk, directories: readonly string[]): void
     const log = disk.exists(directory) ? logIn(disk, directory) : undefined
     if (log === undefined) continue
     throw new StorageFormatError(
-      `${directory} contains logs (${log}) but no meta.properties. Restore that file. If you do not need the data, ` +
-        'empty the directory or change log.dirs.',
+      `${directory} contains logs (${log}) but no meta.properties. Restore that file, or write it again with the lines ` +
+        'version=1, node.id=ID and cluster.id=ID. If you do not need the data, empty the directory or change log.dirs.',
     )
   }
 }

@@ -24,7 +24,7 @@ export class DamagedRecordsError extends Error {
   override readonly name = 'DamagedRecordsError'
 }
 
-/** Thrown if a response names the wrong partition or has damaged records. The request then counts as unanswered. */
+/** Thrown if a response names the wrong partition or has an error. The request then counts as unanswered. */
 class UnusableResponseError extends Error {
   override readonly name = 'UnusableResponseError'
 }

@@ -135,8 +135,11 @@ class FolderCheck {
     const synced = readPositionFile(disk, folder, SYNCED_NAME)
     const wasSynced = synced === null ? wasCleanShutdown : this.end.endOffset < synced.endOffset
     if (problem !== null && (wasSynced || this.#hasWrongHeader)) return problem
-    const snapshot = this.#snapshots.findLast(id => this.#opens(id)) ?? { endOffset: 0, epoch: 0 }
-    if (snapshot.endOffset < this.startOffset) {
+    const intact = this.#snapshots.findLast(id => this.#opens(id))
+    const snapshot = intact ?? { endOffset: 0, epoch: 0 }
+    // An empty log needs its bootstrap snapshot, if it has one.
+    const isBootstrapLost = intact === undefined && this.#snapshots.length > 0 && this.end.endOffset === 0
+    if (snapshot.endOffset < this.startOffset || isBootstrapLost) {
       return `${folder} has no intact snapshot of the records before offset ${this.startOffset}`
     }
     // Compare the epochs first: Kafka does not update `quorum-synced` when it replaces uncommitted records.

@@ -59,6 +59,13 @@ test('the lost nodes leave the partitions, and no epoch or producer id is used a
   assert.deepEqual([voters, image.producerIds.nextProducerId], [[voter], 100_000_000])
 })
 
+test('a voter that abstains after damage may lead the recovered quorum', () => {
+  const disk = survivor()
+  disk.replaceFile(`${folder}/quorum-abstains`, Buffer.from('damage'))
+  recover(disk)
+  assert(!disk.crashed(1).exists(`${folder}/quorum-abstains`))
+})
+
 test('each crash or error leaves the old state, or the new one with a complete copy', () => {
   const name = snapshotFileName(id)
   for (const fault of ['crash', 'ENOSPC'] as const) {

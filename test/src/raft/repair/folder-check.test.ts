@@ -19,7 +19,7 @@ import {
   voters,
 } from '../support/damage.js'
 import { Cluster } from '../support/driver-cluster.js'
-import { endpoint, partitionPath, type RaftNode, staticVoters, stop, topicRecord } from '../support/rig.js'
+import { endpoint, openNode, partitionPath, type RaftNode, staticVoters, stop, topicRecord } from '../support/rig.js'
 
 const marker = `${partitionPath}/quorum-abstains`
 const quorumState = `${partitionPath}/quorum-state`
@@ -142,6 +142,36 @@ test('a power failure of all voters during an append is no damage', async () => 
     for (const node of nodes) assert.equal(countLines(node, 'warn found damage'), 0, `seed ${seed}`)
     await cluster.append('i')
   }
+})
+
+test('a voter still abstains if the power fails while it sets its folder aside', async () => {
+  const cluster = await filledCluster()
+  let disk = kill(cluster, 1)
+  segmentDamage['a bit of a record'](disk)
+  for (const { name } of disk.list(partitionPath)) disk.open(`${partitionPath}/${name}`).syncNow()
+  disk.syncDirectory(partitionPath)
+  for (let at = 1, isDone = false; !isDone; at += 7) {
+    disk.failAt(at, 'crash')
+    try {
+      isDone = Boolean(openNode({ voters, disk }))
+    } catch (error) {
+      if (!disk.isDead) throw error
+    }
+    disk = disk.crashed(at)
+  }
+  assert(disk.exists(marker))
+  const node = cluster.start(1, { voters, disk })
+  await cluster.clock.advance(5000)
+  assert.deepEqual(node.witness.topics, topics)
+})
+
+test('a new voter with a damaged bootstrap snapshot joins the others', async () => {
+  const cluster = new Cluster()
+  for (const nodeId of [1, 2, 3]) cluster.start(nodeId, { voters, config: quick })
+  const node = restartWith(cluster, 3, snapshotDamage['a bit of a snapshot'])
+  await cluster.clock.advance(3000)
+  await cluster.append('a')
+  assert.deepEqual(node.witness.topics, ['a'])
 })
 
 test('a truncation is no loss of synced records', async () => {

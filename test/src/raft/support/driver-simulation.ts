@@ -185,6 +185,8 @@ export class DriverSimulation {
         const fault = host.node.faults[0]
         if (fault !== undefined) this.#fail(`node ${host.id}: ${fault.stack}`)
         this.#checkSnapshots(host.node)
+        const alarm = host.node.logger.lines.find(line => line.includes('found damage'))
+        if (alarm !== undefined) this.#fail(`node ${host.id} raised a false alarm: ${alarm}`)
       }
     }
   }
@@ -367,6 +369,8 @@ export class DriverSimulation {
       case 'stop':
         return this.#stop(important)
       case 'snapshot':
+        // The scrub fails only if the power does.
+        host.node?.driver.scrub().catch(() => {})
         return void host.node?.driver.takeSnapshot()
       case 'resign':
         return this.#resign()
