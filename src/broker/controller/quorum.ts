@@ -48,7 +48,7 @@ export function openQuorum(
   })
   if (recovery !== null && recovery.truncated !== null)
     logger.warn({ ...recovery }, 'truncated the metadata log to its last valid batch')
-  return new RaftDriver({
+  const driver = new RaftDriver({
     config: raftConfig,
     damageAtStart,
     clusterId: directories.clusterId,
@@ -75,6 +75,14 @@ export function openQuorum(
     unwrittenBytesMax: UNWRITTEN_BYTES_MAX,
     onFault,
   })
+  // On a broker, the scrubber of the partitions checks the metadata log too.
+  const bytesPerSecond = config.get('log.scrub.bytes.per.second')
+  if (!config.node.roles.broker && bytesPerSecond > 0) {
+    const initialDelayMs = config.get('log.initial.task.delay.ms')
+    const schedule = { initialDelayMs, intervalMs: config.get('log.scrub.interval.ms'), bytesPerSecond }
+    driver.scrubber.repeat(schedule, pace => driver.scrub(pace))
+  }
+  return driver
 }
 
 function buildRaftConfig(

@@ -20,6 +20,13 @@ const REPAIRS_MAX = 100
 /** Called after each read. The scrub continues when the promise resolves. */
 export type Pace = (bytes: number) => Promise<void>
 
+export interface ScrubSchedule {
+  readonly initialDelayMs: Millis
+  /** The least time between the starts of two scrubs. */
+  readonly intervalMs: Millis
+  readonly bytesPerSecond: number
+}
+
 export interface MetadataRepair {
   /** What was wrong, as a sentence that names the file. */
   readonly reason: string
@@ -78,11 +85,30 @@ export class MetadataScrubber {
     if (this.#repair !== null) await pauseUntil(clock, clock.now() + REPAIR_WAIT_MS, this.#repair.ended)
   }
 
+  /** Calls `scrub` periodically until this scrubber is closed. */
+  repeat(schedule: ScrubSchedule, scrub: (pace: Pace) => Promise<void>): void {
+    const { clock } = this.#options
+    const wait = (ms: Millis): Promise<void> =>
+      new Promise(resolve => {
+        if (!this.#isClosed) this.#timer = clock.at(clock.now() + ms, resolve)
+      })
+    const run = async (): Promise<void> => {
+      const began = clock.now()
+      await scrub(bytes => wait((1000 * bytes) / schedule.bytesPerSecond)).catch(this.#report)
+      void wait(Math.max(0, began + schedule.intervalMs - clock.now())).then(run)
+    }
+    void wait(schedule.initialDelayMs).then(run)
+  }
+
+  readonly #report = (error: unknown): void => {
+    if (!this.#isClosed) this.#errors.warn({}, `cannot check the metadata log: ${error}`)
+  }
+
   /** Scrubs at full speed, because a read for a follower has failed. Resolves when the follower may ask again. */
   suspect(): Promise<void> {
     const { clock } = this.#options
     this.#urgentScrub ??= this.scrub()
-      .catch(error => this.#errors.warn({}, `cannot check the metadata log: ${error}`))
+      .catch(this.#report)
       .finally(() => {
         this.#urgentScrub = null
       })

@@ -77,6 +77,20 @@ test('a scrub of intact files reads all of them at the given pace, and changes n
   assert.equal(countLines(leader, 'warn'), 0)
 })
 
+test('periodic scrubs keep their delay, rate and interval, and end with the driver', async () => {
+  const { leader, clock } = await filledCluster()
+  const began = clock.now()
+  const times: number[] = []
+  leader.driver.scrubber.repeat({ initialDelayMs: 30, intervalMs: 100, bytesPerSecond: 1000 }, async pace => {
+    times.push(clock.now() - began)
+    await pace(times.length === 1 ? 20 : 150)
+  })
+  await clock.advance(300)
+  leader.driver.abandon()
+  await clock.advance(300)
+  assert.deepEqual(times, [30, 130, 280])
+})
+
 test('files that retention deletes during a scrub are no damage', async () => {
   const cluster = await filledCluster({ limits: { retentionBytes: 1 } })
   let isFirst = true
