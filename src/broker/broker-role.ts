@@ -73,7 +73,7 @@ export interface BrokerRoleParts {
   readonly clusterId: string
   readonly incarnationId: string
   readonly publisher: MetadataPublisher
-  readonly quorum: Pick<RaftDriver, 'waitsForDisk'>
+  readonly quorum: Pick<RaftDriver, 'waitsForDisk' | 'scrub' | 'scrubber'>
   readonly dynamic: DynamicConfig
   readonly turn: Turn
   readonly pool: BufferPool
@@ -406,6 +406,7 @@ export class BrokerRole {
       watches: this.#parts.watches,
       pauses: this.#pauses,
       peers: this.#peers,
+      quorum: this.#parts.quorum,
       clusterClock: this.#clusterClock,
       isCordoned: this.#isCordoned,
       logger: logger.child({ component: 'replicas' }),

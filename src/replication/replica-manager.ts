@@ -47,7 +47,7 @@ import { apiError } from './replication-error.js'
 import type { Tier } from './tiered/tier.js'
 import { absenceCode, type HostedTopic, TopicIndex } from './topic-index.js'
 
-export interface ReplicaManagerOptions extends Pick<RepairsOptions, 'peers' | 'clusterClock' | 'scrubMetadata'> {
+export interface ReplicaManagerOptions extends Pick<RepairsOptions, 'peers' | 'clusterClock' | 'quorum'> {
   readonly nodeId: number
   /** All of the broker's log directories, including offline ones. They must already be loaded. */
   readonly directories: readonly LogDirectory[]

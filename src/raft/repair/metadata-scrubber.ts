@@ -2,6 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { isMissing } from '#storage/disk.js'
 import { done, type FileCalls, type FileSteps } from '#storage/file-job.js'
 import { logSuffix } from '#storage/file-names.js'
+import type { Pace } from '#storage/integrity/segment-reading.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID, type SnapshotId } from '../../metadata/metadata-log.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import { pauseUntil } from '../../runtime/pause.js'
@@ -16,9 +17,6 @@ const REPAIR_WAIT_MS: Millis = 10_000
 /** How long a follower's request waits for a repair. Without the wait, the follower would ask again at once. */
 const REQUEST_WAIT_MS: Millis = 200
 const REPAIRS_MAX = 100
-
-/** Called after each read. The scrub continues when the promise resolves. */
-export type Pace = (bytes: number) => Promise<void>
 
 export interface ScrubSchedule {
   readonly initialDelayMs: Millis

@@ -2,6 +2,7 @@ import { AssertionError } from 'node:assert'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log/log-error.js'
 import { backOffMs, doubling } from '../../base/back-off.js'
+import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaManager } from '../replica-manager.js'
@@ -15,7 +16,7 @@ import { type RepairReport, ReplicaRepair, type ReplicaRepairParts } from './rep
 import type { ScrubRequest, ScrubStatus } from './scrub-tag.js'
 import { Scrubber, type ScrubberParts } from './scrubber.js'
 
-export interface RepairsOptions extends Pick<ScrubberParts, 'scrubMetadata'> {
+export interface RepairsOptions extends Pick<ScrubberParts, 'quorum'> {
   readonly clock: Clock
   readonly logger: Logger
   readonly config: ReplicationConfig
@@ -35,6 +36,7 @@ const COMPLAINT_MS: Millis = 5000
 const DAMAGED_LISTED_MAX = 1000
 const REPAIRS_LISTED_MAX = 100
 
+const METADATA_LOG = { topic: METADATA_TOPIC, partition: 0, ranges: [] }
 const NO_PEERS: Peers = { call: () => Promise.reject(new Error('there are no other brokers')) }
 
 /**
@@ -243,27 +245,29 @@ export class Repairs {
 
   status(): ScrubStatus {
     this.#takeSuspects()
-    const { clusterClock } = this.#options
+    const { clusterClock, quorum } = this.#options
     const damaged = [...this.#repairs.values()].filter(
       ({ foundAt, partition }) => foundAt !== Infinity || partition.log.state.damagedSegments.length > 0,
     )
+    const { damage = null, repairs = [], repairCount = 0 } = quorum?.scrubber ?? {}
+    const inMetadata = damage === null ? [] : [{ ...METADATA_LOG, reason: damage, missing: [], unreachable: [] }]
+    const reports = [...this.#reports, ...repairs.map(one => ({ ...METADATA_LOG, sources: [], givenUp: [], ...one }))]
     return {
       requested: this.scrubber.requested,
       checkedBytes: this.#parts.examiner.checkedBytes,
       lastPassMs: this.scrubber.lastPassMs,
-      damagedCount: damaged.length,
-      damaged: damaged.slice(0, DAMAGED_LISTED_MAX).map(({ partition, reason, ranges, findings }) => ({
-        topic: partition.topic.name,
-        partition: partition.index,
-        reason,
-        ranges,
-        missing: findings.missing,
-        unreachable: findings.missing.length > 0 ? [...findings.unreachable] : [],
-      })),
-      repairCount: this.#reportCount,
-      repairs: [...this.#reports],
+      damagedCount: damaged.length + inMetadata.length,
+      damaged: [...inMetadata, ...damaged.slice(0, DAMAGED_LISTED_MAX).map(describeDamage)],
+      repairCount: this.#reportCount + repairCount,
+      repairs: reports.sort((left, right) => left.timeMs - right.timeMs).slice(-REPAIRS_LISTED_MAX),
       clockSkewMs: Math.round(clusterClock?.skewMs ?? 0),
       isExpirySuspended: clusterClock?.expiryTime() === -Infinity,
     }
   }
+}
+
+function describeDamage({ partition, reason, ranges, findings }: ReplicaRepair): ScrubStatus['damaged'][number] {
+  const { missing } = findings
+  const unreachable = missing.length > 0 ? [...findings.unreachable] : []
+  return { topic: partition.topic.name, partition: partition.index, reason, ranges, missing, unreachable }
 }

@@ -3,6 +3,7 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
 import { LogError } from '#storage/log/log-error.js'
 import type { Segment } from '#storage/segment/segment.js'
+import type { RaftDriver } from '../../raft/driver.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaManager } from '../replica-manager.js'
@@ -20,7 +21,7 @@ export interface ScrubberParts extends SourceParts {
   /** Called after a segment was found damaged. */
   readonly onDamage: () => void
   /** Checks the metadata log of this node, and repairs it. */
-  readonly scrubMetadata?: ((pace: Pace) => Promise<void>) | undefined
+  readonly quorum?: Pick<RaftDriver, 'scrub' | 'scrubber'> | undefined
 }
 
 /** For the rate limit, opening the files of a segment counts as much as reading this many bytes. */
@@ -43,6 +44,7 @@ export class Scrubber {
   readonly #timers = new Set<Timer>()
   /** The time up to which the bytes that were read have used up the rate limit. */
   #busyUntil: Millis = 0
+  #isMetadataWanted = false
   #isClosed = false
 
   constructor(parts: ScrubberParts) {
@@ -79,8 +81,6 @@ export class Scrubber {
     if (!isRunning) void this.#runRequested()
   }
 
-  #isMetadataWanted = false
-
   async #runRequested(): Promise<void> {
     const yieldTurn = () => new Promise<void>(resolve => this.#parts.clock.soon(resolve))
     const pace = (bytes: number): Promise<void> => {
@@ -92,7 +92,7 @@ export class Scrubber {
       const [partition] = this.#waiting
       if (partition === undefined) {
         this.#isMetadataWanted = false
-        await this.#guarded(() => this.#parts.scrubMetadata?.(yieldTurn))
+        await this.#guarded(() => this.#parts.quorum?.scrub(yieldTurn))
       } else {
         this.#waiting.delete(partition)
         await this.#scrubLog(partition, 0, pace, yieldTurn)
@@ -102,14 +102,14 @@ export class Scrubber {
   }
 
   async #loop(directory: LogDirectory): Promise<void> {
-    const { clock, config, replicas, scrubMetadata } = this.#parts
+    const { clock, config, replicas, quorum } = this.#parts
     await this.#sleepUntil(clock.now() + config.initialTaskDelayMs)
     let position = (await this.#guarded(() => readScrubPosition(directory))) ?? null
     while (directory.offline === null && !this.#isClosed) {
       const beganAt = clock.now()
       await this.#pass(directory, position)
       const isFirstOnline = directory === replicas.directories.find(({ offline }) => offline === null)
-      if (isFirstOnline) await this.#guarded(() => scrubMetadata?.(this.#pace))
+      if (isFirstOnline) await this.#guarded(() => quorum?.scrub(this.#pace))
       this.#passEndedAt.set(directory, clock.wallTime())
       position = null
       await this.#sleepUntil(beganAt + config.scrubIntervalMs)

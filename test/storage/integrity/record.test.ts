@@ -9,6 +9,7 @@ import { batchAt, damageOf, examineAll, filled, flip, listed, open, recordPath, 
 test('a segment is listed only when it is closed and synced', async () => {
   const { log, disk } = await filled()
   const release = disk.holdSyncs()
+  put(log, ['x'])
   log.roll(startMs)
   log.storeIntegrity()
   assert.deepEqual([listed(disk), log.state.integrity.isDirty], [[0, 4, 8], true])

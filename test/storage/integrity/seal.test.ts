@@ -27,7 +27,7 @@ test('content must match a seal of its own file and lineage', () => {
   check('old', { ...lineage, id: 'b' })
   check('old', null)
   addSeal(disk, null, '/d/f', Buffer.from('x'))()
-  assert.deepEqual(names(disk, '/d').sort(), ['f', 'f.x.crc', 'g.x.crc'])
+  assert.deepEqual(names(disk, '/d').sort(), ['f', 'f.c1d04330-d743fc2e.crc', 'g.c1d04330-b938dae4.crc'])
 })
 
 test('a changed digit in a checkpoint of log start offsets or leader epochs is not believed', async () => {

@@ -93,7 +93,7 @@ test('nothing changes unless every offset has a source', async () => {
     sources: [null, { damaged: [5, 6] }, { startOffset: 6 }],
     damaged: [5, 6],
   })
-  assert.deepEqual([result, [...findings.unreachable], [...findings.damagedToo]], ['false, missing 5', [2], [3]])
+  assert.deepEqual([result, [...findings.unreachable], [...findings.damagedToo]], ['false, missing 5', [2], [3, 1]])
   assert.deepEqual([asked.filter(id => id === 2).length, log.state.segments[1]!.damage[0]!.kind], [1, 'batches'])
   const trial = await repair({ sources: [{}], isTrial: true })
   assert.deepEqual([trial.result, trial.log.state.segments[1]!.damage[0]!.kind], ['true, missing ', 'batches'])
