@@ -7,6 +7,7 @@ import { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import { HEALTH_TAG } from '../../replication/private-tags.js'
+import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG } from '../../replication/repair/scrub-tag.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
@@ -21,6 +22,7 @@ import { clientOptionFindings } from './client-options.js'
 import { configLayers } from './configs.js'
 import { type BrokerLink, connect } from './connect.js'
 import { examineCopies } from './copies.js'
+import { examineIntegrity } from './damage.js'
 import { diskFindings } from './disks.js'
 import { type CheckResult, CheckSkipped, type DoctorReport, type Examined, type Finding, newError } from './finding.js'
 import { protocolOf } from './handshake.js'
@@ -64,6 +66,7 @@ export async function examine(
     brokers: () => examination.brokers(),
     disks: () => examination.disks(),
     partitions: () => examination.partitions(),
+    integrity: () => examination.integrity(),
     options: () => examination.options(),
     quorum: () => examination.quorum(),
     clock: async () => examination.clock(),
@@ -199,6 +202,17 @@ class Examination {
     const { partitions } = this.#overview
     const topics = new Set(partitions.map(({ topic }) => topic))
     return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}`
+  }
+
+  async integrity(): Promise<string> {
+    if (!this.#hasDisks) throw new CheckSkipped('needs the check of the disks')
+    const request = { topics: [], ...SCRUB_REQUEST_TAG.write({ action: 'status', ranges: [] }) }
+    const reached = this.#brokers.filter(({ link }) => link?.peer.isClosed === false)
+    const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, request)))
+    const statuses = new Map(reached.map(({ nodeId }, index) => [nodeId, SCRUB_STATUS_TAG.read(responses[index])]))
+    const { detail, findings } = examineIntegrity(statuses, this.#visit.wallTime())
+    this.findings.push(...findings)
+    return detail
   }
 
   async options(): Promise<string> {

@@ -55,13 +55,13 @@ export async function kafkaChecks(context: SuiteContext): Promise<void> {
 }
 
 async function checkListeners(context: SuiteContext, at: Listeners, tls: Properties, identity: Properties) {
-  await check(context, 'a healthy Kafka passes every check', () =>
+  await check(context, 'a healthy Kafka passes every check but that of integrity, which it lacks', () =>
     eventually(async () => {
       const report = await diagnose(at.PLAINTEXT)
       expectFindings(report)
       assert.deepEqual(
         report.checks.map(({ status }) => status),
-        Array(12).fill('ok'),
+        Array(13).fill('ok').with(4, 'skipped'),
       )
     }, 60_000),
   )

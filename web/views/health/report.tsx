@@ -26,6 +26,8 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
       'advertised-unreachable',
       'single-rack',
       'disk-offline',
+      'replica-damaged',
+      'replica-repaired',
       'no-controller',
       'voter-behind',
       'voter-replaced',

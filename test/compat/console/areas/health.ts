@@ -12,6 +12,7 @@ export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {
       ['Brokers', 'Passed'],
       ['Disks'],
       ['Partitions'],
+      ['Integrity', isKafka ? 'Skipped' : 'Passed'],
       ['Options'],
       ['Quorum', 'Passed'],
       ['Clock'],

@@ -28,7 +28,7 @@ test('a healthy cluster passes every check', async context => {
   expectFindings(report)
   assert.deepEqual(
     report.checks.map(({ status }) => status),
-    Array(12).fill('ok'),
+    Array(13).fill('ok'),
   )
 })
 
@@ -53,7 +53,7 @@ test('a user without permissions gets skipped checks, and no findings', async co
   const report = await diagnose(bootstrapServers, login('one'))
   expectFindings(report)
   const skipped = report.checks.filter(({ status }) => status === 'skipped').map(({ name }) => name)
-  assert.deepEqual(skipped, ['disks', 'options', 'quorum', 'clock', 'balance'])
+  assert.deepEqual(skipped, ['disks', 'integrity', 'options', 'quorum', 'clock', 'balance'])
 })
 
 test('a request without a response fails only its own check', async context => {

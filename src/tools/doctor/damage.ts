@@ -1,0 +1,122 @@
+/** Findings about damaged replicas, their repairs and wrong clocks. The commands for damage share the wording. */
+
+import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
+import { shellWord } from '../../kafka-client/failure.js'
+import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import type { OffsetRange, ScrubStatus } from '../../replication/repair/scrub-tag.js'
+import { abridged, counted, nodesText } from '../../runtime/text.js'
+import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
+
+export type Damage = ScrubStatus['damaged'][number] & { readonly node: number }
+export type Repair = ScrubStatus['repairs'][number] & { readonly node: number }
+
+/** A repair remains a finding for this long, as a hint at a failing disk. */
+const RECENT_MS = 24 * 3_600_000
+
+/** `all` maps the id of each broker to its status, or to null if it runs Kafka or an older Ottla. */
+export function examineIntegrity(all: ReadonlyMap<number, ScrubStatus | null>, nowMs: number): Examined {
+  const statuses = [...all].flatMap(([node, status]) => (status === null ? [] : { node, ...status }))
+  if (statuses.length === 0) throw new CheckSkipped('needs Ottla 0.13.0 or newer')
+  const damaged = statuses.flatMap(({ node, damaged }) => damaged.map(one => ({ node, ...one })))
+  const lost = [...groupBy(damaged.filter(isLost), nameOf).values()]
+  const findings = [
+    ...firstFew(lost).map(lossFinding),
+    ...statuses.flatMap(status => [...brokerFindings(status.node, status, nowMs)]),
+  ]
+
+  const oldestPassMs = Math.min(...statuses.map(({ lastPassMs }) => lastPassMs))
+  const others = [...all.keys()].filter(node => all.get(node) === null)
+  const details = [
+    counted(sum(statuses.map(({ damagedCount }) => damagedCount)), 'damaged replica'),
+    counted(sum(statuses.map(({ repairCount }) => repairCount)), 'repair'),
+    oldestPassMs < 0 ? 'no full scrub yet' : `last full scrub ${ageText(Math.max(0, nowMs - oldestPassMs))} ago`,
+    ...(others.length > 0 ? [`${nodesText(others)} cannot scrub`] : []),
+  ]
+  return { detail: details.join(', '), findings }
+}
+
+function isLost({ missing }: Pick<Damage, 'missing'>): boolean {
+  return missing.length > 0
+}
+
+/** `replicas` belong to one partition. */
+function lossFinding(replicas: readonly Damage[]): Finding {
+  const first = replicas[0]!
+  const offsets = offsetsText(mergeRanges(replicas.flatMap(({ missing }) => missing)), 5)
+  const unreachable = unique(replicas.flatMap(one => one.unreachable))
+  const problem =
+    `No replica${unreachable.length > 0 ? ' that responds' : ''} has ${offsets} of ${nameOf(first)} intact, so ` +
+    `consumers stop there. Broker ${first.node} says: ${sentence(first.reason)}`
+  if (unreachable.length > 0) {
+    const fix = `Bring ${nodesText(unreachable)} back, where the records may be intact. The repair then goes on by itself.`
+    return newError('records-damaged', { problem, fix })
+  }
+  const fix = 'To go on without these records, give them up. The damaged files are set aside:'
+  return newError('records-damaged', { problem, fix, commands: [giveUpCommand(first)] })
+}
+
+function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Generator<Finding> {
+  const repairing = status.damaged.filter(one => !isLost(one))
+  if (repairing.length > 0) {
+    yield newWarning('replica-damaged', {
+      problem: `Broker ${node} is repairing ${causeText(repairing)}`,
+      fix: 'It copies the damaged records from other replicas, so keep those running. To wait for the result, run:',
+      commands: ['ottla cluster scrub'],
+    })
+  }
+  // The times of repairs come from the broker's clock, so a wrong clock may hide a repair or keep it for too long.
+  const recent = status.repairs.filter(({ timeMs }) => nowMs - timeMs < RECENT_MS).reverse()
+  if (recent.length > 0) {
+    yield newWarning('replica-repaired', {
+      problem: `In the last 24 hours, broker ${node} has repaired ${causeText(recent)}`,
+      fix:
+        'Its disk or memory may be failing, or another program may change its files. Check the kernel log and the ' +
+        'clean-up jobs of that machine, and replace the disk if this recurs. To look for more damage, run:',
+      commands: ['ottla cluster scrub'],
+    })
+  }
+  if (status.isExpirySuspended) {
+    const { clockSkewMs } = status
+    const skew = `${ageText(Math.abs(clockSkewMs))} ${clockSkewMs > 0 ? 'ahead of' : 'behind'} the other brokers`
+    const clock = Math.abs(clockSkewMs) < 1000 ? 'is not confirmed by a majority of the brokers' : `is ${skew}`
+    yield newWarning('clock-skew', {
+      problem: `The clock of broker ${node} ${clock}. It deletes and expires nothing by time, so its logs grow.`,
+      fix: 'Synchronize the clocks of all nodes with NTP. Retention resumes by itself when they agree.',
+    })
+  }
+}
+
+function causeText(replicas: readonly (TopicPartition & { readonly reason: string })[]): string {
+  const [first] = replicas
+  return `${abridged(unique(replicas.map(nameOf)))}. It says of ${nameOf(first!)}: ${sentence(first!.reason)}`
+}
+
+export function giveUpCommand({ topic, partition }: TopicPartition): string {
+  return `ottla cluster give-up-damaged --topic ${shellWord(topic)} --partition ${partition}`
+}
+
+/** Ends a broker's text with exactly one full stop. */
+export function sentence(text: string): string {
+  return text.replace(/\.?$/, '.')
+}
+
+/** Names the first and the last offset of each range: 'offsets 5-9, 20, 30 and later'. */
+export function offsetsText(ranges: readonly OffsetRange[], shownMax = Infinity): string {
+  const texts = ranges.map(({ fromOffset, toOffset }) => {
+    if (toOffset === Infinity) return `${fromOffset} and later`
+    return toOffset === fromOffset + 1 ? `${fromOffset}` : `${fromOffset}-${toOffset - 1}`
+  })
+  const count = sum(ranges.map(({ fromOffset, toOffset }) => toOffset - fromOffset))
+  return `${count === 1 ? 'offset' : 'offsets'} ${abridged(texts, shownMax)}`
+}
+
+/** Sorts ranges, and joins those that overlap or touch. */
+export function mergeRanges(ranges: readonly OffsetRange[]): OffsetRange[] {
+  const merged: { fromOffset: number; toOffset: number }[] = []
+  for (const { fromOffset, toOffset } of sortedBy(ranges, range => range.fromOffset)) {
+    const last = merged.at(-1)
+    if (last === undefined || last.toOffset < fromOffset) merged.push({ fromOffset, toOffset })
+    else last.toOffset = Math.max(last.toOffset, toOffset)
+  }
+  return merged
+}

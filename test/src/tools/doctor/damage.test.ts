@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { ScrubStatus } from '#src/replication/repair/scrub-tag.js'
+import { examineIntegrity, mergeRanges, offsetsText } from '#src/tools/doctor/damage.js'
+import { CheckSkipped } from '#src/tools/doctor/finding.js'
+import { damage, range, repair, scrubStatus } from '../../../support/fixtures/scrub-status.js'
+import { expectParses } from '../../cli/admin/dry-program.js'
+
+const DAY_MS = 86_400_000
+
+/** Examines the brokers 1, 2 and so on, one day after 1970. */
+function examine(...brokers: readonly (Partial<ScrubStatus> | null)[]) {
+  const statuses = new Map(brokers.map((changes, at) => [at + 1, changes && scrubStatus(changes)]))
+  const { detail, findings } = examineIntegrity(statuses, DAY_MS)
+  for (const { commands = [] } of findings) commands.forEach(expectParses)
+  return { detail, findings, texts: findings.map(({ severity, id, problem }) => `${severity} ${id}: ${problem}`) }
+}
+
+test('the summary has the oldest pass, and the brokers that cannot scrub', () => {
+  assert.equal(examine({ lastPassMs: 5 }, {}).detail, '0 damaged replicas, 0 repairs, no full scrub yet')
+  assert.equal(
+    examine({ lastPassMs: 0, repairCount: 2 }, null, { lastPassMs: DAY_MS, damagedCount: 1 }).detail,
+    '1 damaged replica, 2 repairs, last full scrub 24 hours ago, node 2 cannot scrub',
+  )
+  assert.deepEqual(examine({ clockSkewMs: 2000 }).findings, [])
+  assert.throws(() => examine(null), CheckSkipped)
+})
+
+test('lost records are one error for each partition, and may be given up only if all replicas respond', () => {
+  const { texts, findings } = examine(
+    { damaged: [damage({ missing: [range(10, 12)] }), damage({ partition: 1 })] },
+    {
+      damaged: [
+        damage({ missing: [range(11, 14)] }),
+        damage({ partition: 2, missing: [range(3, 4)], unreachable: [3] }),
+      ],
+    },
+  )
+  assert.deepEqual(texts, [
+    'error records-damaged: No replica has offsets 10-13 of orders-0 intact, so consumers stop there. Broker 1 says: 0.log is damaged.',
+    'error records-damaged: No replica that responds has offset 3 of orders-2 intact, so consumers stop there. Broker 2 says: 0.log is damaged.',
+    'warning replica-damaged: Broker 1 is repairing orders-1. It says of orders-1: 0.log is damaged.',
+  ])
+  assert.deepEqual(findings[0]!.commands, ['ottla cluster give-up-damaged --topic orders --partition 0'])
+  assert.equal(findings[1]!.commands, undefined)
+  assert.match(findings[1]!.fix, /^Bring node 3 back/)
+})
+
+test('a repair is a finding for a day, with the latest cause', () => {
+  const repairs = [repair(), repair({ partition: 1, timeMs: 1 }), repair({ partition: 2, timeMs: 2, reason: 'Gone.' })]
+  assert.deepEqual(examine({ repairs }).texts, [
+    'warning replica-repaired: In the last 24 hours, broker 1 has repaired orders-2, orders-1. It says of orders-2: Gone.',
+  ])
+  assert.deepEqual(examine({ repairs: [repair()] }).texts, [])
+})
+
+test('a broker that expires nothing is named with the error of its clock', () => {
+  for (const [clockSkewMs, text] of [
+    [DAY_MS, /^warning clock-skew: The clock of broker 1 is 24 hours ahead of the other/],
+    [-1000, /is 1 second behind the other/],
+    [999, /is not confirmed by a majority/],
+  ] as const) {
+    assert.match(examine({ clockSkewMs, isExpirySuspended: true }).texts.join(), text)
+  }
+})
+
+test('ranges are merged if they touch, and shown with their last offset', () => {
+  const merged = mergeRanges([range(30, Infinity), range(8, 10), range(5, 8), range(6, 7), range(11, 12)])
+  assert.equal(offsetsText(merged), 'offsets 5-9, 11, 30 and later')
+  assert.equal(offsetsText(merged, 1), 'offsets 5-9 and 2 more')
+})
