@@ -114,6 +114,51 @@ groups:
             Search its log for "that were set aside", which names the partitions and the limit. Another replica may
             still have its copy, so export that one now.
 
+      - alert: OttlaRecordsDamaged
+        expr: ottla_unrepairable_replicas > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has damaged records that no running replica has intact, so consumers stop there.
+          description: >-
+            Run "ottla doctor", which names the offsets. Start the replicas that are down. If none has the records, drop
+            them with "ottla cluster give-up-damaged".
+
+      - alert: OttlaReplicaDamaged
+        expr: ottla_damaged_replicas > ottla_unrepairable_replicas
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has had damaged replicas for 15 minutes.
+          description: >-
+            Run "ottla doctor", which names the partitions. A repair needs another replica, and room for a segment.
+
+      # The second part counts the repairs that a node has made at its start, before the first scrape.
+      - alert: OttlaReplicaRepaired
+        expr: >-
+          increase(ottla_replica_repairs_total[1h]) > 0
+          or (ottla_replica_repairs_total > 0 and time() - process_start_time_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has repaired a damaged replica. Its disk may be failing.
+          description: >-
+            Run "ottla doctor" for the cause, and "ottla cluster scrub" to look for more damage. Check the kernel log and
+            the clean-up jobs of that machine.
+
+      - alert: OttlaClockSkew
+        expr: ottla_expiry_suspended == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The other brokers do not confirm the clock of {{ $labels.instance }}, so it deletes nothing by time.
+          description: >-
+            Synchronize the clocks of all nodes with NTP. ottla_clock_skew_seconds shows which one is wrong. Retention
+            resumes by itself.
+
       - alert: OttlaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         for: 1m

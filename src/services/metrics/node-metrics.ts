@@ -1,5 +1,6 @@
 import type { NodeParts } from '../../broker/node-parts.js'
 import type { LifecycleState } from '../../metadata/registration/broker-lifecycle.js'
+import type { ScrubStatus } from '../../replication/repair/scrub-tag.js'
 import type { ReportSeries } from './catalog.js'
 import { reportDisks } from './disk-metrics.js'
 
@@ -35,4 +36,15 @@ export function reportNode(parts: NodeParts, report: ReportSeries): void {
   report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.written, 'written')
   report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.failed, 'failed')
   report('ottla_client_metrics_dropped_total', broker.telemetry.metrics?.dropped ?? 0)
+  reportIntegrity(broker.replicas.repairs.status(), report)
+}
+
+export function reportIntegrity(status: ScrubStatus, report: ReportSeries): void {
+  report('ottla_damaged_replicas', status.damagedCount)
+  report('ottla_unrepairable_replicas', status.damaged.filter(({ missing }) => missing.length > 0).length)
+  report('ottla_replica_repairs_total', status.repairCount)
+  report('ottla_scrub_bytes_total', status.checkedBytes)
+  if (status.lastPassMs >= 0) report('ottla_scrub_completed_timestamp_seconds', status.lastPassMs / 1000)
+  report('ottla_clock_skew_seconds', status.clockSkewMs / 1000)
+  report('ottla_expiry_suspended', Number(status.isExpirySuspended))
 }

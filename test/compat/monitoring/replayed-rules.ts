@@ -26,6 +26,7 @@ const expectedOn = (node: string) => `ottla_backup_expected_interval_seconds{job
 const COMPLETED = 'ottla_backup_completed_timestamp_seconds{job="ottla",instance="one",backup="b"}'
 const copy = (state: string) => `ottla_topic_copy{job="ottla",instance="a",topic="t",state="${state}",mirror="m"}`
 const mirror = (metric: string) => `ottla_mirror_${metric}{job="ottla",instance="b",mirror="m"}`
+const ofNode = (metric: string) => `${metric}{job="ottla",instance="a"}`
 const MISSING = 'OttlaScheduledBackupMissing'
 const FILLS = 'OttlaUploadBacklogFillsDisk'
 
@@ -43,6 +44,37 @@ const STORIES: readonly Story[] = [
     interval: '1m',
     series: { 'ottla_set_aside_given_up_total{job="ottla",instance="follower"}': '0x10 1x80' },
     fires: { '5m': false, '15m': true, '85m': false },
+  },
+  {
+    name: 'a repair succeeds, and a later one finds no intact replica until the records are given up',
+    alert: 'OttlaRecordsDamaged',
+    interval: '1m',
+    series: {
+      [ofNode('ottla_damaged_replicas')]: '1x20 0x10',
+      [ofNode('ottla_unrepairable_replicas')]: '0x10 1x9 0x10',
+    },
+    fires: { '5m': false, '15m': true, '25m': false },
+  },
+  {
+    name: 'a repair takes half an hour, and then finds no intact replica',
+    alert: 'OttlaReplicaDamaged',
+    interval: '1m',
+    series: { [ofNode('ottla_damaged_replicas')]: '1x60', [ofNode('ottla_unrepairable_replicas')]: '0x30 1x29' },
+    fires: { '10m': false, '20m': true, '55m': false },
+  },
+  {
+    name: 'a node repairs a replica before its first scrape, and another one two hours later',
+    alert: 'OttlaReplicaRepaired',
+    interval: '1m',
+    series: { [ofNode('ottla_replica_repairs_total')]: '1x120 2x80', [ofNode('process_start_time_seconds')]: '0x201' },
+    fires: { '5m': true, '70m': false, '130m': true, '195m': false },
+  },
+  {
+    name: 'a clock is in doubt for a moment, and later for a quarter of an hour',
+    alert: 'OttlaClockSkew',
+    interval: '1m',
+    series: { [ofNode('ottla_expiry_suspended')]: '1x2 0x10 1x15 0x10' },
+    fires: { '2m': false, '25m': true, '35m': false },
   },
   {
     name: 'a compaction fails once, and later for half an hour',
