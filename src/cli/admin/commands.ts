@@ -13,6 +13,7 @@ import { addBackup } from './backup/commands.js'
 import * as brokers from './brokers.js'
 import { addCompletion } from './completion.js'
 import * as configs from './configs.js'
+import { addDamageCommands } from './damage/commands.js'
 import {
   type AddCommand,
   type CommandTask,
@@ -72,6 +73,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
         )
       }
   const run = runIn(host.env)
+  const runLocally = runIn({ OTTLA_PROFILE: '' })
   const bare = (syntax: string, about: string) =>
     program.command(syntax).description(about).helpGroup('Commands for any Kafka cluster:')
   const add: AddCommand = (syntax, about, json) => withConnectionFlags(bare(syntax, about), host, json)
@@ -97,13 +99,13 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   addFeatures(family('features', 'show, upgrade and downgrade feature levels', features.list), run)
   const backup = add('backup', 'save a cluster to a folder or bucket', 'print a line of JSON for each backup')
   // Without --against, the subcommands of `backup` use no cluster, so they ignore profiles and variables.
-  addBackup(backup, run, runIn({ OTTLA_PROFILE: '' }))
+  addBackup(backup, run, runLocally)
   const mirror = 'copy a cluster into Ottla with the same offsets, and follow it (docs/reference/mirror.md)'
   addMirror(add('mirror', mirror, 'print the status as lines of JSON'), run)
   addProfiles(withOutputFlags(bare('profiles', 'name the clusters that you work with'), host), host)
   const setAside = program.command('set-aside').description('list, export and delete records that a node had to drop')
   addSetAside(withOutputFlags(setAside, host), host)
-  addCluster(syntax => withConnectionFlags(cluster.command(syntax), host), run)
+  addCluster(syntax => withConnectionFlags(cluster.command(syntax), host), run, runLocally)
   cluster.hook('preSubcommand', refuseNodeOptions)
   addCompletion(program, host, host.env)
   addExamples(program)
@@ -355,7 +357,7 @@ function addProfiles(parent: Command, host: Host): void {
   parent.command('remove <profile>').alias('delete').description('delete a profile').action(run(profiles.remove))
 }
 
-function addCluster(add: (syntax: string) => Command, run: RunTask): void {
+function addCluster(add: (syntax: string) => Command, run: RunTask, runLocally: RunTask): void {
   add('describe').description('show the brokers and the health of a running cluster').action(run(brokers.describe))
   add('quorum')
     .description('show the nodes that replicate the metadata, with their lag')
@@ -370,4 +372,5 @@ function addCluster(add: (syntax: string) => Command, run: RunTask): void {
   addBalancing(add, run)
   addAssigning(add, run)
   addNodeCommands(add, run)
+  addDamageCommands(add, run, runLocally)
 }

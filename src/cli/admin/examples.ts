@@ -24,6 +24,8 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'cluster assignment': ['orders > before.json'],
   'cluster reassign': ['reassignment.json --dry-run', '- --yes < before.json'],
   'cluster move': ['orders --node 2 --to-dir /disks/b', 'orders --partition 0,1 --node 2 --to-dir /disks/b'],
+  'cluster scrub': ['', '--topic orders --json', '--dir /var/lib/ottla'],
+  'cluster give-up-damaged': ['--topic orders --partition 0 --dry-run'],
   'docker-start': ['KAFKA_NUM_PARTITIONS=3'],
   health: ['localhost:9092'],
   console: ['localhost:9092 --registry http://localhost:8081', '--profile prod --read-only --listen 8090'],

@@ -120,7 +120,7 @@ function selectEntries(disk: Disk, { topic, partition, id, kind }: Options, path
  * Returns `path` if it is a log directory, or the directories it lists if it is a properties file. Otherwise throws,
  * so that a mistyped path is not reported as having no entries.
  */
-function logDirectoriesAt(disk: Disk, path: string): string[] {
+export function logDirectoriesAt(disk: Disk, path: string): string[] {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true
   return (isFile ? configuredDirectories(path) : [path]).map(directory => {
     if ([metaPropertiesName, setAsideName].some(name => disk.exists(`${directory}/${name}`)))

@@ -1,0 +1,130 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { poll } from '../../../base/retry.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { checked, Failure, hasCode } from '../../../kafka-client/failure.js'
+import type { TopicPartition } from '../../../kafka-client/partitions.js'
+import {
+  SCRUB_REQUEST_TAG,
+  SCRUB_STATUS_TAG,
+  type ScrubRequest,
+  type ScrubStatus,
+} from '../../../replication/repair/scrub-tag.js'
+import type { Damage, Repair } from '../../../tools/doctor/damage.js'
+
+const POLL_MS = 200
+
+/** Why the replicas of a broker, or some of them, were not checked. */
+export interface Unchecked {
+  readonly node: number
+  readonly reason: 'down' | 'restarted' | 'unsupported' | 'refused' | 'offline-directory' | 'too-much-damage'
+  readonly message: string
+}
+
+/** Follows the scrubs and repairs of one broker, and reports on the partitions that `isWanted` selects. */
+export class BrokerWatch {
+  readonly node: number
+  /** The repairs that the broker has finished since its first response. */
+  readonly repairs: Repair[] = []
+  /** The number of further repairs, of any topic. A response lists only the latest ones. */
+  unlistedRepairs = 0
+  /** Null before the first response. */
+  status: ScrubStatus | null = null
+  /** Once this is set, the broker gets no more requests, and `status` is out of date. */
+  failure: Unchecked | null = null
+  readonly #client: Client
+  readonly #isWanted: (partition: TopicPartition) => boolean
+  #offlineDirectories: string[] = []
+
+  constructor(client: Client, node: number, isWanted: (partition: TopicPartition) => boolean) {
+    this.node = node
+    this.#client = client
+    this.#isWanted = isWanted
+  }
+
+  get damaged(): Damage[] {
+    return (this.status?.damaged ?? []).filter(this.#isWanted).map(one => ({ node: this.node, ...one }))
+  }
+
+  /** Whether the broker has finished an attempt to repair each damaged replica. */
+  get hasTriedRepairs(): boolean {
+    return this.failure !== null || this.damaged.every(one => one.missing.length + one.unreachable.length > 0)
+  }
+
+  get unchecked(): Unchecked[] {
+    if (this.failure !== null) return [this.failure]
+    const { damagedCount, damaged } = this.status!
+    const unlisted = damagedCount - damaged.length
+    return [
+      ...this.#offlineDirectories.map(path => this.#describe('offline-directory', `has lost its directory ${path}`)),
+      ...(unlisted > 0 ? [this.#describe('too-much-damage', `has ${unlisted} more damaged replicas`)] : []),
+    ]
+  }
+
+  fail(reason: Unchecked['reason'], predicate: string): void {
+    this.failure = this.#describe(reason, predicate)
+  }
+
+  /** Sends a request, and keeps the status in its response. Rejects only if the user lacks the permission. */
+  async send(request: Pick<ScrubRequest, 'action'> & Partial<ScrubRequest>): Promise<void> {
+    if (this.failure !== null) return
+    const client = this.#client
+    const message = { topics: [], ...SCRUB_REQUEST_TAG.write({ ranges: [], ...request }) }
+    try {
+      const response = await client.retrying(async () =>
+        checked(await client.toBroker(this.node, DescribeLogDirs, message), `node ${this.node}`),
+      )
+      this.#offlineDirectories = response.results.flatMap(one => (one.errorCode === ErrorCode.NONE ? [] : one.logDir))
+      this.#keep(SCRUB_STATUS_TAG.read(response))
+    } catch (error) {
+      if (!(error instanceof Failure) || hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)) throw error
+      if (hasCode(error, ErrorCode.NETWORK_EXCEPTION)) this.fail('down', `does not respond: ${error.message}`)
+      else this.fail('refused', `refuses the request: ${error.message.replace(/^node \d+: |\.$/g, '')}`)
+    }
+  }
+
+  #keep(status: ScrubStatus | null): void {
+    const previous = this.status ?? status
+    if (status === null) this.fail('unsupported', 'runs Kafka or Ottla before 0.13.0, which cannot scrub')
+    else if (hasRestarted(previous!, status)) this.fail('restarted', 'has restarted meanwhile')
+    else {
+      const count = status.repairCount - previous!.repairCount
+      const listed = status.repairs.slice(Math.max(0, status.repairs.length - count))
+      this.repairs.push(...listed.filter(this.#isWanted).map(one => ({ node: this.node, ...one })))
+      this.unlistedRepairs += count - listed.length
+      this.status = status
+    }
+  }
+
+  #describe(reason: Unchecked['reason'], predicate: string): Unchecked {
+    return { node: this.node, reason, message: `Node ${this.node} ${predicate}.` }
+  }
+}
+
+/** A new process has forgotten the requested scrub, so its status looks like that of a finished one. */
+function hasRestarted(previous: ScrubStatus, next: ScrubStatus): boolean {
+  const hasForgotten = previous.requested.isRunning && previous.requested.totalBytes > 0
+  if (hasForgotten && next.requested.totalBytes === 0) return true
+  return next.checkedBytes < previous.checkedBytes || next.repairCount < previous.repairCount
+}
+
+/** Reads the first status of each broker. Those that the cluster has fenced count as down. */
+export async function watchBrokers(
+  client: Client,
+  nodes: readonly number[],
+  isWanted: (partition: TopicPartition) => boolean,
+): Promise<BrokerWatch[]> {
+  const { brokers } = await client.metadata([])
+  const watches = nodes.map(node => new BrokerWatch(client, node, isWanted))
+  for (const watch of watches) if (!brokers.some(({ nodeId }) => nodeId === watch.node)) watch.fail('down', 'is down')
+  await Promise.all(watches.map(watch => watch.send({ action: 'status' })))
+  return watches
+}
+
+/** Reads the status of all brokers again and again, until `isDone` returns true. */
+export async function pollBrokers(watches: readonly BrokerWatch[], isDone: () => boolean): Promise<void> {
+  await poll(Infinity, POLL_MS, async () => {
+    await Promise.all(watches.map(watch => watch.send({ action: 'status' })))
+    return isDone()
+  })
+}

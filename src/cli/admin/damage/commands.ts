@@ -1,0 +1,27 @@
+/** The subcommands of `ottla cluster` that find damaged replicas, and give up records that cannot be repaired. */
+import { type Command, Option } from 'commander'
+import { integer, nonEmpty, once } from '../../flag-values.js'
+import { lazy, type RunTask, withConfirmationFlags } from '../definition.js'
+
+/** `runLocally` runs a task that uses no cluster. */
+export function addDamageCommands(add: (syntax: string) => Command, run: RunTask, runLocally: RunTask): void {
+  const inCluster = run(lazy(async () => (await import('./scrub.js')).scrub))
+  const inDirectory = runLocally(lazy(async () => (await import('./scrub-directory.js')).scrubDirectory))
+  add('scrub')
+    .description('check all replicas for corruption, and wait for their repair; exit status 0 if all are intact')
+    .option('--topic <topic>', 'only this topic', once(nonEmpty))
+    .addOption(
+      new Option('--dir <path>', "instead, check a stopped node's log directory, or those in its properties file")
+        .argParser(once(nonEmpty))
+        .conflicts(['bootstrapServer', 'commandConfig', 'mskIam', 'profile']),
+    )
+    .action(function (this: Command) {
+      return (this.opts().dir === undefined ? inCluster : inDirectory).call(this)
+    })
+  withConfirmationFlags(add('give-up-damaged'))
+    .description('drop the records of a partition that no replica has intact, so that consumers can go on')
+    .requiredOption('--topic <topic>', 'the topic', once(nonEmpty))
+    .requiredOption('-p, --partition <number>', 'the partition', once(integer(0)))
+    .option('--ignore-unreachable', 'also if a replica that does not respond may have the records')
+    .action(run(lazy(async () => (await import('./give-up.js')).giveUpDamaged)))
+}

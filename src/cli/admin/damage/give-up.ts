@@ -1,0 +1,86 @@
+/** `ottla cluster give-up-damaged`: states which records no replica has intact, and then drops only those. */
+
+import { ascending, unique } from '../../../base/lists.js'
+import { Failure, shellWord } from '../../../kafka-client/failure.js'
+import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
+import type { OffsetRange } from '../../../replication/repair/scrub-tag.js'
+import { nodesText } from '../../../runtime/text.js'
+import { mergeRanges, offsetsText, sentence } from '../../../tools/doctor/damage.js'
+import type { AdminSession } from '../session.js'
+import { type BrokerWatch, pollBrokers, watchBrokers } from './broker-watch.js'
+import { repairLines } from './scrub.js'
+
+interface Options extends TopicPartition {
+  readonly ignoreUnreachable?: boolean
+  readonly yes?: boolean
+}
+
+export async function giveUpDamaged(session: AdminSession, options: Options): Promise<void> {
+  const { topic, partition } = options
+  const name = nameOf(options)
+  const [info] = await getPartitions(session.client, [topic], [partition])
+  const watches = await watchBrokers(session.client, ascending(info!.replicas), one => nameOf(one) === name)
+  const loss = await readLoss(session, watches)
+  const { ranges, unreachable } = loss
+  const plan = { topic, partition, ...loss, repairs: [] }
+  if (ranges.length === 0) {
+    const gaps = watches.flatMap(watch => watch.unchecked).map(({ message }) => message)
+    if (unreachable.length > 0) gaps.push(`Run this again when all replicas respond.`)
+    if (gaps.length > 0) throw new Failure(`cannot tell whether ${name} has lost records. ${gaps.join(' ')}`)
+    return session.show(plan, [`No replica of ${name} reports records that cannot be repaired.`])
+  }
+
+  const lines = [
+    `No replica${unreachable.length > 0 ? ' that responds' : ''} has ${offsetsText(ranges)} of ${name} intact.`,
+    ...loss.damaged.map(({ node, reason }) => `  Node ${node}: ${sentence(reason)}`),
+    ...(unreachable.length > 0 ? [`The records may be intact on ${nodesText(unreachable)}.`] : []),
+  ]
+  if (unreachable.length > 0 && !options.ignoreUnreachable) {
+    await session.show(plan, lines)
+    throw new Failure(`nothing was changed: bring ${nodesText(unreachable)} back, or add --ignore-unreachable`)
+  }
+  if (!(await session.confirm(`give up ${offsetsText(ranges)} of ${name} for good`, plan, lines))) return
+  // The question may have been open for long. A replica that has stopped meanwhile cannot be asked for the records.
+  if ((await readLoss(session, watches)).unreachable.some(node => !unreachable.includes(node))) {
+    throw new Failure(`nothing was changed: a replica of ${name} has stopped responding meanwhile`)
+  }
+
+  const targets = watches.filter(watch => watch.failure === null && watch.damaged.length > 0)
+  await Promise.all(targets.map(watch => watch.send({ action: 'give-up', topic, partition, ranges })))
+  session.terminal.progress(`Waiting for the repair of ${name}`)
+  await pollBrokers(targets, () => targets.every(watch => hasEnded(watch, ranges)))
+  const repairs = watches.flatMap(watch => watch.repairs)
+  const advice = repairs.some(({ givenUp }) => givenUp.length > 0) ? adviceLines(session, topic) : []
+  // With --yes, `confirm` has not printed the loss, so print it with the result.
+  await session.show({ ...plan, repairs }, [...(options.yes ? lines : []), ...repairs.flatMap(repairLines), ...advice])
+  const unfinished = targets.find(watch => watch.damaged.length > 0)
+  if (unfinished === undefined) return
+  const cause = unfinished.failure?.message ?? `Node ${unfinished.node} has found more damage.`
+  throw new Failure(`${name} may still be damaged. ${cause} Run this command again`)
+}
+
+/** Waits until each damaged replica has asked the others for its records, and returns what they did not get. */
+async function readLoss({ terminal }: AdminSession, watches: readonly BrokerWatch[]) {
+  terminal.progress('Waiting for repairs')
+  await pollBrokers(watches, () => watches.every(watch => watch.hasTriedRepairs))
+  const damaged = watches.flatMap(watch => (watch.failure === null ? watch.damaged : []))
+  // A broker that cannot scrub still serves its records to the damaged replicas, which know whether it did.
+  const silent = watches.filter(({ failure }) => failure !== null && failure.reason !== 'unsupported')
+  const unreachable = ascending(unique([...damaged.flatMap(one => one.unreachable), ...silent.map(({ node }) => node)]))
+  return { ranges: mergeRanges(damaged.flatMap(({ missing }) => missing)), unreachable, damaged }
+}
+
+/** Whether the replica is repaired, has failed, or lacks records that were not given up. */
+function hasEnded({ failure, damaged: [damage] }: BrokerWatch, givenUp: readonly OffsetRange[]): boolean {
+  const isGivenUp = (one: OffsetRange) =>
+    givenUp.some(({ fromOffset, toOffset }) => fromOffset <= one.fromOffset && one.toOffset <= toOffset)
+  return failure !== null || damage === undefined || !damage.missing.every(isGivenUp)
+}
+
+function adviceLines({ connectionFlags }: AdminSession, topic: string): string[] {
+  return [
+    'The damaged files are set aside on these nodes: see `ottla set-aside list`.',
+    'If the lost records include the end of a transaction, that transaction hangs. To find out, run:',
+    `  ottla transactions hanging ${[topic, ...connectionFlags].map(shellWord).join(' ')}`,
+  ]
+}
