@@ -149,15 +149,15 @@ groups:
             the clean-up jobs of that machine.
 
       - alert: OttlaClockSkew
-        expr: ottla_expiry_suspended == 1
+        expr: abs(ottla_clock_skew_seconds) > 60 or ottla_expiry_suspended == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: >-
-            The other brokers do not confirm the clock of {{ $labels.instance }}, so it deletes nothing by time.
+            The other brokers do not confirm the clock of {{ $labels.instance }}.
           description: >-
-            Synchronize the clocks of all nodes with NTP. ottla_clock_skew_seconds shows which one is wrong. Retention
-            resumes by itself.
+            Synchronize the clocks of all nodes with NTP, and start the brokers that are down. While
+            ottla_expiry_suspended is 1, the broker deletes nothing by time.
 
       - alert: OttlaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0

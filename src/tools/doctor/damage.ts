@@ -3,6 +3,7 @@
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import { addRange } from '../../replication/repair/offset-ranges.js'
 import type { OffsetRange, ScrubStatus } from '../../replication/repair/scrub-tag.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
@@ -12,6 +13,8 @@ export type Repair = ScrubStatus['repairs'][number] & { readonly node: number }
 
 /** A repair remains a finding for this long, as a hint at a failing disk. */
 const RECENT_MS = 24 * 3_600_000
+/** The default of `clock.skew.max.ms`. */
+const SKEW_MS_MAX = 60_000
 
 /** `all` maps the id of each broker to its status, or to null if it runs Kafka or an older Ottla. */
 export function examineIntegrity(all: ReadonlyMap<number, ScrubStatus | null>, nowMs: number): Examined {
@@ -64,7 +67,6 @@ function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Gene
       commands: ['ottla cluster scrub'],
     })
   }
-  // The times of repairs come from the broker's clock, so a wrong clock may hide a repair or keep it for too long.
   const recent = status.repairs.filter(({ timeMs }) => nowMs - timeMs < RECENT_MS).reverse()
   if (recent.length > 0) {
     yield newWarning('replica-repaired', {
@@ -75,13 +77,14 @@ function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Gene
       commands: ['ottla cluster scrub'],
     })
   }
-  if (status.isExpirySuspended) {
-    const { clockSkewMs } = status
+  const { clockSkewMs, isExpirySuspended } = status
+  const isSkewed = Math.abs(clockSkewMs) > SKEW_MS_MAX
+  if (isSkewed || isExpirySuspended) {
     const skew = `${ageText(Math.abs(clockSkewMs))} ${clockSkewMs > 0 ? 'ahead of' : 'behind'} the other brokers`
-    const clock = Math.abs(clockSkewMs) < 1000 ? 'is not confirmed by a majority of the brokers' : `is ${skew}`
+    const effect = isExpirySuspended ? ' The broker deletes and expires nothing by time, so its logs grow.' : ''
     yield newWarning('clock-skew', {
-      problem: `The clock of broker ${node} ${clock}. It deletes and expires nothing by time, so its logs grow.`,
-      fix: 'Synchronize the clocks of all nodes with NTP. Retention resumes by itself when they agree.',
+      problem: `The clock of broker ${node} is ${isSkewed ? skew : 'not confirmed by other brokers'}.${effect}`,
+      fix: 'Synchronize the clocks of all nodes with NTP, and start the brokers that are down.',
     })
   }
 }
@@ -112,11 +115,7 @@ export function offsetsText(ranges: readonly OffsetRange[], shownMax = Infinity)
 
 /** Sorts ranges, and joins those that overlap or touch. */
 export function mergeRanges(ranges: readonly OffsetRange[]): OffsetRange[] {
-  const merged: { fromOffset: number; toOffset: number }[] = []
-  for (const { fromOffset, toOffset } of sortedBy(ranges, range => range.fromOffset)) {
-    const last = merged.at(-1)
-    if (last === undefined || last.toOffset < fromOffset) merged.push({ fromOffset, toOffset })
-    else last.toOffset = Math.max(last.toOffset, toOffset)
-  }
+  const merged: OffsetRange[] = []
+  for (const range of sortedBy(ranges, ({ fromOffset }) => fromOffset)) addRange(merged, range)
   return merged
 }

@@ -70,11 +70,14 @@ const STORIES: readonly Story[] = [
     fires: { '5m': true, '70m': false, '130m': true, '195m': false },
   },
   {
-    name: 'a clock is in doubt for a moment, and later for a quarter of an hour',
+    name: 'a clock is in doubt for a moment, later for a quarter of an hour, and is then outvoted',
     alert: 'OttlaClockSkew',
     interval: '1m',
-    series: { [ofNode('ottla_expiry_suspended')]: '1x2 0x10 1x15 0x10' },
-    fires: { '2m': false, '25m': true, '35m': false },
+    series: {
+      [ofNode('ottla_expiry_suspended')]: '1x2 0x10 1x15 0x30',
+      [ofNode('ottla_clock_skew_seconds')]: '60x40 -61x19',
+    },
+    fires: { '2m': false, '25m': true, '35m': false, '55m': true },
   },
   {
     name: 'a compaction fails once, and later for half an hour',

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import type { Tagged } from '../../../base/private-tag.js'
 import { poll } from '../../../base/retry.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode } from '../../../kafka-client/failure.js'
@@ -56,7 +57,7 @@ export class BrokerWatch {
     const { damagedCount, damaged } = this.status!
     const unlisted = damagedCount - damaged.length
     return [
-      ...this.#offlineDirectories.map(path => this.#describe('offline-directory', `has lost its directory ${path}`)),
+      ...this.#offlineDirectories.map(path => this.#describe('offline-directory', `cannot use its directory ${path}`)),
       ...(unlisted > 0 ? [this.#describe('too-much-damage', `has ${unlisted} more damaged replicas`)] : []),
     ]
   }
@@ -67,19 +68,26 @@ export class BrokerWatch {
 
   /** Sends a request, and keeps the status in its response. Rejects only if the user lacks the permission. */
   async send(request: Pick<ScrubRequest, 'action'> & Partial<ScrubRequest>): Promise<void> {
-    if (this.failure !== null) return
-    const client = this.#client
-    const message = { topics: [], ...SCRUB_REQUEST_TAG.write({ ranges: [], ...request }) }
+    const response = await this.#ask(SCRUB_REQUEST_TAG.write({ ranges: [], ...request }))
+    if (response !== null) this.#keep(SCRUB_STATUS_TAG.read(response))
+  }
+
+  /** Finds the log directories that are offline. A scrub skips their replicas without saying so. */
+  async checkDirectories(): Promise<void> {
+    const results = (await this.#ask({}))?.results ?? []
+    this.#offlineDirectories = results.flatMap(({ errorCode, logDir }) => (errorCode === ErrorCode.NONE ? [] : logDir))
+  }
+
+  async #ask(tag: Tagged) {
+    if (this.failure !== null) return null
+    const send = () => this.#client.toBroker(this.node, DescribeLogDirs, { topics: [], ...tag })
     try {
-      const response = await client.retrying(async () =>
-        checked(await client.toBroker(this.node, DescribeLogDirs, message), `node ${this.node}`),
-      )
-      this.#offlineDirectories = response.results.flatMap(one => (one.errorCode === ErrorCode.NONE ? [] : one.logDir))
-      this.#keep(SCRUB_STATUS_TAG.read(response))
+      return await this.#client.retrying(async () => checked(await send(), `node ${this.node}`))
     } catch (error) {
       if (!(error instanceof Failure) || hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)) throw error
       if (hasCode(error, ErrorCode.NETWORK_EXCEPTION)) this.fail('down', `does not respond: ${error.message}`)
       else this.fail('refused', `refuses the request: ${error.message.replace(/^node \d+: |\.$/g, '')}`)
+      return null
     }
   }
 

@@ -3,6 +3,7 @@
 import { ascending, unique } from '../../../base/lists.js'
 import { Failure, shellWord } from '../../../kafka-client/failure.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
+import { covers } from '../../../replication/repair/offset-ranges.js'
 import type { OffsetRange } from '../../../replication/repair/scrub-tag.js'
 import { nodesText } from '../../../runtime/text.js'
 import { mergeRanges, offsetsText, sentence } from '../../../tools/doctor/damage.js'
@@ -25,7 +26,7 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
   const plan = { topic, partition, ...loss, repairs: [] }
   if (ranges.length === 0) {
     const gaps = watches.flatMap(watch => watch.unchecked).map(({ message }) => message)
-    if (unreachable.length > 0) gaps.push(`Run this again when all replicas respond.`)
+    if (unreachable.length > 0) gaps.push('Run this again when all replicas respond.')
     if (gaps.length > 0) throw new Failure(`cannot tell whether ${name} has lost records. ${gaps.join(' ')}`)
     return session.show(plan, [`No replica of ${name} reports records that cannot be repaired.`])
   }
@@ -72,14 +73,13 @@ async function readLoss({ terminal }: AdminSession, watches: readonly BrokerWatc
 
 /** Whether the replica is repaired, has failed, or lacks records that were not given up. */
 function hasEnded({ failure, damaged: [damage] }: BrokerWatch, givenUp: readonly OffsetRange[]): boolean {
-  const isGivenUp = (one: OffsetRange) =>
-    givenUp.some(({ fromOffset, toOffset }) => fromOffset <= one.fromOffset && one.toOffset <= toOffset)
-  return failure !== null || damage === undefined || !damage.missing.every(isGivenUp)
+  return failure !== null || damage === undefined || !damage.missing.every(range => covers(givenUp, range))
 }
 
 function adviceLines({ connectionFlags }: AdminSession, topic: string): string[] {
   return [
     'The damaged files are set aside on these nodes: see `ottla set-aside list`.',
+    'Consume, backup and mirror report these offsets as a gap, unless you add --allow-gaps to those commands.',
     'If the lost records include the end of a transaction, that transaction hangs. To find out, run:',
     `  ottla transactions hanging ${[topic, ...connectionFlags].map(shellWord).join(' ')}`,
   ]

@@ -16,10 +16,17 @@ export async function scrub(session: AdminSession, { topic }: { readonly topic?:
   const watches = await watchBrokers(client, await findNodes(client, topic), one => (topic ?? one.topic) === one.topic)
   await Promise.all(watches.map(watch => watch.send({ action: 'scrub', topic: topic ?? null })))
   const responding = () => watches.filter(({ failure }) => failure === null)
+  let hasNoted = false
   await pollBrokers(watches, () => {
     terminal.progress(progressText(responding()))
-    return responding().every(watch => !watch.status!.requested.isRunning && watch.hasTriedRepairs)
+    if (responding().some(({ status }) => status!.requested.isRunning)) return false
+    // A repair may take long, and a progress line would not appear in a script's log.
+    const repairing = watches.filter(watch => !watch.hasTriedRepairs).map(({ node }) => node)
+    if (repairing.length > 0 && !hasNoted) terminal.note(`Waiting for repairs on ${nodesText(repairing)}.`)
+    hasNoted ||= repairing.length > 0
+    return repairing.length === 0
   })
+  await Promise.all(watches.map(watch => watch.checkDirectories()))
 
   const nodes = responding().map(({ node }) => node)
   const checkedBytes = sum(responding().map(({ status }) => status!.requested.checkedBytes))

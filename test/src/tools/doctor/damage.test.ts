@@ -22,7 +22,7 @@ test('the summary has the oldest pass, and the brokers that cannot scrub', () =>
     examine({ lastPassMs: 0, repairCount: 2 }, null, { lastPassMs: DAY_MS, damagedCount: 1 }).detail,
     '1 damaged replica, 2 repairs, last full scrub 24 hours ago, node 2 cannot scrub',
   )
-  assert.deepEqual(examine({ clockSkewMs: 2000 }).findings, [])
+  assert.deepEqual(examine({ clockSkewMs: 60_000 }).findings, [])
   assert.throws(() => examine(null), CheckSkipped)
 })
 
@@ -54,13 +54,13 @@ test('a repair is a finding for a day, with the latest cause', () => {
   assert.deepEqual(examine({ repairs: [repair()] }).texts, [])
 })
 
-test('a broker that expires nothing is named with the error of its clock', () => {
-  for (const [clockSkewMs, text] of [
-    [DAY_MS, /^warning clock-skew: The clock of broker 1 is 24 hours ahead of the other/],
-    [-1000, /is 1 second behind the other/],
-    [999, /is not confirmed by a majority/],
+test('a wrong or unconfirmed clock is named with its effect', () => {
+  for (const [clockSkewMs, isExpirySuspended, text] of [
+    [DAY_MS, false, /^warning clock-skew: The clock of broker 1 is 24 hours ahead of the other brokers\.$/],
+    [-60_001, true, /is 1 minute behind the other brokers. The broker deletes and expires nothing/],
+    [0, true, /is not confirmed by other brokers. The broker deletes/],
   ] as const) {
-    assert.match(examine({ clockSkewMs, isExpirySuspended: true }).texts.join(), text)
+    assert.match(examine({ clockSkewMs, isExpirySuspended }).texts.join(), text)
   }
 })
 

@@ -1,4 +1,5 @@
 import { Readable, Writable } from 'node:stream'
+import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
@@ -12,10 +13,11 @@ import {
   type ScrubStatus,
 } from '#src/replication/repair/scrub-tag.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
+import { scrubStatus } from '../../../../support/fixtures/scrub-status.js'
 import { AnsweringNetwork, answerer } from '../../../../support/network/answering-network.js'
 
 /** A status, an error code, or another kind of response. */
-type Step = ScrubStatus | number | 'kafka' | 'hang' | { readonly offline: ScrubStatus }
+type Step = ScrubStatus | number | 'kafka' | 'hang' | 'offline'
 /** The responses of a broker, in order. The last one repeats. A broker without responses is fenced. */
 type Script = readonly Step[]
 
@@ -38,7 +40,9 @@ export async function runScripted<Options extends object>(
       answerer(Metadata, () => ({ brokers: running, topics }) as never),
       answerer(DescribeCluster, () => ({ clusterId: 'c', brokers }) as never),
       answerer(DescribeLogDirs, message => {
-        const request = SCRUB_REQUEST_TAG.read(message)!
+        const request = SCRUB_REQUEST_TAG.read(message)
+        const errorCode = steps[0] === 'offline' ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NONE
+        if (request === null) return { results: [{ errorCode, logDir: '/data', topics: [] }] }
         if (request.action !== 'status') changes.push({ node: nodeId, ...request })
         return responseOf(steps.length > 1 ? steps.shift()! : steps[0]!)
       }),
@@ -73,6 +77,5 @@ function responseOf(step: Step) {
   if (step === 'hang') return null
   if (step === 'kafka') return { results: [] }
   if (typeof step === 'number') return { errorCode: step, results: [] }
-  const [status, errorCode] = 'offline' in step ? [step.offline, 56] : [step, 0]
-  return { results: [{ errorCode, logDir: '/data', topics: [] }], ...SCRUB_STATUS_TAG.write(status) }
+  return { results: [], ...SCRUB_STATUS_TAG.write(step === 'offline' ? scrubStatus() : step) }
 }

@@ -14,8 +14,9 @@ test('scrub waits for the check and the repair, and reports only new repairs', a
   const before = scrubStatus({ repairs: [old] })
   const repairs = [old, repair({ sources: [2, 3] }), repair({ ranges: [], sources: [], reason: '0.index is wrong.' })]
   const first = [before, before, { ...before, requested: RUNNING.requested }]
-  const script = [...first, scrubStatus({ repairs: [old], damaged: [damage()] }), scrubStatus({ repairs })]
-  const { status, lines, changes } = await runScripted(scrub, {}, script, [IDLE])
+  const repairing = scrubStatus({ repairs: [old], damaged: [damage()] })
+  const script = [...first, repairing, repairing, scrubStatus({ repairs })]
+  const { status, stderr, lines, changes } = await runScripted(scrub, {}, script, [IDLE])
   assert.deepEqual(lines, [
     'Checked 2.0 KiB on nodes 1 and 2.',
     'Node 1 repaired offsets 10-19 of orders-0 with records from nodes 2 and 3.',
@@ -24,7 +25,7 @@ test('scrub waits for the check and the repair, and reports only new repairs', a
     '  Cause: 0.index is wrong.',
     'All replicas are intact now.',
   ])
-  assert.equal(status, 0)
+  assert.deepEqual([status, stderr], [0, 'Waiting for repairs on node 1.\n'])
   assert.deepEqual(
     changes.map(({ node, action, topic }) => `${node} ${action} ${topic}`),
     ['1 scrub null', '2 scrub null'],
@@ -59,7 +60,7 @@ test('scrub fails if it cannot vouch for all replicas of a broker', async () => 
     ['restarted', /restarted/, [IDLE, IDLE, scrubStatus({ checkedBytes: 1023 })]],
     ['restarted', /restarted/, [scrubStatus({ repairCount: 1 }), IDLE]],
     ['refused', /refuses the request: INVALID_REQUEST\.$/, [IDLE, ErrorCode.INVALID_REQUEST, IDLE]],
-    ['offline-directory', /\/data/, [{ offline: IDLE }]],
+    ['offline-directory', /\/data/, ['offline']],
     ['too-much-damage', /has 1 more/, [scrubStatus({ damagedCount: 1 })]],
   ] as const) {
     const { status, stdout, stderr } = await runScripted(scrub, { json: true }, [IDLE], [IDLE], [IDLE], script)
