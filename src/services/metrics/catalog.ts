@@ -62,9 +62,11 @@ export const METRICS = {
   // Integrity metrics
   ottla_damaged_replicas: metric('Replicas with damage that is not repaired yet.'),
   ottla_unrepairable_replicas: metric('Damaged replicas with records that no other replica has supplied intact.'),
-  ottla_replica_repairs_total: metric('Repairs of damaged replicas, including rebuilt indexes.'),
+  ottla_replica_repairs_total: metric('Repairs of damaged replicas that have ended.'),
   ottla_scrub_bytes_total: metric('Bytes that the scrubber has checked.'),
-  ottla_scrub_completed_timestamp_seconds: metric('End of the last pass over all logs. Absent before the first.'),
+  ottla_scrub_completed_timestamp_seconds: metric(
+    'End of the last pass over all logs, since 1970; 0 before the first.',
+  ),
   ottla_clock_skew_seconds: metric("How far this broker's clock is ahead of the other brokers; negative if behind."),
   ottla_expiry_suspended: metric('1 while nothing is deleted or expires by time, because the clock is in doubt.'),
 

@@ -44,7 +44,7 @@ export function reportIntegrity(status: ScrubStatus, report: ReportSeries): void
   report('ottla_unrepairable_replicas', status.damaged.filter(({ missing }) => missing.length > 0).length)
   report('ottla_replica_repairs_total', status.repairCount)
   report('ottla_scrub_bytes_total', status.checkedBytes)
-  if (status.lastPassMs >= 0) report('ottla_scrub_completed_timestamp_seconds', status.lastPassMs / 1000)
+  report('ottla_scrub_completed_timestamp_seconds', Math.max(0, status.lastPassMs) / 1000)
   report('ottla_clock_skew_seconds', status.clockSkewMs / 1000)
   report('ottla_expiry_suspended', Number(status.isExpirySuspended))
 }

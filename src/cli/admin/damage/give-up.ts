@@ -9,7 +9,6 @@ import { nodesText } from '../../../runtime/text.js'
 import { mergeRanges, offsetsText, sentence } from '../../../tools/doctor/damage.js'
 import type { AdminSession } from '../session.js'
 import { type BrokerWatch, pollBrokers, watchBrokers } from './broker-watch.js'
-import { repairLines } from './scrub.js'
 
 interface Options extends TopicPartition {
   readonly ignoreUnreachable?: boolean
@@ -51,9 +50,11 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
   session.terminal.progress(`Waiting for the repair of ${name}`)
   await pollBrokers(targets, () => targets.every(watch => hasEnded(watch, ranges)))
   const repairs = watches.flatMap(watch => watch.repairs)
-  const advice = repairs.some(({ givenUp }) => givenUp.length > 0) ? adviceLines(session, topic) : []
+  const repaired = targets.filter(watch => watch.damaged.length === 0).map(({ node }) => node)
+  const done = `Gave up ${offsetsText(ranges)} of ${name} on ${nodesText(repaired)}.`
+  const result = repaired.length === 0 ? [] : [done, ...adviceLines(session, topic)]
   // With --yes, `confirm` has not printed the loss, so print it with the result.
-  await session.show({ ...plan, repairs }, [...(options.yes ? lines : []), ...repairs.flatMap(repairLines), ...advice])
+  await session.show({ ...plan, repairs }, [...(options.yes ? lines : []), ...result])
   const unfinished = targets.find(watch => watch.damaged.length > 0)
   if (unfinished === undefined) return
   const cause = unfinished.failure?.message ?? `Node ${unfinished.node} has found more damage.`

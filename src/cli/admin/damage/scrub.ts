@@ -67,11 +67,11 @@ function progressText(watches: readonly BrokerWatch[]): string {
   return `Checked ${checked} of ${all}; ${damaged} damaged, ${repaired} repaired`
 }
 
-export function repairLines(repair: Repair): string[] {
+function repairLines(repair: Repair): string[] {
   const { node, reason, ranges, sources, givenUp } = repair
   const what = ranges.length === 0 ? 'a derived file' : offsetsText(ranges)
   const from = sources.length === 0 ? '' : ` with records from ${nodesText(sources)}`
-  const lost = givenUp.length === 0 ? '' : `, and gave up ${offsetsText(givenUp)}`
+  const lost = givenUp.length === 0 ? '' : `, but gave up ${offsetsText(givenUp)}`
   return [`Node ${node} repaired ${what} of ${nameOf(repair)}${from}${lost}.`, `  Cause: ${sentence(reason)}`]
 }
 

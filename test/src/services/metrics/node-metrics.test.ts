@@ -26,5 +26,5 @@ test('the status of the scrubber becomes metrics, with times in seconds', () => 
       ottla_expiry_suspended: 1,
     },
   )
-  assert.equal(seriesOf({}).ottla_scrub_completed_timestamp_seconds, undefined)
+  assert.equal(seriesOf({}).ottla_scrub_completed_timestamp_seconds, 0)
 })

@@ -24,7 +24,7 @@ test('give-up-damaged sends the missing ranges to the damaged replicas, and wait
   assert.deepEqual(lines.slice(0, 3), [
     'No replica has offsets 12-14 of orders-0 intact.',
     '  Node 1: 0.log is damaged.',
-    'Node 1 repaired offsets 10-19 of orders-0, and gave up offsets 12-14.',
+    'Gave up offsets 12-14 of orders-0 on node 1.',
   ])
   assert.match(lines.at(-1)!, /ottla transactions hanging orders -b/)
   expectParses(lines.at(-1)!.trim())

@@ -12,14 +12,18 @@ const RUNNING = scrubStatus({ requested: { isRunning: true, checkedBytes: 0, tot
 test('scrub waits for the check and the repair, and reports only new repairs', async () => {
   const old = repair({ partition: 7 })
   const before = scrubStatus({ repairs: [old] })
-  const repairs = [old, repair({ sources: [2, 3] }), repair({ ranges: [], sources: [], reason: '0.index is wrong.' })]
+  const repairs = [
+    old,
+    repair({ sources: [2, 3], givenUp: [range(11, 12)] }),
+    repair({ ranges: [], sources: [], reason: '0.index is wrong.' }),
+  ]
   const first = [before, before, { ...before, requested: RUNNING.requested }]
   const repairing = scrubStatus({ repairs: [old], damaged: [damage()] })
   const script = [...first, repairing, repairing, scrubStatus({ repairs })]
   const { status, stderr, lines, changes } = await runScripted(scrub, {}, script, [IDLE])
   assert.deepEqual(lines, [
     'Checked 2.0 KiB on nodes 1 and 2.',
-    'Node 1 repaired offsets 10-19 of orders-0 with records from nodes 2 and 3.',
+    'Node 1 repaired offsets 10-19 of orders-0 with records from nodes 2 and 3, but gave up offset 11.',
     '  Cause: 0.log is damaged.',
     'Node 1 repaired a derived file of orders-0.',
     '  Cause: 0.index is wrong.',
