@@ -26,7 +26,12 @@ const RANGE_BYTES = 4 * 1024 * 1024
  * wrong, and sets `segment.damage` for anything else. Resolves with the digests of an intact segment. Rejects with
  * LogError if the log changes meanwhile.
  */
-export async function examineSegment(log: PartitionLog, segment: Segment, pace?: Pace): Promise<DigestedRange[]> {
+export async function examineSegment(
+  log: PartitionLog,
+  segment: Segment,
+  pace?: Pace,
+  onRebuilt?: (reason: string) => void,
+): Promise<DigestedRange[]> {
   // No scan can clear this damage, because the batches look intact.
   if (segment.damage[0]?.kind === 'outdated') return []
   const reading = new SegmentReading(log.state, segment, pace)
@@ -45,7 +50,7 @@ export async function examineSegment(log: PartitionLog, segment: Segment, pace?:
     if (segment.size === 0 && segment === log.state.active) segment.recreateFiles()
     else damage.push(...wholeDamage(segment, reading.toOffset, 'file', describeFile(reading, files.logBytes)))
   }
-  if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes)))
+  if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes, onRebuilt)))
   if (damage.length > 0) {
     log.markDamaged(segment, damage)
     return []
@@ -139,10 +144,18 @@ function describeFile({ segment: { baseOffset }, size }: SegmentReading, logByte
 }
 
 /** Rebuilds wrong indexes of a segment with intact batches. Returns the damage that needs the producer state too. */
-async function checkDerived(reading: SegmentReading, files: Files, indexes: IndexCheck): Promise<readonly Damage[]> {
+async function checkDerived(
+  reading: SegmentReading,
+  files: Files,
+  indexes: IndexCheck,
+  onRebuilt?: (reason: string) => void,
+): Promise<readonly Damage[]> {
   const { segment, toOffset } = reading
   const wrong = files.missing.find(suffix => suffix !== txnIndexSuffix) ?? indexes.findWrong()
   if (wrong !== null) await reading.attempt(() => segment.rebuildOffLoop(wrong))
+  // Older versions of Kafka write other entries, so a segment that they may have written proves no fault.
+  const isOurs = !reading.state.integrity.hasGaps || segment.recorded?.digest != null
+  if (wrong !== null && isOurs) onRebuilt?.(`${offsetName(segment.baseOffset)}${wrong} is damaged or missing`)
 
   const isAbortedIntact =
     !files.missing.includes(txnIndexSuffix) && (await reading.lookUp(() => segment.checkAborted())) !== null

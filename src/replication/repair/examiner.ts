@@ -7,16 +7,21 @@ import type { Clock, Millis } from '../../runtime/ports.js'
 /** For this long, an examination vouches for the segment's batches when another replica copies them. */
 const RECENT_MS: Millis = 60_000
 
+type OnRebuilt = (log: PartitionLog, reason: string) => void
+
 /** Examines segments for all who ask, and remembers when it did. Methods reject with LogError if the log changes. */
 export class Examiner {
   checkedBytes = 0
   readonly #clock: Clock
+  readonly #onRebuilt: OnRebuilt
   readonly #examinedAt = new WeakMap<Segment, Millis>()
   readonly #running = new WeakMap<Segment, Promise<unknown>>()
   #isClosed = false
 
-  constructor(clock: Clock) {
+  /** `onRebuilt` is called when an examination has rebuilt an index. */
+  constructor(clock: Clock, onRebuilt: OnRebuilt = () => {}) {
     this.#clock = clock
+    this.#onRebuilt = onRebuilt
   }
 
   examinedAt(segment: Segment): Millis {
@@ -25,11 +30,16 @@ export class Examiner {
 
   /** Without a `pace`, it reads as fast as it can, but lets other work run between two reads. */
   async examine(log: PartitionLog, segment: Segment, pace?: Pace): Promise<DigestedRange[]> {
-    const ranges = await examineSegment(log, segment, async bytes => {
-      this.checkedBytes += bytes
-      await (pace?.(bytes) ?? new Promise<void>(resolve => this.#clock.soon(resolve)))
-      if (this.#isClosed) throw log.state.closedError()
-    })
+    const ranges = await examineSegment(
+      log,
+      segment,
+      async bytes => {
+        this.checkedBytes += bytes
+        await (pace?.(bytes) ?? new Promise<void>(resolve => this.#clock.soon(resolve)))
+        if (this.#isClosed) throw log.state.closedError()
+      },
+      reason => this.#onRebuilt(log, reason),
+    )
     this.#examinedAt.set(segment, this.#clock.now())
     return ranges
   }

@@ -64,7 +64,9 @@ export class Repairs {
     this.#replicas = replicas
     this.#options = options
     const times = { now: () => clock.now(), wallTime: () => clock.wallTime() }
-    const examiner = new Examiner(clock)
+    const examiner = new Examiner(clock, ({ topic, partition }, reason) =>
+      this.addReport({ topic, partition, reason, ranges: [], sources: [], givenUp: [], timeMs: clock.wallTime() }),
+    )
     this.#parts = { nodeId: replicas.nodeId, peers, examiner, image: () => replicas.image, logger, ...times }
     this.scrubber = new Scrubber({ ...options, ...this.#parts, replicas, onDamage: () => this.#takeSuspects() })
   }
@@ -88,8 +90,8 @@ export class Repairs {
 
   /** Tries all waiting repairs again, because a broker has come or gone, or an operator has asked for it. */
   retry(): void {
-    for (const repair of this.#dueAt.keys()) this.#dueAt.set(repair, -Infinity)
-    if (this.#dueAt.size > 0) this.#wakeAt(-Infinity)
+    for (const repair of this.#repairs.values()) repair.renew()
+    if (this.#repairs.size > 0) this.#wakeAt(-Infinity)
   }
 
   /* ---- Scheduling ---- */
@@ -123,7 +125,7 @@ export class Repairs {
     this.#takeSuspects()
     const now = this.#options.clock.now()
     for (const [repair, dueAt] of this.#dueAt) {
-      if (dueAt > now) this.#wakeAt(dueAt)
+      if (dueAt > now && !repair.hasNews) this.#wakeAt(dueAt)
       else if ((this.#running.get(repair.partition.directory) ?? 0) < RUNNING_MAX) void this.#attempt(repair)
     }
   }
@@ -254,6 +256,7 @@ export class Repairs {
     const reports = [...this.#reports, ...repairs.map(one => ({ ...METADATA_LOG, sources: [], givenUp: [], ...one }))]
     return {
       requested: this.scrubber.requested,
+      doubts: [...this.scrubber.doubts],
       checkedBytes: this.#parts.examiner.checkedBytes,
       lastPassMs: this.scrubber.lastPassMs,
       damagedCount: damaged.length + inMetadata.length,
@@ -266,8 +269,9 @@ export class Repairs {
   }
 }
 
-function describeDamage({ partition, reason, ranges, findings }: ReplicaRepair): ScrubStatus['damaged'][number] {
-  const { missing } = findings
+function describeDamage(repair: ReplicaRepair): ScrubStatus['damaged'][number] {
+  const { partition, reason, ranges, findings } = repair
+  const missing = repair.areFindingsCurrent ? findings.missing : []
   const unreachable = missing.length > 0 ? [...findings.unreachable] : []
   return { topic: partition.topic.name, partition: partition.index, reason, ranges, missing, unreachable }
 }

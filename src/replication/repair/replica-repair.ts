@@ -40,6 +40,10 @@ export class ReplicaRepair {
   readonly #report: RepairReport
   #loggedMissing = ''
   #areEpochsWrong = false
+  #renewals = 0
+  /** The values of `#situation` when the last attempt began to replace segments, and for `findings`. */
+  #attempted = ''
+  #answered = ''
 
   constructor(partition: Partition, parts: ReplicaRepairParts) {
     this.partition = partition
@@ -65,10 +69,30 @@ export class ReplicaRepair {
     return this.partition.log.state.damagedSegments[0]?.damage[0]?.reason ?? this.#report.reason
   }
 
+  /** Call this when an attempt may have another result than the last one. */
+  renew(): void {
+    this.#renewals++
+  }
+
+  /** Whether there is a reason not to wait before the next attempt. */
+  get hasNews(): boolean {
+    return this.#attempted !== this.#situation
+  }
+
+  get areFindingsCurrent(): boolean {
+    return this.#answered === this.#situation
+  }
+
+  get #situation(): string {
+    return `${this.#renewals} ${formatRanges(this.ranges)}`
+  }
+
   /** Resolves with whether the replica is intact now. Rejects with LogError if its log changes meanwhile. */
   async attempt(onFound: () => void): Promise<boolean> {
     const { log } = this.partition
-    await this.#examine()
+    await this.#examine().finally(() => {
+      this.#attempted = this.#situation
+    })
     if (log.state.damagedSegments.length > 0) {
       this.#noteDamage(onFound)
       // Compaction uses the same file names. It ends soon, because the log is damaged.
@@ -135,6 +159,7 @@ export class ReplicaRepair {
       this.#areEpochsWrong ||= findings.areEpochsWrong
     }
     this.findings = findings
+    this.#answered = this.#attempted
     this.#logMissing()
   }
 

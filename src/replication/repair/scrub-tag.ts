@@ -31,6 +31,8 @@ const ScrubStatusMessage = message({
   fields: {
     /** The scrubs that operators have asked for since the last one ended. The numbers stay when it is done. */
     requested: struct({ isRunning: bool, checkedBytes: int64, totalBytes: int64 }),
+    /** What those scrubs could not check or decide; at most ten phrases that follow the name of the node. */
+    doubts: array(string),
     /** The bytes that this process has checked, in the background or on request. */
     checkedBytes: int64,
     /** When the last complete pass over all logs ended, ms since 1970; -1 if none has in this process. */

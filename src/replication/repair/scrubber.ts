@@ -29,6 +29,7 @@ const SEGMENT_BYTES = 128 * 1024
 const SAVE_MS: Millis = 10_000
 /** How often the check of a segment begins again because compaction or a truncation has changed the log. */
 const ATTEMPTS_MAX = 5
+const DOUBTS_MAX = 10
 
 /**
  * Reads all local segments, because damage in old records would otherwise be found only when the other copies are gone.
@@ -37,6 +38,8 @@ const ATTEMPTS_MAX = 5
 export class Scrubber {
   /** The progress of the scrubs that operators have asked for. */
   requested = { isRunning: false, checkedBytes: 0, totalBytes: 0 }
+  /** What could not be checked or decided since they began. */
+  readonly doubts = new Set<string>()
   readonly #parts: ScrubberParts
   /** The replicas that an operator waits for. */
   readonly #waiting = new Set<Partition>()
@@ -72,6 +75,7 @@ export class Scrubber {
   request(topic: string | null): void {
     const { isRunning } = this.requested
     if (!isRunning) this.requested = { isRunning: true, checkedBytes: 0, totalBytes: 0 }
+    if (!isRunning) this.doubts.clear()
     for (const partition of this.#parts.replicas.onlinePartitions()) {
       if ((topic ?? partition.topic.name) !== partition.topic.name || this.#waiting.has(partition)) continue
       this.#waiting.add(partition)
@@ -92,7 +96,8 @@ export class Scrubber {
       const [partition] = this.#waiting
       if (partition === undefined) {
         this.#isMetadataWanted = false
-        await this.#guarded(() => this.#parts.quorum?.scrub(yieldTurn))
+        const isChecked = await this.#guarded(async () => [await this.#parts.quorum?.scrub(yieldTurn)])
+        if (isChecked === undefined) this.#doubt('could not check its metadata log')
       } else {
         this.#waiting.delete(partition)
         await this.#scrubLog(partition, 0, pace, yieldTurn)
@@ -147,6 +152,7 @@ export class Scrubber {
       const endOffset = segment === state.active ? Infinity : state.endOffsetOf(segment)
       const isChecked = await this.#guarded(() => this.#scrubSegment(partition, segment, pace))
       if (isChecked === undefined && attempts < ATTEMPTS_MAX) continue
+      if (isChecked === undefined) this.#doubt(`could not check ${partition.name} from offset ${offset}`)
       offset = endOffset
       attempts = 0
     }
@@ -164,6 +170,7 @@ export class Scrubber {
       const ranges = formatRanges([range])
       if (verdict === 'undecided') {
         logger.error({ partition: partition.name, ranges }, 'the replicas differ, and no majority says which is right')
+        this.#doubt(`has other batches at ${ranges} of ${partition.name} than another replica, and no third decides`)
       }
       if (verdict !== 'wrong') continue
       await log.prepare()
@@ -173,6 +180,10 @@ export class Scrubber {
     }
     if (segment.damage.length > 0) onDamage()
     return true
+  }
+
+  #doubt(phrase: string): void {
+    if (this.requested.isRunning && this.doubts.size < DOUBTS_MAX) this.doubts.add(phrase)
   }
 
   /** Resolves with undefined after an error. A LogError only means that a log has changed or is offline. */

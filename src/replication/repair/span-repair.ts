@@ -142,14 +142,16 @@ export class SpanRepair {
         this.#isWide = true
         return 'wide'
       } else if (this.#fits(piece, fromOffset, spanEnd)) {
-        if (source === nodeId || this.#isCompacted(piece) || isContiguous(piece, fromOffset)) return piece
+        const usable = source === nodeId || this.#isCompacted(piece) ? piece : beforeFirstGap(piece, fromOffset)
+        if (usable.nextOffset > fromOffset) return usable
         withGap ??= piece
       }
     }
-    const isGapExpected = this.#log.state.integrity.hasGaps || covers(this.#options.expendable, range)
-    if (withGap !== null && isGapExpected) return withGap
+    const gapEnd = withGap === null ? Infinity : firstOffsetOf(withGap)
+    const isGivenUp = covers(this.#options.expendable, { fromOffset, toOffset: gapEnd })
+    if (withGap !== null && this.#log.state.integrity.hasGaps && !isGivenUp) return withGap
     for (const source of damagedToo) this.#findings.damagedToo.add(source)
-    return Math.min(nextOffset, withGap === null ? Infinity : endOfFirstGap(withGap, fromOffset))
+    return Math.min(nextOffset, gapEnd)
   }
 
   #sourcesFor(offset: number): number[] {
@@ -203,16 +205,18 @@ export class SpanRepair {
   }
 }
 
-function isContiguous(piece: Piece, fromOffset: number): boolean {
-  return endOfFirstGap(piece, fromOffset) === Infinity
+function firstOffsetOf({ batches: [first], nextOffset }: Piece): number {
+  return first === undefined ? nextOffset : baseOffsetAt(first, 0)
 }
 
-/** The offset after the first offsets from `fromOffset` on that the piece skips; Infinity if it skips none. */
-function endOfFirstGap({ batches, nextOffset }: Piece, fromOffset: number): number {
-  let offset = fromOffset
-  for (const batch of batches) {
-    if (baseOffsetAt(batch, 0) > offset) return baseOffsetAt(batch, 0)
-    offset = lastOffsetAt(batch, 0) + 1
+/** The part of a piece that skips no offset from `fromOffset` on. */
+function beforeFirstGap(piece: Piece, fromOffset: number): Piece {
+  const batches: Buffer[] = []
+  let nextOffset = fromOffset
+  for (const batch of piece.batches) {
+    if (baseOffsetAt(batch, 0) > nextOffset) break
+    batches.push(batch)
+    nextOffset = lastOffsetAt(batch, 0) + 1
   }
-  return offset < nextOffset ? nextOffset : Infinity
+  return { ...piece, batches, nextOffset }
 }

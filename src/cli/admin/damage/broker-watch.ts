@@ -18,7 +18,7 @@ const POLL_MS = 200
 /** Why the replicas of a broker, or some of them, were not checked. */
 export interface Unchecked {
   readonly node: number
-  readonly reason: 'down' | 'restarted' | 'unsupported' | 'refused' | 'offline-directory' | 'too-much-damage'
+  readonly reason: 'down' | 'restarted' | 'unsupported' | 'refused' | 'offline-directory' | 'too-much-damage' | 'doubt'
   readonly message: string
 }
 
@@ -54,10 +54,11 @@ export class BrokerWatch {
 
   get unchecked(): Unchecked[] {
     if (this.failure !== null) return [this.failure]
-    const { damagedCount, damaged } = this.status!
+    const { damagedCount, damaged, doubts } = this.status!
     const unlisted = damagedCount - damaged.length
     return [
       ...this.#offlineDirectories.map(path => this.#describe('offline-directory', `cannot use its directory ${path}`)),
+      ...doubts.map(phrase => this.#describe('doubt', phrase)),
       ...(unlisted > 0 ? [this.#describe('too-much-damage', `has ${unlisted} more damaged replicas`)] : []),
     ]
   }

@@ -180,3 +180,16 @@ test('the status lists only the last 100 repairs', async t => {
   const { repairs, repairCount } = c.status(1)
   assert.deepEqual([repairCount, repairs.length, repairs[0]!.partition], [101, 100, 1])
 })
+
+test('new damage is repaired at once, although other damage of the replica has to wait', async t => {
+  const c = await DamagedCluster.start(t)
+  for (const id of [1, 2, 3]) c.flip(id, 5)
+  await c.scrub(1)
+  await c.cluster.clock.advance(60_000)
+  c.flip(1, 1)
+  await c.scrub(1)
+  const missing = () => c.status(1).damaged.map(one => [one.ranges, one.missing])
+  assert.deepEqual(missing(), [[[range(5, 6)], [range(5, 6)]]])
+  c.replicas(1).repairs.retry()
+  assert.deepEqual(missing(), [[[range(5, 6)], []]])
+})

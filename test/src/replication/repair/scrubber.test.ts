@@ -72,6 +72,7 @@ test('a valid batch with other records is replaced if two replicas agree, and re
     const isDecided = replicas.length === 3
     assert.deepEqual([c.repairs(1), c.repairs(2)], [[], isDecided ? ['8-11 from 1'] : []])
     assert.deepEqual([c.values(2)[8], c.lines(2, /no majority/).length], isDecided ? ['v08', 0] : ['bad', 1])
+    assert.equal(c.status(2).doubts.length, isDecided ? 0 : 1)
   }
 })
 
@@ -81,4 +82,21 @@ test('a hole from before the first integrity record is filled', async t => {
   await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3')
   await c.scrub(2)
   assert.deepEqual(c.values(2), ALL)
+})
+
+test('a rebuilt index counts as a repair, and a segment that cannot be checked is named', async t => {
+  const c = await DamagedCluster.start(t)
+  c.node(1).disk.remove('/a/t-0/00000000000000000004.timeindex')
+  await c.scrub(1)
+  assert.deepEqual(
+    [c.status(1).repairs.map(({ reason }) => reason), c.status(1).doubts],
+    [['00000000000000000004.timeindex is damaged or missing'], []],
+  )
+  const { file } = c.log(1).state.active
+  const { mock } = t.mock.method(file, 'readIntoAsync', async () => c.log(1).state.noteTruncation(12))
+  await c.scrub(1)
+  assert.deepEqual([c.status(1).doubts, mock.callCount()], [['could not check t-0 from offset 8'], 5])
+  mock.restore()
+  await c.scrub(1)
+  assert.deepEqual(c.status(1).doubts, [])
 })

@@ -128,7 +128,10 @@ test('batches of another leader epoch are taken only if they are committed on bo
 test('a source with a hole is the last choice, and is taken only if the log may have gaps', async () => {
   const holed = { has: except(5) }
   assert.equal(await resultOf({ sources: [holed, {}] }), '.....3..........')
-  assert.equal(await resultOf({ sources: [holed], damaged: [5, 6] }), 'false, missing 5')
+  assert.equal(await resultOf({ sources: [holed], damaged: [4, 5, 6] }), 'false, missing 5')
+  const expendable = [{ fromOffset: 5, toOffset: 6 }]
+  const { findings } = await repair({ sources: [holed], expendable, prepare: state => state.integrity.noteGap() })
+  assert.deepEqual(findings.givenUp, expendable)
   assert.equal(await resultOf({ sources: [holed], prepare: state => state.integrity.noteGap() }), '....._..........')
   assert.equal(await resultOf({ sources: [{ ...holed, cleanedBelow: 8 }, {}] }), '....._..........')
   assert.equal(await resultOf({ sources: [{ ...holed, cleanedBelow: 5 }, {}] }), '.....3..........')
