@@ -1,3 +1,4 @@
+import { FILE_KINDS, HARMS } from './damage-plan.js'
 import { GROUP_KINDS } from './group-plan.js'
 import { IO_FAULTS } from './io-plan.js'
 import { MISTAKES } from './operator/mistakes.js'
@@ -143,6 +144,11 @@ export const WANTED: readonly string[] = [
   'tiered: topic deleted',
   ...['on', 'copies disabled', 'off'].map(mode => `tiered: switched to ${mode}`),
   'tiered storage checked',
+  ...FILE_KINDS.map(kind => `damage: ${kind}`),
+  ...HARMS.map(harm => `damage: file ${harm}`),
+  ...['node runs', 'node is stopped', 'clock moved forward', 'clock moved back'].map(what => `damage: ${what}`),
+  'damage: found by a node',
+  'damage: repaired by a node',
   'admin: CreateTopics',
   'admin: DeleteTopics',
   'admin: CreatePartitions',

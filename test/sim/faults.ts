@@ -4,6 +4,7 @@ import type { Millis } from '#src/runtime/ports.js'
 import { SimDisk } from '../support/disks/sim-disk.js'
 import type { SeededRandom } from '../support/random.js'
 import type { SimConnection } from './connection.js'
+import { DamageFaults } from './damage-faults.js'
 import { IoFaults } from './io-faults.js'
 import { IO_FAULTS } from './io-plan.js'
 import { CLUSTER_ID, type SimNode } from './node.js'
@@ -19,6 +20,7 @@ export class FaultInjector {
   readonly #clientHosts: readonly string[]
   readonly #io: IoFaults
   readonly #tiered: TieredFaults
+  readonly #damage: DamageFaults | null
   #isOver = false
   #hasReplacedDisk = false
   #isPowerFailurePlanned = false
@@ -29,14 +31,20 @@ export class FaultInjector {
     this.#random = world.randomOf('faults')
     this.#io = new IoFaults(world, this.#random)
     this.#tiered = new TieredFaults(world, this.#random)
+    this.#damage = world.plan.damage && new DamageFaults(world, world.plan.damage)
   }
 
   start(): void {
+    this.#schedule()
+    this.#damage?.start()
+  }
+
+  #schedule(): void {
     const { scheduler, plan } = this.#world
     scheduler.after(this.#random.next() * 2 * plan.faultMs, null, 'fault', () => {
       if (this.#isOver) return
       this.#one()
-      this.start()
+      this.#schedule()
     })
   }
 
@@ -59,6 +67,7 @@ export class FaultInjector {
     const { network, nodes, scheduler } = this.#world
     this.#io.heal()
     this.#tiered.heal()
+    this.#damage?.heal()
     network.openAll()
     network.healWays()
     for (const node of nodes) {
@@ -165,12 +174,12 @@ export class FaultInjector {
   /**
    * Brokers reject timestamps that are an hour off, so limit the change. Transactions time out by the clocks of their
    * coordinators, as in Kafka. After a large change they could stay open too long. The same holds for the ages of
-   * remote segments and of orphans.
+   * remote segments and of orphans. In runs with damage, only one clock at a time is far off.
    */
   #jump(node: SimNode): boolean {
     const random = this.#random
-    const { transactions, tiered } = this.#world.plan
-    const most = transactions === null && tiered === null ? 1_500_000 : 1000
+    const { transactions, tiered, damage } = this.#world.plan
+    const most = transactions === null && tiered === null && damage === null ? 1_500_000 : 1000
     const jumped = node.clock.wallZero + random.pick([-1, 1]) * random.pick([10, 1000, most]) * random.next()
     if (Math.abs(jumped - WALL_ZERO) > most) return false
     node.clock.wallZero = jumped
@@ -245,7 +254,8 @@ export class FaultInjector {
    * voters.
    */
   #replaceDisk(node: SimNode): boolean {
-    const { truth, plan } = this.#world
+    const { truth, plan, damage } = this.#world
+    if (damage.isNeeded(node.id) || (damage.hasDamagedMetadata && node.id !== plan.damage?.metadataNode)) return false
     if (this.#hasReplacedDisk || plan.nodes < 3 || truth.voterCount < 3 || !node.isPowered) return false
     this.#hasReplacedDisk = true
     node.powerOff()

@@ -20,6 +20,7 @@ export const DRAWN: Omit<KeptRun, 'seed'> = {
   drill: null,
   balance: null,
   tiered: null,
+  damage: null,
   mistake: null,
 }
 
@@ -30,8 +31,9 @@ export function keptRuns(): KeptRun[] {
     .map(line => line.replace(/#.*/, '').trim())
     .filter(line => line !== '')
     .map(line => {
-      if (line.endsWith('; drawn')) return { ...DRAWN, seed: Number.parseInt(line, 10) }
-      if (line.endsWith('; combined')) return { ...DRAWN, seed: Number.parseInt(line, 10), tiered: true, balance: true }
+      const drawn = { ...DRAWN, seed: Number.parseInt(line, 10), damage: line.endsWith('; damage') }
+      if (line.endsWith('; drawn') || drawn.damage) return drawn
+      if (line.endsWith('; combined')) return { ...drawn, tiered: true, balance: true }
       const [seed, nodes, faults, directories, transactions, groups, io, drill, balance, tiered, mistake] = line
         .split(';')
         .map(part => part.trim())
@@ -47,6 +49,7 @@ export function keptRuns(): KeptRun[] {
         drill: drill === 'drill',
         balance: balance === 'balance',
         tiered: tiered === 'tiered',
+        damage: false,
         mistake: mistake || 'no',
       }
     })

@@ -32,6 +32,7 @@ const FLAGS = {
   drill: yesOrNo('whether a run ends with the stall drill'),
   balance: yesOrNo('whether the cluster balances automatically'),
   tiered: yesOrNo('whether the topics are tiered'),
+  damage: yesOrNo('whether files are damaged and clocks are moved by years'),
   mistake: drawn(text('NAME', "the operator's mistake, or no"), String),
   debug: toggle('add debug lines to the trace'),
   dump: text('FOLDER', 'write the files of all nodes to FOLDER when a run fails'),
@@ -52,8 +53,8 @@ await runSimulator<typeof FLAGS, KeptRun>({
   mutants: CLUSTER_MUTANTS,
   sharedEdits: WITHOUT_ASSERTIONS,
   keptRuns,
-  runOf: (seed, { nodes, faults, dirs, transactions, groups, io, drill, balance, tiered, mistake }) => {
-    const features = { transactions, groups, drill, balance, tiered, mistake }
+  runOf: (seed, { nodes, faults, dirs, transactions, groups, io, drill, balance, tiered, damage, mistake }) => {
+    const features = { transactions, groups, drill, balance, tiered, damage, mistake }
     return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', ...features }
   },
   flagsOf: ({ seed: _seed, directories, groups, io, ...same }, flags) => ({

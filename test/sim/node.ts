@@ -374,6 +374,15 @@ export class SimNode {
 
   /** `bytes`: the size of a write, which may be partly done when it fails. */
   #maybeFail(what: string, bytes: number): void {
+    try {
+      this.#injectError(what, bytes)
+    } catch (error) {
+      this.#world.damage.ioFailed(this.id, what)
+      throw error
+    }
+  }
+
+  #injectError(what: string, bytes: number): void {
     const { mood } = this
     if (this.failedDirectories.size > 0 && this.failedDirectories.has(directoryIn(what))) {
       this.#world.coverage.count('I/O in a failed directory')
@@ -454,7 +463,7 @@ export class SimNode {
       pageCacheId: () => this.#pageCacheId(),
       openObjectStore: async () =>
         new SimStore({ bucket: world.bucket!, process, mood: this.storeMood, closing: new AbortController() }, PREFIX),
-      logger: simLogger(world, process),
+      logger: simLogger(world, this, process),
       loggers: { levels: () => new Map([['root', 'INFO']]), setLevel: () => {} },
       hostname: this.hostName,
       flightBytesMax: 64 * 1048576,
@@ -465,12 +474,14 @@ export class SimNode {
 }
 
 /** Adds log lines to the trace, which must be equal in two runs of one seed. */
-function simLogger(world: World, process: SimProcess): Logger {
+function simLogger(world: World, node: SimNode, process: SimProcess): Logger {
   const at = (level: LogLevel) => (fields: object, message: string) => {
     if (process.isDead) return
     world.scheduler.note(process.name, `${level}: ${message} ${fieldsText(fields)}`)
     // Background tasks survive their errors, even a broken invariant.
     if ('err' in fields && fields.err instanceof AssertionError) world.fail(fields.err)
+    if (message === 'found damage in a replica' && !node.isStandIn) world.damage.alarmed(node.id, fields)
+    if (message === 'repaired a replica') world.coverage.count('damage: repaired by a node')
     if (level === 'error' || level === 'fatal') world.onErrorLine(process.name, message, fields)
   }
   const ignore = (): void => {}

@@ -5,6 +5,7 @@ import { type BalancePlan, drawBalance } from './balance-plan.js'
 import type { ProcessorOptions } from './client/processor.js'
 import type { ProducerOptions } from './client/producer.js'
 import { combine, combinedChoices, isCombined } from './combined-plan.js'
+import { type DamagePlan, drawDamage } from './damage-plan.js'
 import { drawGroups, type GroupKind, type GroupPlan, QUEUE_TOPIC, SIDE_TOPIC } from './group-plan.js'
 import { drawIo, type IoChoice, type IoPlan } from './io-plan.js'
 import { drawTiered, type TieredPlan } from './tiered-plan.js'
@@ -65,6 +66,8 @@ export interface Plan {
   readonly balance: BalancePlan | null
   /** Null in seeds without tiered storage. */
   readonly tiered: TieredPlan | null
+  /** Null in seeds in which no file is damaged and no clock is off by years. */
+  readonly damage: DamagePlan | null
   /** An administrator changes topics, configurations and replicas. */
   readonly hasAdmin: boolean
   /** How long faults are injected, ms. */
@@ -108,12 +111,19 @@ export interface Wanted {
   readonly drill: boolean | null
   readonly balance: boolean | null
   readonly tiered: boolean | null
+  readonly damage: boolean | null
   /** Transactions have one input and one output partition, and wait for no session of a group and no long timeout. */
   readonly isSmall?: boolean
 }
 
 export function drawPlan(seed: number, wanted: Wanted): Plan {
-  if (isCombined(seed, wanted)) return combine(seed, drawPlan(seed, combinedChoices(seed, wanted)), wanted)
+  const plan = drawFeatures(seed, wanted)
+  const { damage, options } = drawDamage(seed, plan.nodes, wanted.damage)
+  return { ...plan, damage, options: new Map([...plan.options, ...options]) }
+}
+
+function drawFeatures(seed: number, wanted: Wanted): Plan {
+  if (isCombined(seed, wanted)) return combine(seed, drawFeatures(seed, combinedChoices(seed, wanted)), wanted)
   // Choices by hand that balancing does not go with keep their meaning.
   const isFree = (wanted.nodes ?? 3) === 3 && wanted.transactions !== true && !wanted.groups?.length && !wanted.drill
   const balance = (wanted.balance ?? (isFree && !wanted.tiered && seed % 8 === 7)) ? drawBalance(seed) : null
@@ -316,6 +326,7 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
     io: null,
     balance: null,
     tiered: null,
+    damage: null,
     transactions,
     hasAdmin: initialVoters !== null || random.below(3) > 0,
     safetyMs: 5000 + random.below(25_000),

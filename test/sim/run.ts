@@ -52,6 +52,8 @@ export interface RunOptions {
   readonly balance?: boolean | null
   /** Whether the topics are tiered. By default, a quarter of the seeds have that. */
   readonly tiered?: boolean | null
+  /** Whether files are damaged and clocks are moved by years. By default, half of the clusters have that. */
+  readonly damage?: boolean | null
   /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
   readonly mistake?: string | null
   /** Duration of the fault phase instead of the seed's, ms. */
@@ -79,8 +81,8 @@ const TAIL_LINES = 60
 /** Runs one seed. Never rejects: the result contains the failure. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
-  const { io = 'mixed', drill = null, balance = null, tiered = null } = options
-  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill, balance, tiered })
+  const { io = 'mixed', drill = null, balance = null, tiered = null, damage = null } = options
+  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill, balance, tiered, damage })
   const mistake = drawMistake(seed, drawn, options.mistake ?? null)
   // A shorter time of faults makes up for a mistake that follows them.
   const safetyMs = mistake === null || mistake.isDuringFaults ? drawn.safetyMs : Math.floor(drawn.safetyMs * 0.6)
@@ -186,9 +188,20 @@ class Phases {
     this.#world.isOperatorAtWork = true
     await operator.waitUntil('the administrator has paused', () => !this.#admin?.isBusy)
     await operator.repair()
+    await this.#expectRepairs()
     await this.#make(this.#mistake)
     await operator.repair()
     await this.#liveness()
+  }
+
+  /** A mistake may destroy a disk, which must not have the last intact copy of a record. */
+  async #expectRepairs(): Promise<void> {
+    const { clock } = this.#director
+    for (const deadline = clock.now() + LIVENESS_MS; ; await clock.sleep(500)) {
+      const problem = this.#world.damage.findDamage()
+      if (problem === null) return
+      if (clock.now() > deadline) throw new Violation(`${LIVENESS_MS} ms after the faults had ended, ${problem}`)
+    }
   }
 
   async #make({ name, make }: Mistake): Promise<void> {
@@ -302,6 +315,7 @@ class Phases {
   }
 
   async #finalChecks(): Promise<void> {
+    await this.#expectRepairs()
     await this.#transactions?.processRest(this.#director, LIVENESS_MS)
     const { history } = this.#world
     const { clock } = this.#director
@@ -320,6 +334,7 @@ class Phases {
       }
     }
     await this.#expectEqualReplicas()
+    await this.#expectRepairs()
     if (this.#groups !== null) {
       await this.#groups.check(this.#director)
       await this.#expectEqualReplicas()

@@ -4,6 +4,7 @@ import type { DiskChange } from '../support/disks/sim-disk.js'
 import { SeededRandom } from '../support/random.js'
 import { SimBucket } from './bucket.js'
 import { isReplacedCoordinator } from './checkers/coordinators.js'
+import { DamageChecker } from './checkers/damage.js'
 import { FencingChecker } from './checkers/fencing.js'
 import { History, type PartitionHistory, Violation } from './checkers/history.js'
 import { LogWatcher, splitPartition } from './checkers/logs.js'
@@ -13,7 +14,9 @@ import { PauseChecker } from './checkers/pauses.js'
 import { PromiseChecker } from './checkers/promises.js'
 import { SegmentTruth } from './checkers/remote-segments.js'
 import { ReplicaChecker } from './checkers/replicas.js'
+import { RetentionChecker } from './checkers/retention.js'
 import { TransactionHistory } from './checkers/transactions.js'
+import { isUsable } from './client/check-crcs.js'
 import { type Address, ClusterClient } from './client/cluster-client.js'
 import { Coverage } from './coverage.js'
 import type { SlowName } from './names.js'
@@ -42,6 +45,8 @@ export class World {
   readonly replicas = new ReplicaChecker(this)
   readonly pauses = new PauseChecker(this)
   readonly losses = new LossChecker(this)
+  readonly damage = new DamageChecker(this)
+  readonly retention = new RetentionChecker(this)
   /** Null in runs without tiered storage. */
   readonly bucket: SimBucket | null
   readonly segments = new SegmentTruth(this)
@@ -108,7 +113,10 @@ export class World {
       synced: (_nodeId, partition) => {
         if (partition === METADATA_PARTITION) this.truth.synced()
       },
-      pruned: (nodeId, partition, offset) => this.losses.pruned(nodeId, partition, offset),
+      pruned: (nodeId, partition, offset) => {
+        this.losses.pruned(nodeId, partition, offset)
+        this.retention.check(nodeId, partition)
+      },
       promoted: () => this.coverage.count('replica moved to another directory'),
     }
   }
@@ -177,7 +185,9 @@ export class World {
     if (this.network.host(host) === undefined) this.network.addHost(host)
     const process = new SimProcess(name, () => {})
     const clock = new SimClock(this.scheduler, process, machineClock(random))
-    return new ClusterClient(process, clock, this.network.port(host, process), random, this.bootstrap)
+    const client = new ClusterClient(process, clock, this.network.port(host, process), random, this.bootstrap)
+    if (this.plan.damage !== null) client.isUsable = (...exchange) => isUsable(this, ...exchange)
+    return client
   }
 
   /** Runs a client. If it throws, the run fails. */
@@ -241,6 +251,7 @@ export class World {
 
   onProcessGone(node: SimNode): void {
     if (this.isOver || node.isStandIn) return
+    this.damage.processEnded(node)
     this.onNodeDown(node)
     const random = this.randomOf(`restart ${node.id} ${node.incarnation}`)
     const delay: Millis = random.below(4) === 0 ? random.below(8000) : random.below(500)
@@ -261,7 +272,8 @@ export class World {
       this.losses.diskRemoved(node.id)
       this.truth.diskChanged(node.id, node.disk, metadataLogDir)
     }
-    const rescan = () => this.logs.rescan(node.id, node.disk, [...new Set([...logDirs, metadataLogDir])])
+    const rescan = () =>
+      this.logs.rescan(node.id, node.disk, [...new Set([...logDirs, metadataLogDir])], fault === 'power')
     if (fault === 'unmount') rescan()
     else this.losses.damaged(node.id, fault, rescan)
   }

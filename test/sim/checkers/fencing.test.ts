@@ -21,7 +21,15 @@ function data(producerId: number, producerEpoch: number): Buffer {
 /** Logs of node 1, which contain these batches at the end. */
 function logsWith(...batches: readonly LoggedBatch[]): LogWatcher {
   const log = new NodeLog()
-  log.files.set(0, { baseOffset: 0, size: 0, synced: 0, batches: [...batches], rest: Buffer.alloc(0) })
+  log.files.set(0, {
+    path: '',
+    loss: null,
+    baseOffset: 0,
+    size: 0,
+    synced: 0,
+    batches: [...batches],
+    rest: Buffer.alloc(0),
+  })
   return Object.assign(new LogWatcher(), { log: () => log })
 }
 

@@ -55,6 +55,8 @@ export class PartitionHistory {
   disasters = 0
   /** Records below this offset may be deleted by DeleteRecords or, if Infinity, by retention. */
   deletedEnd = 0
+  /** The part of that which DeleteRecords has asked for. */
+  requestedEnd = 0
   /** The epoch of the leader elected by the last disaster. */
   #soundEpoch = -1
 
@@ -84,6 +86,7 @@ export class PartitionHistory {
   /** Call before records below `offset` are deleted. */
   willDelete(offset: number): void {
     this.deletedEnd = Math.max(this.deletedEnd, offset)
+    if (offset !== Infinity) this.requestedEnd = Math.max(this.requestedEnd, offset)
   }
 
   willSend(record: SentRecord): void {

@@ -1,10 +1,11 @@
 import * as batch from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
-import { cleanedSuffix } from '#storage/file-names.js'
+import { cleanedSuffix, logSuffix, offsetName } from '#storage/file-names.js'
 import type { DiskChange, SimDisk } from '../../support/disks/sim-disk.js'
 import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import { Ancestry } from './ancestry.js'
 import { Violation } from './history.js'
+import { isIntactIn, Scars } from './scars.js'
 
 /** A batch in the log of a node. */
 export interface LoggedBatch {
@@ -21,7 +22,11 @@ export interface LoggedBatch {
   readonly end: number
 }
 
-interface LogFile {
+export interface LogFile {
+  /** Where it is once its log is the current one. */
+  readonly path: string
+  /** A fault has deleted the file or changed its size. The other fields describe what the node has written. */
+  loss: 'deleted' | 'resized' | null
   readonly baseOffset: number
   size: number
   /** Number of synced bytes. */
@@ -63,6 +68,23 @@ export class NodeLog {
       if (!whole) break
     }
     return last
+  }
+
+  /** Drops the batches at the end whose bytes a fault has removed. */
+  forgetLostTail(contentOf: (file: LogFile) => Buffer): void {
+    for (const file of this.inOrder().reverse()) {
+      if (file.loss === null) return
+      if (file.loss === 'deleted') {
+        this.files.delete(file.baseOffset)
+        continue
+      }
+      const bytes = contentOf(file)
+      while (file.batches.length > 0 && !isIntactIn(bytes, file.batches.at(-1)!)) file.batches.pop()
+      file.size = bytes.length
+      file.synced = Math.min(file.synced, file.size)
+      file.rest = bytes.subarray(file.batches.at(-1)?.end ?? 0)
+      return
+    }
   }
 
   /** The marker that ends the transaction with this record. */
@@ -183,6 +205,7 @@ export class LogWatcher {
   readonly compactedTopics = new Set(['__consumer_offsets', '__transaction_state'])
   /** The topics that may be deleted and created again. */
   readonly recreatedTopics = new Set([RECREATED_TOPIC])
+  readonly scars = new Scars()
   readonly #tieredTopics = new Set<string>()
   /** By the name of each tiered partition. */
   readonly #ancestries = new Map<string, Ancestry>()
@@ -221,6 +244,18 @@ export class LogWatcher {
       return assigned ?? held.get([...held.keys()].sort()[0]!)
     }
     return futures.get(partition)?.get(this.directoryOf(nodeId, partition))
+  }
+
+  /** What a node has written to the segment with this path. */
+  segmentAt(nodeId: number, path: string): LogFile | undefined {
+    const place = placeOf(path)
+    return place === null ? undefined : this.#fileIfAny(nodeId, place)
+  }
+
+  /** The batches of all histories of a partition that begin in a range of offsets. */
+  writtenBetween(partition: string, from: number, to: number): LoggedBatch[] {
+    const offsets = this.#seen.get(partition)
+    return [...(offsets ?? [])].flatMap(([offset, batches]) => (offset >= from && offset < to ? batches : []))
   }
 
   /** The log of each partition on a node. */
@@ -269,18 +304,19 @@ export class LogWatcher {
     // A sync that started before a folder was renamed ends with the old path.
     if (change.kind === 'sync' && this.#fileIfAny(nodeId, place) === undefined) return
     const file = this.#file(nodeId, place)
-    if (change.kind === 'create') return
-    if (change.kind === 'sync') {
+    if (change.kind === 'create') {
+      // The file takes the place of one that a fault has deleted.
+      if (file.loss !== null) file.loss = 'resized'
+    } else if (change.kind === 'sync') {
       file.synced = Math.max(file.synced, Math.min(change.size, file.size))
       if (!isFuture) this.events.synced(nodeId, partition)
     } else if (change.kind === 'truncate') {
-      file.size = change.size
-      file.synced = Math.min(file.synced, change.size)
-      file.rest = Buffer.alloc(0)
-      const cut: LoggedBatch[] = []
-      while (file.batches.length > 0 && file.batches.at(-1)!.end > change.size) cut.push(file.batches.pop()!)
+      const cut = cutTo(file, change.size)
       if (cut.length > 0 && !isFuture) this.events.cutOff(nodeId, partition, cut)
-    } else if (change.position === file.size) {
+    } else {
+      // The node has opened the file after a fault had cut it.
+      if (file.loss === 'resized' && change.position < file.size) cutTo(file, change.position)
+      if (change.position !== file.size) return
       this.#append(nodeId, place, file, change.bytes, !(isFuture && this.isCompacted(partition)))
     }
   }
@@ -310,10 +346,18 @@ export class LogWatcher {
   }
 
   /** Reads all files of a disk again. */
-  rescan(nodeId: number, disk: SimDisk, directories: readonly string[]): void {
+  rescan(nodeId: number, disk: SimDisk, directories: readonly string[], isSameDisk = false): void {
+    const files = isSameDisk ? [...this.partitionsOf(nodeId)].flatMap(([, log]) => log.inOrder()) : []
     this.#nodes.delete(nodeId)
     this.#rescans.set(nodeId, this.rescansOf(nodeId) + 1)
     for (const path of directories) if (disk.exists(path)) this.#scanFolder(nodeId, disk, path)
+
+    // The disk does not tell what was in the bytes that a fault has removed.
+    for (const file of files.filter(({ loss }) => loss !== null)) {
+      const place = placeOf(file.path)!
+      if (file.loss === 'resized' && this.#fileIfAny(nodeId, place)?.batches.length === file.batches.length) continue
+      this.#log(nodeId, place).files.set(file.baseOffset, file)
+    }
   }
 
   #scanFolder(nodeId: number, disk: SimDisk, folder: string): void {
@@ -330,7 +374,7 @@ export class LogWatcher {
     const log = this.#log(nodeId, place)
     log.files.delete(place.baseOffset)
     const file = this.#file(nodeId, place)
-    const bytes = disk.readFile(path)
+    const bytes = this.scars.undo(nodeId, path, disk.readFile(path))
     // Compaction removes records from batches.
     this.#append(nodeId, place, file, bytes, !this.isCompacted(place.partition))
     file.synced = file.size
@@ -379,7 +423,8 @@ export class LogWatcher {
     const { files } = this.#log(nodeId, place)
     let file = files.get(baseOffset)
     if (file === undefined) {
-      file = { baseOffset, size: 0, synced: 0, batches: [], rest: Buffer.alloc(0) }
+      const path = `${place.directory}/${place.partition}/${offsetName(baseOffset)}${logSuffix}`
+      file = { path, loss: null, baseOffset, size: 0, synced: 0, batches: [], rest: Buffer.alloc(0) }
       files.set(baseOffset, file)
       const reached = this.#reached(nodeId, place.partition)
       reached.baseOffset = Math.max(reached.baseOffset, baseOffset)
@@ -484,6 +529,16 @@ export class LogWatcher {
     const folder = folderOf(path)
     if (folder !== null) this.#held(nodeId, folder).delete(folder.directory)
   }
+}
+
+/** Returns the batches that no longer fit. */
+function cutTo(file: LogFile, size: number): LoggedBatch[] {
+  file.size = size
+  file.synced = Math.min(file.synced, size)
+  file.rest = Buffer.alloc(0)
+  const cut: LoggedBatch[] = []
+  while (file.batches.length > 0 && file.batches.at(-1)!.end > size) cut.push(file.batches.pop()!)
+  return cut
 }
 
 /** `end` is where the batch ends in its file. */

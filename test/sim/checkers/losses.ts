@@ -5,7 +5,7 @@ import { SEGMENTS_TOPIC } from '../tiered-plan.js'
 import type { World } from '../world.js'
 import { CommittedLog } from './committed-log.js'
 import { Violation } from './history.js'
-import { type NodeLog, splitPartition } from './logs.js'
+import { type LoggedBatch, type NodeLog, splitPartition } from './logs.js'
 import { SetAsideChecker } from './set-aside.js'
 
 /**
@@ -53,6 +53,7 @@ export class LossChecker {
     if (logs.recreatedTopics.has(topic.name) || !nodes[leaderId - 1]?.isRunning) return
     const log = logs.log(leaderId, name)
     if (log !== undefined) this.committedLog(name).commit(log, leaderEpoch, logStartOffset, highWatermark)
+    if (logStartOffset > 0) this.#world.retention.check(leaderId, name)
   }
 
   committedLog(partition: string): CommittedLog {
@@ -90,6 +91,27 @@ export class LossChecker {
       committed.destroyedFrom = Math.min(committed.destroyedFrom, survivingEnd)
       this.#world.note('sim', `no copy of ${name} is left from offset ${survivingEnd} on`)
     }
+  }
+
+  /**
+   * `forget` drops the records that a fault has removed from the end of a log. Each had another copy then. But a process
+   * goes on writing to a deleted segment, and may have been the only replica in sync.
+   */
+  shortened(nodeId: number, name: string, forget: () => void): void {
+    const { logs } = this.#world
+    const wasDeleted = logs.log(nodeId, name)?.inOrder().at(-1)?.loss === 'deleted'
+    const heldEnd = this.#heldEnd(nodeId, name)
+    forget()
+    const survivingEnd = Math.max(0, ...this.#replicas(name).map(id => this.#heldEnd(id, name)))
+    if (!wasDeleted || survivingEnd >= heldEnd) return
+    const committed = this.committedLog(name)
+    committed.destroyedFrom = Math.min(committed.destroyedFrom, survivingEnd)
+    this.#world.note('sim', `no copy of ${name} is left from offset ${survivingEnd} on`)
+  }
+
+  /** A fault has damaged these batches of a node, so it cannot set them aside. */
+  scarred(nodeId: number, name: string, batches: readonly LoggedBatch[]): void {
+    this.#setAside.release(nodeId, (partition, found) => partition === name && batches.includes(found))
   }
 
   diskRemoved(nodeId: number): void {

@@ -66,6 +66,8 @@ export class MetadataTruth {
   readonly #directoryOf: (nodeId: number) => string
   #committedVoters: readonly VoterKey[] = []
   #newestEpoch = 0
+  /** The node whose metadata files a fault has damaged. */
+  #damagedNode = -1
 
   constructor(
     logs: LogWatcher,
@@ -182,10 +184,14 @@ export class MetadataTruth {
     return log?.find(batch.baseOffset)?.leaderEpoch === batch.leaderEpoch
   }
 
-  /** A node truncated a batch. */
+  damaged(nodeId: number): void {
+    this.#damagedNode = nodeId
+  }
+
+  /** A node truncated a batch. A damaged log may drop committed ones, but must not lead without them. */
   cutOff(nodeId: number, batch: LoggedBatch): void {
     this.#coverage.count('metadata log truncated')
-    if (this.#committedEpoch.get(batch.baseOffset) !== batch.leaderEpoch) return
+    if (this.#committedEpoch.get(batch.baseOffset) !== batch.leaderEpoch || nodeId === this.#damagedNode) return
     if ((this.#snapshots.get(nodeId)?.endOffset ?? 0) > batch.lastOffset) return
     throw new Violation(
       `committed metadata is kept: node ${nodeId} truncates the committed batch at ${batch.baseOffset}`,

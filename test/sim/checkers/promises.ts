@@ -120,13 +120,16 @@ export class PromiseChecker {
   }
 
   #fetched(node: SimNode, { responses }: FetchResponse): void {
-    const { truth, logs } = this.#world
+    const { truth, logs, damage } = this.#world
     for (const { topic, topicId, partitions } of responses) {
       for (const { partitionIndex, errorCode, highWatermark, records } of partitions) {
         const name = this.#nameOf(topic, topicId, partitionIndex)
         if (errorCode !== ErrorCode.NONE || name === null) continue
-        if (records !== null)
-          logs.served(node.id, name, Buffer.from(records.buffer, records.byteOffset, records.length))
+        if (records !== null) {
+          const bytes = Buffer.from(records.buffer, records.byteOffset, records.length)
+          // A node sends what a fault has put into its segment until it finds the damage.
+          logs.served(node.id, name, damage.isScarred(node.id, name) ? logs.scars.intactPart(bytes) : bytes)
+        }
         // A follower passes on what its leader has committed, and a majority of the voters may lack their leader.
         const { leader } = truth.image.topics.partition(name.slice(0, name.lastIndexOf('-')), partitionIndex) ?? {}
         if (leader === node.id) this.#expectWritten(node, 'has a high watermark of', name, highWatermark)

@@ -37,6 +37,8 @@ export class ReplicaChecker {
    * stopped cleanly, so these replicas are no longer eligible.
    */
   readonly #newProcesses = new Set<number>()
+  /** The broker epoch of a process that has ended with a damaged segment, by node and partition. */
+  readonly #endedDamaged = new Map<string, number>()
 
   constructor(world: World) {
     this.#world = world
@@ -51,6 +53,18 @@ export class ReplicaChecker {
       coverage.count('power failure with unsynced records')
       this.#doubtfulOf(partition).set(nodeId, { brokerEpoch: this.#brokerEpoch(nodeId) })
     }
+  }
+
+  /**
+   * A stopped node has a damaged segment, so its log may be shorter than the controller believes. The node can tell the
+   * controller only when it registers again. From then on, it gets no excuse.
+   */
+  mayLoseTail(nodeId: number, partition: string): void {
+    this.#endedDamaged.set(`${nodeId} ${partition}`, this.#brokerEpoch(nodeId))
+  }
+
+  #hasEndedDamaged(nodeId: number, partition: string): boolean {
+    return this.#endedDamaged.size > 0 && this.#endedDamaged.get(`${nodeId} ${partition}`) === this.#brokerEpoch(nodeId)
   }
 
   #doubtfulOf(partition: string): Map<number, Doubt> {
@@ -128,7 +142,7 @@ export class ReplicaChecker {
     const doubtful = this.#doubtfulOf(name)
     const end = logs.log(leader, name)?.end ?? 0
     // The controller has not noticed the power failure yet. This process is dead and will not lead.
-    if (doubtful.get(leader)?.brokerEpoch === this.#brokerEpoch(leader)) return
+    if (doubtful.get(leader)?.brokerEpoch === this.#brokerEpoch(leader) || this.#hasEndedDamaged(leader, name)) return
     const eligible = [...before.isr, ...before.elr].filter(nodeId => !this.#newProcesses.has(nodeId))
     const others = eligible.filter(nodeId => {
       return nodeId !== leader && !doubtful.has(nodeId) && this.#isThere(nodeId, before)
@@ -179,7 +193,7 @@ export class ReplicaChecker {
     for (const nodeId of image.isr) {
       if (doubtful?.has(nodeId) === true || truth.image.cluster.broker(nodeId)?.fenced !== false) continue
       const has = logs.log(nodeId, history.name)?.end ?? 0
-      if (has >= end) continue
+      if (has >= end || this.#hasEndedDamaged(nodeId, history.name)) continue
       const text = `node ${nodeId} has only ${has} of ${end} committed records of ${history.name}`
       throw new Violation(`the ISR has all committed records: ${text}`)
     }

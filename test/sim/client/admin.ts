@@ -161,7 +161,11 @@ export class SimAdmin {
       const id = random.pick(ids)
       if (!replicas.includes(id)) replicas.push(id)
     }
-    await this.#reassignTo(topic.name, random.below(topic.partitions), replicas, 'reassignment')
+    const partition = random.below(topic.partitions)
+    const isNeeded = (id: number) => this.#world.damage.isNeeded(id, `${topic.name}-${partition}`)
+    // The replicas that stay could all be damaged in the same place.
+    if (ids.some(id => !replicas.includes(id) && isNeeded(id))) return
+    await this.#reassignTo(topic.name, partition, replicas, 'reassignment')
   }
 
   async #cancel(): Promise<void> {

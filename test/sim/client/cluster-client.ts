@@ -35,6 +35,8 @@ export class ClusterClient {
   readonly #brokers = new Map<number, Address>()
   readonly #topics = new Map<string, readonly PartitionPlace[]>()
   requestTimeoutMs: Millis = 15_000
+  /** Checks the records in a response. If they are damaged, the request fails as after a broken connection. */
+  isUsable: ((host: string, apiKey: number, request: unknown, response: unknown) => boolean) | null = null
 
   constructor(
     process: SimProcess,
@@ -53,7 +55,9 @@ export class ClusterClient {
 
   /** A client in the same process whose requests do not wait behind those of this one. */
   withOwnConnections(): ClusterClient {
-    return new ClusterClient(this.process, this.clock, this.#network, this.random, this.#bootstrap)
+    const client = new ClusterClient(this.process, this.clock, this.#network, this.random, this.#bootstrap)
+    client.isUsable = this.isUsable
+    return client
   }
 
   get brokerIds(): readonly number[] {
@@ -78,7 +82,11 @@ export class ClusterClient {
     request: Encodable<Q>,
   ): Promise<DecodedFields<R>> {
     const peer = await this.#peer(address)
-    return peer.send(api, version, request)
+    if (this.isUsable === null) return peer.send(api, version, request)
+    const response = await peer.send(api, version, request)
+    if (this.isUsable(address.host, api.key, request, response)) return response
+    await this.pause(200)
+    throw new PeerError(`${address.host} has sent damaged records`)
   }
 
   /**

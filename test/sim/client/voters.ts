@@ -30,7 +30,10 @@ export class VoterKeeper {
     const voters = await this.#voters()
     if (voters === null) return
     const missing = this.#missing(voters)
-    if (voters.length > 1 && (missing.length === 0 || random.below(2) === 0)) await this.#remove(random.pick(voters))
+    // The voter with damaged metadata must not become a part of every majority.
+    const fewest = this.#world.damage.hasDamagedMetadata ? 3 : 1
+    if (voters.length > fewest && (missing.length === 0 || random.below(2) === 0))
+      await this.#remove(random.pick(voters))
     else if (missing.length > 0) await this.#add(random.pick(missing))
   }
 

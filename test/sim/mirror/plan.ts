@@ -162,6 +162,7 @@ function drawTarget(seed: number, random: SeededRandom, compacts: boolean, choic
     transactions: null,
     balance: null,
     tiered: null,
+    damage: null,
     hasAdmin: false,
   }
 }

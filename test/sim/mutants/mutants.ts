@@ -26,6 +26,8 @@ export interface Mutant extends Edit {
   readonly balance?: boolean
   /** Whether the runs have tiered storage. By default none has. */
   readonly tiered?: boolean
+  /** Whether files are damaged and clocks are moved by years. By default that happens in no run. */
+  readonly damage?: boolean
   /** The operator's mistake; none by default. */
   readonly mistake?: string
   /** Simulator options that make the bug visible sooner. */
@@ -326,6 +328,7 @@ export const CLUSTER_MUTANTS = MUTANTS.map((mutant): SimMutant => {
   const { name, seed = 1, nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
+  features.push('--damage', mutant.damage ? 'yes' : 'no')
   const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
   return {
     name,

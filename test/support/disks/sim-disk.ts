@@ -77,6 +77,8 @@ interface FileNode {
   /** Operations that have reached the device. */
   done: number
   modifiedMs: number
+  /** Counts the changes of the size that no process has made. */
+  resizes: number
 }
 
 interface FolderNode {
@@ -100,6 +102,7 @@ function newFile(): FileNode {
     pending: [],
     done: 0,
     modifiedMs: 0,
+    resizes: 0,
   }
 }
 
@@ -195,6 +198,33 @@ export class SimDisk implements Disk {
     } finally {
       this.#isLookedAt = before
     }
+  }
+
+  /** Moves a file and the names in its folder to the device, as the system may do at any time. */
+  writeBack(path: string): DiskChange[] {
+    const [folder, name] = this.#locate(path)
+    const node = folder.entries.get(name) as FileNode
+    settleContent(node, node.done + node.pending.length)
+    settleNames(folder, folder.done + folder.pending.length)
+    return [
+      { kind: 'sync', path, size: node.size },
+      { kind: 'sync folder', path: parentOf(path) },
+    ]
+  }
+
+  /** Replaces the content of a file that was written back, or deletes it. Neither the machine nor open files are told. */
+  corrupt(path: string, content: Buffer | null): void {
+    const [folder, name] = this.#locate(path)
+    const node = folder.entries.get(name) as FileNode
+    if (content === null) {
+      folder.entries.delete(name)
+      folder.durable.delete(name)
+      return
+    }
+    if (content.length !== node.size) node.resizes++
+    node.size = content.length
+    node.content = Buffer.from(content)
+    node.durable = { buffer: Buffer.from(content), size: content.length }
   }
 
   /** The disk after this process was killed. It has everything that was written. */
@@ -510,20 +540,25 @@ class SimFile implements File {
   path: string
   readonly #disk: SimDisk
   readonly #node: FileNode
+  readonly #resizes: number
+  #knownSize: number
 
   constructor(disk: SimDisk, node: FileNode, path: string) {
     this.#disk = disk
     this.#node = node
     this.path = path
+    this.#resizes = node.resizes
+    this.#knownSize = node.size
   }
 
+  /** Like a real file, it does not notice that another program has changed the size. */
   get size(): number {
-    return this.#node.size
+    return this.#resizes === this.#node.resizes ? this.#node.size : this.#knownSize
   }
 
   readInto(target: Uint8Array, offset: number, length: number, position: number): number {
     this.#disk.readNode(this.path)
-    const end = Math.min(position + length, this.#node.size)
+    const end = Math.min(position + length, this.#node.size, this.size)
     if (end <= position) return 0
     target.set(this.#node.content.subarray(position, end), offset)
     return end - position
@@ -541,7 +576,7 @@ class SimFile implements File {
   append(chunks: readonly Uint8Array[]): void {
     const size = this.size
     try {
-      this.#disk.writeNode(this.#node, this.path, size, Buffer.concat(chunks))
+      this.#write(size, Buffer.concat(chunks))
     } catch (error) {
       // Like the real disk, truncate the bytes of the failed append if that is still possible.
       if (this.size > size && !this.#disk.isDead) this.#disk.cutBack(this.#node, size)
@@ -554,11 +589,18 @@ class SimFile implements File {
   }
 
   writeAt(position: number, data: Uint8Array): void {
-    this.#disk.writeNode(this.#node, this.path, position, Buffer.from(data))
+    this.#write(position, Buffer.from(data))
+  }
+
+  #write(position: number, bytes: Buffer): void {
+    const size = Math.max(this.size, position + bytes.length)
+    this.#disk.writeNode(this.#node, this.path, position, bytes)
+    this.#knownSize = size
   }
 
   truncate(size: number): void {
     this.#disk.truncateNode(this.#node, this.path, size)
+    this.#knownSize = size
   }
 
   sync(): Promise<void> {

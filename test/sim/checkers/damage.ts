@@ -1,0 +1,209 @@
+import { ResourceType } from '#src/metadata/image.js'
+import { parentOf } from '#storage/directory/durable-directory.js'
+import type { SimNode } from '../node.js'
+import type { World } from '../world.js'
+import { Violation } from './history.js'
+import { type LogFile, type LoggedBatch, splitPartition } from './logs.js'
+import { METADATA_PARTITION } from './metadata.js'
+import { isIntactIn } from './scars.js'
+
+const NONE = Buffer.alloc(0)
+/** The faults that can take unsynced records from a disk. */
+const POWER_FAULTS = ['power', 'power after a kill', 'crash during a stall', 'crash during an upload']
+
+/**
+ * Knows which files the faults have damaged, and decides which damage the cluster can survive.
+ *
+ * The log watcher goes on describing each log as its node has written it, so the other checkers ask as much of a
+ * damaged replica as of any other. Only records at the end of a log leave that description: when their bytes are gone,
+ * and no process remembers them.
+ */
+export class DamageChecker {
+  readonly #world: World
+  /** The replicas, as `<node> <partition>`, of which a fault has ever damaged a file or failed an I/O operation. */
+  readonly #harmed = new Set<string>()
+  /** The replicas of which a fault has ever damaged a segment. */
+  readonly #scarred = new Set<string>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  isScarred(nodeId: number, partition: string): boolean {
+    return this.#scarred.has(`${nodeId} ${partition}`)
+  }
+
+  get hasDamagedMetadata(): boolean {
+    return this.#harmed.has(`${this.#world.plan.damage?.metadataNode} ${METADATA_PARTITION}`)
+  }
+
+  /** Raft needs a majority that remembers each committed record, so no other voter may have lost its disk. */
+  mayLoseMetadata(nodeId: number): boolean {
+    const { truth, nodes, plan } = this.#world
+    const others = nodes.slice(0, plan.nodes).filter(({ id }) => id !== nodeId)
+    return others.every(node => truth.isVoter(node))
+  }
+
+  /** Whether another replica has a damaged segment now, for whose repair it may need the disk of this node. */
+  isNeeded(nodeId: number, only?: string): boolean {
+    return [...this.#scarred].some(key => {
+      const [id, partition] = key.split(' ') as [string, string]
+      const isConcerned = Number(id) !== nodeId && (only ?? partition) === partition
+      return isConcerned && this.#findDamagedBatch(this.#world.nodes[Number(id) - 1]!, partition) !== undefined
+    })
+  }
+
+  /** Whether each batch that this content of a file would damage has a safe copy on another node. */
+  isSurvivable(node: SimNode, path: string, content: Buffer | null): boolean {
+    const { logs } = this.#world
+    const file = logs.segmentAt(node.id, path)
+    if (file === undefined) return true
+    const partition = partitionOf(path)
+    const keepers = this.#keepersOf(partition).filter(other => other !== node)
+    // A process goes on writing to a deleted segment, so those later records need another copy too.
+    const isWritingToNothing = ({ id }: SimNode) => logs.log(id, partition)?.inOrder().at(-1)?.loss === 'deleted'
+    if (content === null && keepers.every(isWritingToNothing)) return false
+
+    const copies = keepers.map(other => this.#safeBatches(other, partition))
+    const isKept = (found: LoggedBatch) => copies.some(safe => safe.has(identify(found)))
+    return file.batches.every(found => isKept(found) || isIntactIn(content ?? NONE, found))
+  }
+
+  /** The replicas that are not about to leave. */
+  #keepersOf(partition: string): SimNode[] {
+    const { truth, nodes, plan } = this.#world
+    if (partition === METADATA_PARTITION) return nodes.filter(node => truth.isVoter(node))
+    const image = truth.image.topics.partition(...splitPartition(partition))
+    const staying = image?.replicas.filter(
+      id => !image.removingReplicas.includes(id) && !image.addingReplicas.includes(id),
+    )
+    return nodes.filter(({ id, isAway }) => staying?.includes(id) && !isAway && id !== plan.balance?.doomedNode)
+  }
+
+  /** The intact batches of a replica that no power failure can take. */
+  #safeBatches(node: SimNode, partition: string): Set<string> {
+    const { logs, plan } = this.#world
+    const log = logs.log(node.id, partition)
+    const end = POWER_FAULTS.some(fault => plan.faults.has(fault)) ? (log?.syncedEnd ?? 0) : Infinity
+    const intact = (log?.inOrder() ?? []).flatMap(file => {
+      const bytes = this.isScarred(node.id, partition) ? contentOf(node, file) : null
+      return file.batches.filter(found => found.lastOffset < end && (bytes === null || isIntactIn(bytes, found)))
+    })
+    return new Set(intact.map(identify))
+  }
+
+  /** Gives a file another content, or deletes it, behind the back of its node. */
+  inflict(node: SimNode, path: string, content: Buffer | null, harm: string): void {
+    const { logs } = this.#world
+    const { id, disk } = node
+    const partition = partitionOf(path)
+    const before = disk.lookedAt(() => disk.readFile(path))
+    const file = logs.segmentAt(id, path)
+    const hit = file?.batches.filter(found => !isIntactIn(content ?? NONE, found)) ?? []
+    const offsets = hit.length === 0 ? '' : `, offsets ${hit[0]!.baseOffset} to ${hit.at(-1)!.lastOffset} are damaged`
+    const at = content === null ? 0 : before.findIndex((byte, index) => byte !== content[index])
+    this.#world.note(`n${id}`, `damage: ${path} ${harm} at byte ${at} of ${before.length}${offsets}`)
+    // The system may write a file back at any time. That spares the simulator damage that a power failure undoes.
+    for (const change of disk.writeBack(path)) this.#world.onDiskChange(node, change)
+    disk.corrupt(path, content)
+    this.#harmed.add(`${id} ${partition}`)
+    if (partition === METADATA_PARTITION) this.#world.truth.damaged(id)
+    if (file === undefined) return
+
+    this.#scarred.add(`${id} ${partition}`)
+    this.#world.losses.scarred(id, partition, hit)
+    if (content !== null) logs.scars.add(id, path, before, content, hit)
+    if (content?.length !== before.length) file.loss = content === null ? 'deleted' : 'resized'
+    if (!node.isRunning) this.processEnded(node)
+  }
+
+  /** What the process remembered of its deleted and cut segments is gone now. */
+  processEnded(node: SimNode): void {
+    const { logs, losses, replicas } = this.#world
+    if (this.#scarred.size === 0) return
+    for (const [partition, log] of logs.partitionsOf(node.id)) {
+      if (!this.isScarred(node.id, partition)) continue
+      if (this.#findDamagedBatch(node, partition) !== undefined) replicas.mayLoseTail(node.id, partition)
+      losses.shortened(node.id, partition, () => log.forgetLostTail(file => contentOf(node, file)))
+    }
+  }
+
+  /** `what` describes an operation that got an injected error, and includes its path. */
+  ioFailed(nodeId: number, what: string): void {
+    const partition = /\/([^/ ]+-\d+)[/.]/.exec(what)?.[1]
+    if (partition !== undefined) this.#harmed.add(`${nodeId} ${partition}`)
+  }
+
+  /** A node has logged that it found damage. */
+  alarmed(nodeId: number, fields: { partition?: unknown }): void {
+    const partition = String(fields.partition)
+    this.#world.coverage.count('damage: found by a node')
+    if (this.#harmed.has(`${nodeId} ${partition}`) || this.#mayMissTombstones(partition)) return
+    this.#world.fail(new Violation(`no false alarm: node ${nodeId} finds damage: ${JSON.stringify(fields)}`))
+  }
+
+  /** A replica that was away while the others removed tombstones replaces its segments as if they were damaged. */
+  #mayMissTombstones(partition: string): boolean {
+    const { logs, truth, plan, scheduler } = this.#world
+    const configs = truth.image.configs.of(ResourceType.TOPIC, splitPartition(partition)[0])
+    const keptMs = configs.get('delete.retention.ms') ?? plan.options.get('log.cleaner.delete.retention.ms')
+    return logs.isCompacted(partition) && Number(keptMs ?? Infinity) < scheduler.now
+  }
+
+  /** The first batch from the log start offset on that is not in its file as it was written. */
+  #findDamagedBatch(node: SimNode, partition: string): LoggedBatch | undefined {
+    const start = node.logOf(...splitPartition(partition))?.logStartOffset ?? 0
+    for (const file of this.#world.logs.log(node.id, partition)?.inOrder() ?? []) {
+      const bytes = contentOf(node, file)
+      const damaged = file.batches.find(found => found.lastOffset >= start && !isIntactIn(bytes, found))
+      if (damaged !== undefined) return damaged
+    }
+    return undefined
+  }
+
+  /** Reads the files of all replicas. Returns what is still damaged or missing, or null. */
+  findDamage(): string | null {
+    const { truth, nodes, plan } = this.#world
+    if (plan.damage === null) return null
+    for (const { name, partitions } of truth.image.topics.all()) {
+      for (const [index, { replicas }] of partitions.entries()) {
+        for (const id of replicas) {
+          const problem = this.#findDamageOf(nodes[id - 1]!, `${name}-${index}`)
+          if (problem !== null) return `damage is repaired: ${name}-${index} on node ${id}: ${problem}`
+        }
+      }
+    }
+    return null
+  }
+
+  #findDamageOf(node: SimNode, partition: string): string | null {
+    const { logs } = this.#world
+    const damaged = this.#findDamagedBatch(node, partition)
+    if (damaged !== undefined) return `the batch at offset ${damaged.baseOffset} is damaged`
+    const log = logs.log(node.id, partition)
+    const running = node.logOf(...splitPartition(partition))
+    if (log === undefined || running === undefined || logs.isCompacted(partition)) return null
+
+    let next = running.localStartOffset
+    for (const { baseOffset, lastOffset } of log.batches()) {
+      if (baseOffset > next) break
+      next = Math.max(next, lastOffset + 1)
+    }
+    return next < log.end ? `offset ${next} is missing` : null
+  }
+}
+
+/** The bytes that a segment has on the disk now. */
+function contentOf({ disk }: SimNode, { path }: LogFile): Buffer {
+  return disk.exists(path) ? disk.lookedAt(() => disk.readFile(path)) : NONE
+}
+
+/** The name of the folder of a file. */
+function partitionOf(path: string): string {
+  const folder = parentOf(path)
+  return folder.slice(folder.lastIndexOf('/') + 1)
+}
+
+function identify({ baseOffset, leaderEpoch }: LoggedBatch): string {
+  return `${baseOffset} ${leaderEpoch}`
+}

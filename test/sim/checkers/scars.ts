@@ -1,0 +1,73 @@
+import * as batch from '#protocol/records/batch.js'
+import { entryOf } from '#src/base/lists.js'
+import type { LoggedBatch } from './logs.js'
+
+/** The bytes of a batch up to the end of its checksum. */
+const HEAD_BYTES = 21
+
+/** The start of a segment before and after a fault, up to the end of the last batch that the fault has changed. */
+interface Scar {
+  readonly before: Buffer
+  readonly after: Buffer
+}
+
+/**
+ * Remembers what faults have done to segments, so that the checkers can tell that from what a node has written. A scar
+ * is recognized by its content, because a power failure may undo a repair.
+ */
+export class Scars {
+  /** By node and path, oldest first. */
+  readonly #scars = new Map<string, Scar[]>()
+  /** The heads of the batches that faults have changed. Their checksums may still be right. */
+  readonly #forgedHeads = new Set<string>()
+
+  /** A fault has changed `batches`, which are in order. Missing bytes count as zeros, as after the next append. */
+  add(nodeId: number, path: string, before: Buffer, content: Buffer, batches: readonly LoggedBatch[]): void {
+    const length = Math.min(before.length, batches.at(-1)?.end ?? 0)
+    if (length === 0) return
+    const after = Buffer.alloc(length)
+    content.copy(after)
+    entryOf(this.#scars, `${nodeId} ${path}`, () => []).push({ before: before.subarray(0, length), after })
+    for (const { end, size, crc } of batches) {
+      const at = end - size
+      const head = headAt(after, at)
+      if (end <= length && batch.storedCrc(after, at) === crc && head !== headAt(before, at))
+        this.#forgedHeads.add(head)
+    }
+  }
+
+  /** The content of a segment as its node has written it. */
+  undo(nodeId: number, path: string, content: Buffer): Buffer {
+    let bytes = content
+    for (const { before, after } of this.#scars.get(`${nodeId} ${path}`)?.toReversed() ?? []) {
+      const length = Math.min(bytes.length, after.length)
+      if (!bytes.subarray(0, length).equals(after.subarray(0, length))) continue
+      bytes = Buffer.concat([before.subarray(0, length), bytes.subarray(length)])
+    }
+    return bytes
+  }
+
+  /** The batches at the start of these bytes that are whole, and that no fault has changed. */
+  intactPart(bytes: Buffer): Buffer {
+    let at = 0
+    while (isWholeAt(bytes, at) && !this.#forgedHeads.has(headAt(bytes, at))) at += batch.sizeInBytes(bytes, at)
+    return bytes.subarray(0, at)
+  }
+}
+
+/** Whether a file has this batch, unchanged and where it was written. */
+export function isIntactIn(bytes: Buffer, { end, size, baseOffset, leaderEpoch, crc }: LoggedBatch): boolean {
+  const at = end - size
+  if (!isWholeAt(bytes, at) || batch.sizeInBytes(bytes, at) !== size || batch.storedCrc(bytes, at) !== crc) return false
+  return batch.baseOffset(bytes, at) === baseOffset && batch.partitionLeaderEpoch(bytes, at) === leaderEpoch
+}
+
+function isWholeAt(bytes: Buffer, at: number): boolean {
+  if (at + batch.BATCH_HEADER_BYTES > bytes.length || batch.magic(bytes, at) !== batch.CURRENT_MAGIC) return false
+  const size = batch.sizeInBytes(bytes, at)
+  return size >= batch.BATCH_HEADER_BYTES && at + size <= bytes.length && batch.hasValidCrc(bytes, at)
+}
+
+function headAt(bytes: Buffer, at: number): string {
+  return bytes.toString('latin1', at, at + HEAD_BYTES)
+}

@@ -1,0 +1,161 @@
+import { parentOf } from '#storage/directory/durable-directory.js'
+import type { SeededRandom } from '../support/random.js'
+import type { LoggedBatch } from './checkers/logs.js'
+import { METADATA_PARTITION } from './checkers/metadata.js'
+import type { DamagePlan, FileKind, Harm } from './damage-plan.js'
+import type { SimNode } from './node.js'
+import type { World } from './world.js'
+
+const YEAR_MS = 365 * 86_400_000
+const ATTEMPTS = 5
+/** The bytes of a batch that its checksum does not cover: base offset, length and leader epoch. */
+const UNCHECKED_BYTES = [0, 4, 6, 7, 7, 7, 8, 10, 11, 11, 12, 15, 15]
+
+const NAMES: Record<Exclude<FileKind, 'metadata file'>, RegExp> = {
+  segment: /\.log$/,
+  index: /\.(time)?index$/,
+  txnindex: /\.txnindex$/,
+  snapshot: /\.snapshot$/,
+  checkpoint: /(offset|epoch|txnindex)-checkpoint$/,
+  'partition.metadata': /partition\.metadata$/,
+  'integrity file': /(integrity-checkpoint|\.crc)$/,
+}
+const METADATA_NAMES = /\.(log|index|timeindex|checkpoint)$|leader-epoch-checkpoint$|quorum-state$/
+
+/** The new content of a file; null deletes it. */
+interface Change {
+  readonly path: string
+  readonly content: Buffer | null
+}
+
+/** Damages files and moves clocks by years. No record is damaged unless another replica keeps it. */
+export class DamageFaults {
+  readonly #world: World
+  readonly #plan: DamagePlan
+  readonly #random: SeededRandom
+  #resetClock: (() => void) | null = null
+  #isOver = false
+
+  constructor(world: World, plan: DamagePlan) {
+    this.#world = world
+    this.#plan = plan
+    this.#random = world.randomOf('damage')
+  }
+
+  start(): void {
+    this.#world.scheduler.after(this.#random.next() * 2 * this.#plan.intervalMs, null, 'damage', () => {
+      if (this.#isOver) return
+      this.#one()
+      this.start()
+    })
+  }
+
+  heal(): void {
+    this.#isOver = true
+    this.#resetClock?.()
+  }
+
+  /** Few nodes are down at any moment, so they are preferred, and some are stopped for the purpose. */
+  #one(): void {
+    const random = this.#random
+    const nodes = this.#world.nodes.filter(({ isAway }) => !isAway)
+    const stopped = nodes.filter(({ state }) => state === 'off')
+    const node = random.pick(stopped.length > 0 && random.below(2) === 0 ? stopped : nodes)
+    if (this.#plan.movesClocks && random.below(4) === 0) this.#moveClock(node)
+    else if (node.state === 'up' && random.below(12) === 0) void node.stop().then(() => this.#damage(node))
+    else this.#damage(node)
+  }
+
+  #moveClock({ id, clock }: SimNode): void {
+    if (this.#resetClock !== null) return
+    const world = this.#world
+    const random = this.#random
+    const { wallZero } = clock
+    const years = random.pick([-1, 1]) * random.pick([1, 20])
+    clock.wallZero += years * YEAR_MS
+    world.note(`n${id}`, `the clock is moved by ${years} years`)
+    world.coverage.count(`damage: clock moved ${years > 0 ? 'forward' : 'back'}`)
+    const reset = (): void => {
+      if (this.#resetClock !== reset) return
+      this.#resetClock = null
+      clock.wallZero = wallZero
+      world.note(`n${id}`, 'the clock is right again')
+    }
+    this.#resetClock = reset
+    world.scheduler.after(random.pick([1500, 5000, 30_000]) * random.next(), null, 'damage', reset)
+  }
+
+  #damage(node: SimNode): void {
+    if (this.#isOver || (node.state !== 'up' && node.state !== 'off')) return
+    const { damage, coverage } = this.#world
+    const random = this.#random
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      const kind = random.pick(this.#plan.kinds)
+      const harm = random.pick(this.#plan.harms)
+      const paths = this.#filesOf(node, kind)
+      const changes = paths.length === 0 ? [] : this.#draw(node, harm, random.pick(paths), paths)
+      if (changes.length === 0 || !changes.every(({ path, content }) => damage.isSurvivable(node, path, content)))
+        continue
+
+      for (const { path, content } of changes) damage.inflict(node, path, content, harm)
+      coverage.count(`damage: ${kind}`)
+      coverage.count(`damage: file ${harm}`)
+      coverage.count(`damage: node ${node.isRunning ? 'runs' : 'is stopped'}`)
+      return
+    }
+  }
+
+  #filesOf({ id, disk, config }: SimNode, kind: FileKind): string[] {
+    const { damage, logs } = this.#world
+    const list = (folder: string): string[] =>
+      disk.exists(folder) ? disk.list(folder).map(({ name }) => `${folder}/${name}`) : []
+    if (kind === 'metadata file') {
+      if (id !== this.#plan.metadataNode || !damage.mayLoseMetadata(id)) return []
+      return list(`${config.node.metadataLogDir}/${METADATA_PARTITION}`).filter(path => METADATA_NAMES.test(path))
+    }
+
+    // The files of the recreated topic do not tell which of the topics with its name they belong to.
+    const isReplica = (name: string) => /-\d+$/.test(name) && name !== METADATA_PARTITION && !logs.isRecreated(name)
+    return config.node.logDirs
+      .flatMap(list)
+      .flatMap(path => (disk.fileSize(path) >= 0 ? [path] : isReplica(nameOf(path)) ? list(path) : []))
+      .filter(path => NAMES[kind].test(path))
+  }
+
+  /** Returns no change if the harm does not fit the file. */
+  #draw(node: SimNode, harm: Harm, path: string, paths: readonly string[]): Change[] {
+    if (harm === 'deleted') return [{ path, content: null }]
+    const random = this.#random
+    const read = (file: string) => node.disk.lookedAt(() => node.disk.readFile(file))
+    const bytes = read(path)
+    if (harm === 'swapped') {
+      // The active segment of another partition would be a valid log, which only a comparison of replicas could expose.
+      const isLike = (other: string) =>
+        !path.endsWith('.log') || (other.endsWith('.log') && parentOf(other) === parentOf(path))
+      const other = random.pick(paths.filter(isLike))
+      const content = read(other)
+      return content.equals(bytes)
+        ? []
+        : [
+            { path, content },
+            { path: other, content: bytes },
+          ]
+    }
+    if (bytes.length === 0) return []
+
+    const batches = this.#world.logs.segmentAt(node.id, path)?.batches ?? []
+    const batch: LoggedBatch | undefined =
+      random.below(3) === 0 ? batches.at(-1) : batches[random.below(batches.length || 1)]
+    const isAimed = batch !== undefined && batch.end <= bytes.length && random.below(2) === 0
+    const at = isAimed ? batch.end - batch.size : random.below(bytes.length)
+    if (harm === 'cut') return [{ path, content: bytes.subarray(0, random.below(4) === 0 ? 0 : at) }]
+    const content = Buffer.from(bytes)
+    if (harm === 'block zeroed') content.fill(0, at, Math.min(bytes.length, at + random.pick([8, 512, 4096])))
+    else content[isAimed ? at + random.pick(UNCHECKED_BYTES) : at]! ^= 1 << random.below(8)
+    return content.equals(bytes) ? [] : [{ path, content }]
+  }
+}
+
+function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1)
+}

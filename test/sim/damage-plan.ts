@@ -1,0 +1,65 @@
+import type { Millis } from '#src/runtime/ports.js'
+import { SeededRandom } from '../support/random.js'
+
+/** The kinds of files that faults damage. All but the last are outside of the metadata log. */
+export const FILE_KINDS = [
+  'segment',
+  'index',
+  'txnindex',
+  'snapshot',
+  'checkpoint',
+  'partition.metadata',
+  'integrity file',
+  'metadata file',
+] as const
+export type FileKind = (typeof FILE_KINDS)[number]
+
+export const HARMS = ['bit flipped', 'block zeroed', 'deleted', 'cut', 'swapped'] as const
+export type Harm = (typeof HARMS)[number]
+
+/** What happens in a run in which disks and clocks lie. */
+export interface DamagePlan {
+  /** The mean time between two attempts to damage a file, ms. */
+  readonly intervalMs: Millis
+  /** Each kind is listed as often as its weight says. */
+  readonly kinds: readonly FileKind[]
+  readonly harms: readonly Harm[]
+  /** The only node whose metadata log is damaged. */
+  readonly metadataNode: number
+  /** Whether wall clocks are moved by years. */
+  readonly movesClocks: boolean
+}
+
+interface DrawnDamage {
+  readonly damage: DamagePlan | null
+  readonly options: readonly (readonly [name: string, value: string])[]
+}
+
+/**
+ * It has its own generator, so that the rest of a seed's plan is the same with and without damage. If the seed decides
+ * against damage, the scrubber may still run often: it must find nothing.
+ */
+export function drawDamage(seed: number, nodes: number, isWanted: boolean | null): DrawnDamage {
+  const random = new SeededRandom(Math.imul(seed + 43, 0x9e3779b1) >>> 0)
+  const isDrawn = random.below(2) === 0
+  const isScrubbed = random.below(3) === 0
+  const scrubbing = [
+    ['log.initial.task.delay.ms', '500'],
+    ['log.scrub.interval.ms', String(random.pick([2000, 6000]))],
+  ] as const
+  if (nodes < 3 || !(isWanted ?? isDrawn)) {
+    return { damage: null, options: isWanted === null && isScrubbed ? scrubbing : [] }
+  }
+
+  const weighted = <T>(all: readonly T[]): T[] => all.flatMap(one => Array<T>(random.below(3)).fill(one))
+  const damage: DamagePlan = {
+    intervalMs: random.pick([300, 1000, 3000]),
+    kinds: ['segment', 'segment', 'segment', ...weighted(FILE_KINDS)],
+    harms: ['bit flipped', ...weighted(HARMS)],
+    metadataNode: 1 + random.below(nodes),
+    movesClocks: random.below(2) === 0,
+  }
+  // Closed segments and frequent retention checks give the faults something to hit.
+  const rolling = random.below(4) > 0 ? ([['log.roll.ms', '2000']] as const) : []
+  return { damage, options: [...scrubbing, ...rolling, ['log.retention.check.interval.ms', '1000']] }
+}
