@@ -20,7 +20,7 @@ const NAMES: Record<Exclude<FileKind, 'metadata file'>, RegExp> = {
   'partition.metadata': /partition\.metadata$/,
   'integrity file': /(integrity-checkpoint|\.crc)$/,
 }
-const METADATA_NAMES = /\.(log|index|timeindex|checkpoint)$|leader-epoch-checkpoint$|quorum-state$/
+const METADATA_NAMES = /(\.log|index|checkpoint|quorum-(state|history|committed|synced))$/
 
 /** The new content of a file; null deletes it. */
 interface Change {

@@ -61,5 +61,11 @@ export function drawDamage(seed: number, nodes: number, isWanted: boolean | null
   }
   // Closed segments and frequent retention checks give the faults something to hit.
   const rolling = random.below(4) > 0 ? ([['log.roll.ms', '2000']] as const) : []
-  return { damage, options: [...scrubbing, ...rolling, ['log.retention.check.interval.ms', '1000']] }
+  const compacting = [
+    ['log.cleaner.backoff.ms', '1000'],
+    ['log.cleaner.min.cleanable.ratio', '0.01'],
+    ['log.cleaner.delete.retention.ms', String(random.pick([1000, 86_400_000]))],
+  ] as const
+  const cleaning = random.below(2) === 0 ? compacting : []
+  return { damage, options: [...scrubbing, ...rolling, ...cleaning, ['log.retention.check.interval.ms', '1000']] }
 }

@@ -37,6 +37,8 @@ const AT_EFFECT = 'killed at an effect'
 /** Without `File.readCached`, a node relies on the page cache to keep what was written this recently, ms. */
 const RECENT_MS = 20_000
 
+const ALARMS = ['found damage in a replica', 'found damage in the metadata log']
+
 const MOOD: DiskMood = { syncMs: [0.05, 1], errorOneIn: Infinity, isFull: false }
 
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
@@ -480,7 +482,7 @@ function simLogger(world: World, node: SimNode, process: SimProcess): Logger {
     world.scheduler.note(process.name, `${level}: ${message} ${fieldsText(fields)}`)
     // Background tasks survive their errors, even a broken invariant.
     if ('err' in fields && fields.err instanceof AssertionError) world.fail(fields.err)
-    if (message === 'found damage in a replica' && !node.isStandIn) world.damage.alarmed(node.id, fields)
+    if (ALARMS.includes(message) && !node.isStandIn) world.damage.alarmed(node.id, fields)
     if (message === 'repaired a replica') world.coverage.count('damage: repaired by a node')
     if (level === 'error' || level === 'fatal') world.onErrorLine(process.name, message, fields)
   }

@@ -2,6 +2,7 @@ import { ResourceType } from '#src/metadata/image.js'
 import { parentOf } from '#storage/directory/durable-directory.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
+import { isOffsetIndexOf, isTimeIndexOf, liveOffsets } from './file-contents.js'
 import { Violation } from './history.js'
 import { type LogFile, type LoggedBatch, splitPartition } from './logs.js'
 import { METADATA_PARTITION } from './metadata.js'
@@ -24,6 +25,8 @@ export class DamageChecker {
   readonly #harmed = new Set<string>()
   /** The replicas of which a fault has ever damaged a segment. */
   readonly #scarred = new Set<string>()
+  /** The files, as `<node> <path>`, that a fault has ever damaged. */
+  readonly #damagedPaths = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
@@ -107,7 +110,9 @@ export class DamageChecker {
     for (const change of disk.writeBack(path)) this.#world.onDiskChange(node, change)
     disk.corrupt(path, content)
     this.#harmed.add(`${id} ${partition}`)
-    if (partition === METADATA_PARTITION) this.#world.truth.damaged(id)
+    this.#damagedPaths.add(`${id} ${path}`)
+    if (path.endsWith('/quorum-state')) this.#world.truth.voteDamaged(id, String(content))
+    else if (partition === METADATA_PARTITION) this.#world.truth.damaged(id)
     if (file === undefined) return
 
     this.#scarred.add(`${id} ${partition}`)
@@ -136,7 +141,7 @@ export class DamageChecker {
 
   /** A node has logged that it found damage. */
   alarmed(nodeId: number, fields: { partition?: unknown }): void {
-    const partition = String(fields.partition)
+    const partition = String(fields.partition ?? METADATA_PARTITION)
     this.#world.coverage.count('damage: found by a node')
     if (this.#harmed.has(`${nodeId} ${partition}`) || this.#mayMissTombstones(partition)) return
     this.#world.fail(new Violation(`no false alarm: node ${nodeId} finds damage: ${JSON.stringify(fields)}`))
@@ -167,13 +172,15 @@ export class DamageChecker {
     if (plan.damage === null) return null
     for (const { name, partitions } of truth.image.topics.all()) {
       for (const [index, { replicas }] of partitions.entries()) {
-        for (const id of replicas) {
-          const problem = this.#findDamageOf(nodes[id - 1]!, `${name}-${index}`)
-          if (problem !== null) return `damage is repaired: ${name}-${index} on node ${id}: ${problem}`
+        const partition = `${name}-${index}`
+        for (const node of replicas.map(id => nodes[id - 1]!)) {
+          const problem = this.#findDamageOf(node, partition) ?? this.#findOtherKeys(node, partition, replicas[0]!)
+          if (problem !== null) return `damage is repaired: ${partition} on node ${node.id}: ${problem}`
         }
       }
     }
-    return null
+    const problem = this.hasDamagedMetadata ? this.#findMetadataDamage(nodes[plan.damage.metadataNode - 1]!) : null
+    return problem && `damage is repaired: the metadata log on node ${plan.damage.metadataNode}: ${problem}`
   }
 
   #findDamageOf(node: SimNode, partition: string): string | null {
@@ -182,7 +189,16 @@ export class DamageChecker {
     if (damaged !== undefined) return `the batch at offset ${damaged.baseOffset} is damaged`
     const log = logs.log(node.id, partition)
     const running = node.logOf(...splitPartition(partition))
-    if (log === undefined || running === undefined || logs.isCompacted(partition)) return null
+    if (log === undefined || running === undefined) return null
+
+    for (const file of log.inOrder().slice(0, -1)) {
+      const read = (suffix: string) => contentOf(node, { path: file.path.replace(/log$/, suffix) })
+      // Only indexes that a fault has changed, because a node may leave those that a power failure has shortened.
+      const isHit = (suffix: string) => this.#damagedPaths.has(`${node.id} ${file.path.replace(/log$/, suffix)}`)
+      if (isHit('index') && !isOffsetIndexOf(file, read('index'))) return `${file.path} has a wrong index`
+      if (isHit('timeindex') && !isTimeIndexOf(file, read('timeindex'))) return `${file.path} has a wrong time index`
+    }
+    if (logs.isCompacted(partition)) return null
 
     let next = running.localStartOffset
     for (const { baseOffset, lastOffset } of log.batches()) {
@@ -191,10 +207,30 @@ export class DamageChecker {
     }
     return next < log.end ? `offset ${next} is missing` : null
   }
+
+  /** A hole in a compacted log looks like compaction, but two logs with the same end must have the same values. */
+  #findOtherKeys(node: SimNode, partition: string, otherId: number): string | null {
+    const { logs, nodes } = this.#world
+    const [log, other] = [logs.log(node.id, partition), logs.log(otherId, partition)]
+    if (!logs.isCompacted(partition) || log === undefined || log === other || log.end !== other?.end) return null
+    const offsets = String(liveOffsets(log.inOrder().map(file => contentOf(node, file))))
+    const others = String(liveOffsets(other.inOrder().map(file => contentOf(nodes[otherId - 1]!, file))))
+    return offsets === others ? null : `its last values are at ${offsets}, but on node ${otherId} at ${others}`
+  }
+
+  #findMetadataDamage(node: SimNode): string | null {
+    const damaged = this.#findDamagedBatch(node, METADATA_PARTITION)
+    if (damaged !== undefined) return `the batch at offset ${damaged.baseOffset} is damaged`
+    const folder = `${node.config.node.metadataLogDir}/${METADATA_PARTITION}`
+    const names = node.disk.exists(folder) ? node.disk.list(folder).map(({ name }) => name) : []
+    const snapshot = names.findLast(name => name.endsWith('.checkpoint'))
+    const bytes = snapshot === undefined ? NONE : contentOf(node, { path: `${folder}/${snapshot}` })
+    return this.#world.logs.scars.intactPart(bytes).length === bytes.length ? null : `${snapshot} is damaged`
+  }
 }
 
-/** The bytes that a segment has on the disk now. */
-function contentOf({ disk }: SimNode, { path }: LogFile): Buffer {
+/** The bytes that a file has on the disk now. */
+function contentOf({ disk }: SimNode, { path }: Pick<LogFile, 'path'>): Buffer {
   return disk.exists(path) ? disk.lookedAt(() => disk.readFile(path)) : NONE
 }
 

@@ -68,6 +68,10 @@ export class MetadataTruth {
   #newestEpoch = 0
   /** The node whose metadata files a fault has damaged. */
   #damagedNode = -1
+  /** The node whose quorum-state a fault has damaged. */
+  #forgetfulNode = -1
+  /** What faults have put into quorum-state files, after the id of the node. */
+  readonly #forgedVotes = new Set<string>()
 
   constructor(
     logs: LogWatcher,
@@ -188,6 +192,12 @@ export class MetadataTruth {
     this.#damagedNode = nodeId
   }
 
+  /** The node may forget its epoch with this file. It still must not vote twice in any epoch. */
+  voteDamaged(nodeId: number, text: string): void {
+    this.#forgedVotes.add(`${nodeId} ${text}`)
+    this.#forgetfulNode = nodeId
+  }
+
   /** A node truncated a batch. A damaged log may drop committed ones, but must not lead without them. */
   cutOff(nodeId: number, batch: LoggedBatch): void {
     this.#coverage.count('metadata log truncated')
@@ -256,9 +266,10 @@ export class MetadataTruth {
 
   /** A node has made its quorum-state file durable. */
   voted(nodeId: number, text: string): void {
+    if (this.#forgedVotes.has(`${nodeId} ${text}`)) return
     const state = JSON.parse(text) as { leaderId: number; leaderEpoch: number; votedId: number }
     const before = this.#epochs.get(nodeId) ?? 0
-    if (state.leaderEpoch < before) {
+    if (state.leaderEpoch < before && nodeId !== this.#forgetfulNode) {
       throw new Violation(`epochs never decrease: node ${nodeId} changes from ${before} to ${state.leaderEpoch}`)
     }
     this.#epochs.set(nodeId, state.leaderEpoch)
