@@ -1,4 +1,4 @@
-import { FILE_KINDS, HARMS } from './damage-plan.js'
+import { FILE_KINDS, HARMS } from './damage/plan.js'
 import { GROUP_KINDS } from './group-plan.js'
 import { IO_FAULTS } from './io-plan.js'
 import { MISTAKES } from './operator/mistakes.js'

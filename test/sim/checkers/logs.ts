@@ -2,10 +2,10 @@ import * as batch from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
 import { cleanedSuffix, logSuffix, offsetName } from '#storage/file-names.js'
 import type { DiskChange, SimDisk } from '../../support/disks/sim-disk.js'
+import { isIntactIn, Scars } from '../damage/scars.js'
 import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import { Ancestry } from './ancestry.js'
 import { Violation } from './history.js'
-import { isIntactIn, Scars } from './scars.js'
 
 /** A batch in the log of a node. */
 export interface LoggedBatch {

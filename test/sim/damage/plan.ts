@@ -1,5 +1,5 @@
 import type { Millis } from '#src/runtime/ports.js'
-import { SeededRandom } from '../support/random.js'
+import { SeededRandom } from '../../support/random.js'
 
 /** The kinds of files that faults damage. All but the last are outside of the metadata log. */
 export const FILE_KINDS = [

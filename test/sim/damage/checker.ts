@@ -1,11 +1,11 @@
 import { ResourceType } from '#src/metadata/image.js'
 import { parentOf } from '#storage/directory/durable-directory.js'
+import { Violation } from '../checkers/history.js'
+import { type LogFile, type LoggedBatch, splitPartition } from '../checkers/logs.js'
+import { METADATA_PARTITION } from '../checkers/metadata.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
 import { isOffsetIndexOf, isTimeIndexOf, liveOffsets } from './file-contents.js'
-import { Violation } from './history.js'
-import { type LogFile, type LoggedBatch, splitPartition } from './logs.js'
-import { METADATA_PARTITION } from './metadata.js'
 import { isIntactIn } from './scars.js'
 
 const NONE = Buffer.alloc(0)

@@ -1,6 +1,6 @@
 import * as batch from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
-import type { LoggedBatch } from './logs.js'
+import type { LoggedBatch } from '../checkers/logs.js'
 
 /** The bytes of a batch up to the end of its checksum. */
 const HEAD_BYTES = 21

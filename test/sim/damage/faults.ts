@@ -1,10 +1,10 @@
 import { parentOf } from '#storage/directory/durable-directory.js'
-import type { SeededRandom } from '../support/random.js'
-import type { LoggedBatch } from './checkers/logs.js'
-import { METADATA_PARTITION } from './checkers/metadata.js'
-import type { DamagePlan, FileKind, Harm } from './damage-plan.js'
-import type { SimNode } from './node.js'
-import type { World } from './world.js'
+import type { SeededRandom } from '../../support/random.js'
+import type { LoggedBatch } from '../checkers/logs.js'
+import { METADATA_PARTITION } from '../checkers/metadata.js'
+import type { SimNode } from '../node.js'
+import type { World } from '../world.js'
+import type { DamagePlan, FileKind, Harm } from './plan.js'
 
 const YEAR_MS = 365 * 86_400_000
 const ATTEMPTS = 5

@@ -1,7 +1,7 @@
+import { Violation } from '../checkers/history.js'
+import { splitPartition } from '../checkers/logs.js'
 import { WALL_ZERO } from '../process.js'
 import type { World } from '../world.js'
-import { Violation } from './history.js'
-import { splitPartition } from './logs.js'
 
 /** Judges the log start offsets of topics without tiered storage by the true time, in runs with damage. */
 export class RetentionChecker {

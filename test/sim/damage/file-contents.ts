@@ -1,7 +1,7 @@
 /** Reads the files of a replica without the code that a node uses to check them. */
 import { batchPositions, isTransactional } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
-import type { LogFile } from './logs.js'
+import type { LogFile } from '../checkers/logs.js'
 
 /** Whether each entry of an offset index names the position of a batch, and an offset that is not before that batch. */
 export function isOffsetIndexOf({ baseOffset, batches }: LogFile, index: Buffer): boolean {
