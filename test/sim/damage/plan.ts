@@ -53,7 +53,7 @@ export function drawDamage(seed: number, nodes: number, isWanted: boolean | null
 
   const weighted = <T>(all: readonly T[]): T[] => all.flatMap(one => Array<T>(random.below(3)).fill(one))
   const damage: DamagePlan = {
-    intervalMs: random.pick([300, 1000, 3000]),
+    intervalMs: random.pick([150, 500, 1500]),
     kinds: ['segment', 'segment', 'segment', ...weighted(FILE_KINDS)],
     harms: ['bit flipped', ...weighted(HARMS)],
     metadataNode: 1 + random.below(nodes),
