@@ -111,7 +111,7 @@ function newFolder(): FolderNode {
 }
 
 function failure(code: string, path: string): Error {
-  return Object.assign(new Error(`${code}: simulated, ${path}`), { code })
+  return Object.assign(new Error(`${code}: simulated, ${path}`), { code, path })
 }
 
 /**
