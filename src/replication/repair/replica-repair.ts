@@ -38,6 +38,7 @@ export class ReplicaRepair {
   readonly #parts: ReplicaRepairParts
   /** All that was found and done so far. */
   readonly #report: RepairReport
+  readonly #beganAt: Millis
   #loggedMissing = ''
   #areEpochsWrong = false
   #renewals = 0
@@ -48,6 +49,7 @@ export class ReplicaRepair {
   constructor(partition: Partition, parts: ReplicaRepairParts) {
     this.partition = partition
     this.#parts = parts
+    this.#beganAt = parts.now()
     const place = { topic: partition.topic.name, partition: partition.index }
     this.#report = { ...place, reason: '', ranges: [], sources: [], givenUp: [], timeMs: 0 }
   }
@@ -119,7 +121,9 @@ export class ReplicaRepair {
     for (const segment of [...log.state.segments]) {
       const kind = segment.damage[0]?.kind
       const isRepeated = kind === 'batches' && this.attempts > 0 && this.attempts <= REEXAMINATIONS
-      const isDue = suspects.has(segment.baseOffset) && now() - examiner.examinedAt(segment) >= EXAMINE_PAUSE_MS
+      // The scrubber may examine the segment more often than that, so the pause also ends with the age of this repair.
+      const pausedMs = now() - Math.min(examiner.examinedAt(segment), this.#beganAt)
+      const isDue = suspects.has(segment.baseOffset) && pausedMs >= EXAMINE_PAUSE_MS
       if (segment.isRemoved || !(kind === 'unexamined' || isRepeated || isDue)) continue
       await examiner.examine(log, segment)
       this.suspects.delete(segment.baseOffset)
