@@ -1,5 +1,6 @@
 import { strict as assert } from 'node:assert'
-import type { DirectoryEntry, Disk, File, Lock, OpenOptions } from '../disk.js'
+import { ColdRead } from '../directory-io.js'
+import { type DirectoryEntry, type Disk, type File, isMissing, type Lock, type OpenOptions } from '../disk.js'
 import { FileState } from './file-state.js'
 import { type FolderRules, FolderState } from './folder-state.js'
 import { missingError, type QueueContext, systemError } from './queue-context.js'
@@ -62,6 +63,15 @@ export class QueuedDisk implements Disk {
     const file = this.open(path, { readOnly: true })
     try {
       return file.read(0, file.size)
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error
+      // If another program has deleted the file, forget its name, so that the next attempt sees it as missing.
+      const state = this.#file(path)
+      const forget = (failure: unknown): void => {
+        if (!isMissing(failure)) throw failure
+        if (this.exists(path) && this.#file(path) === state) this.remove(path)
+      }
+      throw new ColdRead(error.path, () => error.load().catch(forget))
     } finally {
       file.close()
     }
