@@ -1,5 +1,5 @@
 import { compressionTypeOf } from '#protocol/records/compression/compression.js'
-import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
+import { readChecked } from '#storage/integrity/checked-batches.js'
 import { partitionOf } from '../../base/java-order.js'
 import { SHARE_TOPIC, type TopicMaker } from '../../controller/internal-topics.js'
 import { ClusterView } from '../../coordinator/group/cluster-view.js'
@@ -174,7 +174,7 @@ async function batchAt(partition: Partition, offset: number): Promise<Uint8Array
   const { log } = partition
   if (offset < log.logStartOffset || offset >= log.logEndOffset) return null
   if (offset < log.localStartOffset) return partition.remote.batchAt(partition, offset)
-  return (await readRecordsUnblocked(log, offset, 1, log.logEndOffset))?.buffer ?? null
+  return (await readChecked(log, offset, 1))?.buffer ?? null
 }
 
 /** Delivers records to share groups. Creates its ShareLeader at the first request. */

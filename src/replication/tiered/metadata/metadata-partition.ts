@@ -1,5 +1,6 @@
 import { batchPositions } from '#protocol/records/batch.js'
 import { describeBatch, readRecords } from '#protocol/records/reader.js'
+import { checkBatches } from '#storage/integrity/checked-batches.js'
 import { entryOf } from '../../../base/lists.js'
 import type { TieredPartitionId } from '../remote-segment.js'
 import { PartitionSegments } from './partition-segments.js'
@@ -43,10 +44,11 @@ export class MetadataPartition {
 
   /** Applies fetched batches, and skips batches that were applied before. Throws if a batch is damaged. */
   replay(bytes: Uint8Array): void {
-    for (const position of batchPositions(bytes)) {
-      const { lastOffset, partitionLeaderEpoch, isControl, isValid } = describeBatch(bytes, position)
+    // A damaged base offset would make us skip the batch that really has that offset.
+    const end = checkBatches(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
+    for (const position of batchPositions(bytes, 0, end)) {
+      const { lastOffset, partitionLeaderEpoch, isControl } = describeBatch(bytes, position)
       if (lastOffset < this.offset) continue
-      if (!isValid) throw new Error(`the batch at offset ${this.offset} of partition ${this.partition} is damaged`)
       for (const { offset, value } of isControl ? [] : readRecords(bytes, position)) this.#replayValue(offset, value)
       this.offset = lastOffset + 1
       this.lastEpoch = partitionLeaderEpoch
