@@ -78,6 +78,7 @@ export class DirectoryChooser {
         const partition = topic?.partitions[log.partition]
         const isPlacedHere = partition?.replicas.includes(nodeId) === true
         if (isPlacedHere && topic?.id === log.topicId) continue
+        if (isPlacedHere && isDamagedId(log.topicId, topic!.id, image)) log.state.folder.forgetTopicId()
         if (isPlacedHere && log.topicId === null && this.#isLostReplica(log, partition)) {
           const fields = { folder: log.directoryPath, topicId: topic!.id, logEndOffset: log.logEndOffset }
           logger.warn(fields, 'a log has no topic id: it gets the id from the metadata and keeps its records')
@@ -245,4 +246,13 @@ export class DirectoryChooser {
     logger.warn({ folder: log.directoryPath }, `found a stray log: ${reason}`)
     ignoreLogError(() => directory.markStray(log, clock.wallTime()))
   }
+}
+
+/**
+ * Whether a log's `partition.metadata` is damaged, and does not come from an earlier topic with the same name. Ids are
+ * random, so two of them never differ in only one character, and an id never passes to a topic with another name.
+ */
+function isDamagedId(found: string | null, expected: string, { topics }: MetadataImage): boolean {
+  if (found === null) return false
+  return topics.byId(found) !== undefined || [...expected].filter((char, at) => char !== found[at]).length === 1
 }

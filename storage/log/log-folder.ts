@@ -8,7 +8,7 @@ import type { LogState } from './log-state.js'
  */
 export class LogFolder {
   readonly #log: LogState
-  /** The content of `partition.metadata`; null if the file is missing. Once set, it never changes. */
+  /** The content of `partition.metadata`; null if the file is missing. It changes only if it is damaged. */
   #topicId: string | null
   #isTopicIdSynced = true
   /** How many times files were created, renamed or removed. `#nameChangesSynced` never exceeds it. */
@@ -36,6 +36,11 @@ export class LogFolder {
     this.#topicId = topicId
     this.#isTopicIdSynced = false
     this.namesChanged()
+  }
+
+  /** Treats `partition.metadata` as missing, because its content is wrong. */
+  forgetTopicId(): void {
+    this.#topicId = null
   }
 
   markTopicIdSynced(): void {
