@@ -6,6 +6,8 @@ export interface Lineage {
   readonly id: string
   /** Whether this process is the first of the lineage, so that nothing is known about the logs. */
   readonly isNew: boolean
+  /** Whether the previous process was killed while its machine kept running, so that no write of it was lost. */
+  readonly wasKilled?: boolean
   /** The current leader epoch of a partition, which no batch exceeds; Infinity if the partition is unknown. */
   leaderEpochOf(topicId: string | null, partition: number): number
 }

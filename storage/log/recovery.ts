@@ -395,6 +395,8 @@ export class LogRecovery {
     const isSearched =
       size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
     const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint
+    // The controller still relies on the replicas of a killed process, so it must hear of any shorter log.
+    state.integrity.hasLostTail ||= state.integrity.isEnabled && state.environment.lineage!.wasKilled === true
     if (!wasSynced && isSearched && this.#isEnd(index, position)) return
     state.integrity.hasLostTail = state.integrity.isEnabled
     const cut = { index, position, startOffset: state.logEndOffset, endOffset: null }
