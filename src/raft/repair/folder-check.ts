@@ -135,6 +135,8 @@ class FolderCheck {
     const synced = readPositionFile(disk, folder, SYNCED_NAME)
     const wasSynced = synced === null ? wasCleanShutdown : this.end.endOffset < synced.endOffset
     if (problem !== null && (wasSynced || this.#hasWrongHeader)) return problem
+    // A crash damages no snapshot. If the disk has, then the log may not be torn either, and it confirms no snapshot.
+    if (problem !== null && this.#snapshots.some(id => !this.#opens(id))) return problem
     const intact = this.#snapshots.findLast(id => this.#opens(id))
     const snapshot = intact ?? { endOffset: 0, epoch: 0 }
     // An empty log needs its bootstrap snapshot, if it has one.
