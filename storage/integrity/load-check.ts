@@ -8,12 +8,17 @@ import { wholeDamage } from './damage.js'
 import { integrityName, type RecordContent, readRecord } from './record-format.js'
 
 /** Reads the record of a folder. Removes it if it is damaged, or if Kafka or an older version has run since. */
-export function loadRecord({ lineage, disk, onRestored }: LogEnvironment, folder: string): RecordContent | null {
+export function loadRecord(environment: LogEnvironment, folder: string, log: string): RecordContent | null {
+  const { lineage, disk, onRestored } = environment
   if (lineage === null) return null
   const content = readRecord(disk, folder)
-  if (content !== 'unusable' && content?.lineage === lineage.id) return content
-  if (content === 'unusable') onRestored(`${folder}/${integrityName}`, 'it does not match its checksum')
-  disk.remove(`${folder}/${integrityName}`)
+  const path = `${folder}/${integrityName}`
+  if (content === 'unusable') onRestored(path, 'it does not match its checksum')
+  else if (content?.lineage === lineage.id) {
+    if (content.log === log) return content
+    onRestored(path, `it belongs to ${content.log}`)
+  }
+  disk.remove(path)
   return null
 }
 

@@ -16,6 +16,8 @@ export interface RecordedSegment {
 
 export interface RecordContent {
   readonly lineage: string
+  /** `topic-partition`. Another log's record would invent lost segments, and justify deletions. */
+  readonly log: string
   readonly firstOffset: number
   readonly deletedBelow: number
   readonly purgedBelow: number

@@ -178,7 +178,7 @@ export class IntegrityRecord {
   }
 
   #content(syncedEnd: number): RecordContent {
-    const { segments, environment } = this.#log
+    const { segments, environment, topic, partition } = this.#log
     const { firstOffset, deletedBelow, purgedBelow, compactedBelow, hasGaps } = this
     const isHeld = (offset: number): boolean =>
       offset < firstOffset || (offset >= this.#held.from && offset < this.#held.to)
@@ -186,6 +186,7 @@ export class IntegrityRecord {
       !isHeld(baseOffset) && (segments[index + 1]?.baseOffset ?? Infinity) <= syncedEnd
     return {
       lineage: environment.lineage!.id,
+      log: `${topic}-${partition}`,
       firstOffset,
       deletedBelow,
       purgedBelow,

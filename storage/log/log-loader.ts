@@ -77,7 +77,8 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     content = listFolder(environment, options.path)
   }
   removeOrphans(environment, options.path, content)
-  const record = content.hasRecord ? loadRecord(environment, options.path) : null
+  const name = `${options.topic}-${options.partition}`
+  const record = content.hasRecord ? loadRecord(environment, options.path, name) : null
   const found = yield* openSegments(options, place, content)
   const create = (baseOffset: number) => newSegment(environment, place, baseOffset, options.nowMs)
   const segments = record === null ? found : alignSegments(found, record, create)
@@ -102,9 +103,13 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
   const unindexed = new Set(segments.filter(segment => segment.size > 0 && lacksIndex(content, segment)))
   yield* repairIndexes(state, { unindexed, recoveryPoint: isClean ? Infinity : options.recoveryPoint, notes })
-  const recovery = yield* findLogEnd(state, options, notes)
+  let recovery = yield* findLogEnd(state, options, notes)
   if (record === null) adoptLog(state)
   state.integrity.hasLostTail ||= state.integrity.isEnabled && state.logEndOffset < options.recoveryPoint
+  if (state.integrity.hasLostTail && recovery?.truncated == null) {
+    notes.push(`The log has lost records: it ends at offset ${state.logEndOffset} now`)
+    recovery ??= emptyReport(state, notes)
+  }
   for (const segment of state.damagedSegments) environment.suspect(segment.pathOf(logSuffix), true)
   state.abortedCheckpoint.update()
   removeStraySnapshots(state)

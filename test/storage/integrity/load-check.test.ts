@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { formatRecord } from '#storage/integrity/record-format.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { basesOf, fileOf } from '../log/support.js'
-import { put, rig, startMs, values } from '../support.js'
+import { put, type Rig, rig, startMs, values } from '../support.js'
 import {
   BATCH_BYTES,
   corrupt,
@@ -79,6 +80,20 @@ test('a record is void after Kafka or an older version has run, or if it is dama
     [damaged.restored, damaged.log.state.integrity.deletedBelow, damaged.log.state.integrity.compactedBelow],
     [[recordPath], 0, 12],
   )
+})
+
+test('the record of another partition is not believed', async () => {
+  const swap = (disk: SimDisk) =>
+    disk.replaceFile(recordPath, formatRecord({ ...stored(disk), log: 'events-1', firstOffset: 8 }))
+  const { log, restored } = await reopen(await filled(), swap)
+  assert.deepEqual([basesOf(log), damageOf(log), restored], [[0, 4, 8, 12], [], [recordPath]])
+})
+
+test('the start reports a lost end, although it has truncated nothing', async () => {
+  const notesOf = ({ report }: Rig) => report.recoveries.flatMap(({ notes }) => notes)
+  const shortened = await reopen(await filled(), without(12))
+  assert.deepEqual(notesOf(shortened), ['The log has lost records: it ends at offset 12 now'])
+  assert.deepEqual(notesOf(await reopen(await filled())), [])
 })
 
 test('a directory without a lineage ignores records, and writes none', async () => {
