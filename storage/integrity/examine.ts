@@ -57,7 +57,8 @@ export async function examineSegment(
   }
 
   // A log that another program wrote may have gaps that its record does not know.
-  if (ranges.some(range => range.offsetCount < range.toOffset - range.fromOffset)) log.noteGap()
+  const withGap = ranges.findLast(range => range.offsetCount < range.toOffset - range.fromOffset)
+  if (withGap !== undefined && withGap.toOffset > log.state.integrity.contiguousFrom) log.noteGap(withGap.toOffset)
   if (reading.isClosed && segment.recorded?.digest == null) {
     segment.recorded = { size: reading.size, maxTimestamp: indexes.maxTimestamp, digest }
     log.state.integrity.noteChange()
@@ -135,7 +136,7 @@ function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, lo
 
 /** Whether the segment's batches must reach its end offset, because nothing has ever left a gap there. */
 function mustBeFull({ state: { integrity, cleanedOffset }, segment, toOffset }: SegmentReading): boolean {
-  const mayHaveGap = integrity.hasGaps || segment.baseOffset < Math.max(integrity.compactedBelow, cleanedOffset)
+  const mayHaveGap = segment.baseOffset < Math.max(integrity.contiguousFrom, cleanedOffset)
   return integrity.isComplete && !mayHaveGap && !segment.isWide(toOffset)
 }
 
@@ -154,7 +155,7 @@ async function checkDerived(
   const wrong = files.missing.find(suffix => suffix !== txnIndexSuffix) ?? indexes.findWrong()
   if (wrong !== null) await reading.attempt(() => segment.rebuildOffLoop(wrong))
   // Older versions of Kafka write other entries, so a segment that they may have written proves no fault.
-  const isOurs = !reading.state.integrity.hasGaps || segment.recorded?.digest != null
+  const isOurs = segment.baseOffset >= reading.state.integrity.gapsBelow || segment.recorded?.digest != null
   if (wrong !== null && isOurs) onRebuilt?.(`${offsetName(segment.baseOffset)}${wrong} is damaged or missing`)
 
   const isAbortedIntact =

@@ -77,6 +77,6 @@ export function adoptLog(state: LogState): void {
   if (environment.lineage?.isNew === true) integrity.noteDeleted(logStartOffset)
   if (state.segments.length === 1) return
   integrity.compactedBelow = config.cleanupPolicy.compact ? state.active.baseOffset : state.cleanedOffset
-  integrity.hasGaps = true
+  integrity.gapsBelow = state.logEndOffset
   integrity.noteChange()
 }

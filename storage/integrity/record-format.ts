@@ -22,7 +22,7 @@ export interface RecordContent {
   readonly deletedBelow: number
   readonly purgedBelow: number
   readonly compactedBelow: number
-  readonly hasGaps: boolean
+  readonly gapsBelow: number
   /** The closed segments that are synced, ascending. */
   readonly segments: readonly [baseOffset: number, size: number, maxTimestamp: number | null, digest: number | null][]
   /** The segments whose repair is not complete. */

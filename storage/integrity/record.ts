@@ -4,6 +4,7 @@ import type { Segment } from '../segment/segment.js'
 import { formatRecord, integrityName, type RecordContent } from './record-format.js'
 
 const NOTHING_HELD = { from: 0, to: 0 }
+const GAP_RESERVE_MAX = 2 ** 24
 
 /**
  * What a log should have. With this record, a start can tell a lost file from retention, and a hole from compaction.
@@ -21,8 +22,8 @@ export class IntegrityRecord {
   purgedBelow = 0
   /** Below this offset, compaction may have rewritten segments. */
   compactedBelow = 0
-  /** Whether offsets may be missing between batches for other reasons, as in a mirrored topic. */
-  hasGaps = false
+  /** Below this offset, offsets may be missing between batches for other reasons, as in a mirrored topic. */
+  gapsBelow = 0
   /** Whether a missing file, or a missing entry in it, means that there is nothing to record. */
   isComplete: boolean
   /** Whether the start has found that the log lost records at its end. */
@@ -37,6 +38,8 @@ export class IntegrityRecord {
   #syncing: Promise<void> | null = null
   /** The segments that begin in this range are being rewritten, and are not listed. */
   #held = NOTHING_HELD
+  /** How far `gapsBelow` is raised beyond a gap. It grows, so that a log with many gaps seldom waits for a sync. */
+  #gapReserve = 0
 
   constructor(log: LogState) {
     this.#log = log
@@ -51,6 +54,11 @@ export class IntegrityRecord {
     return this.#isDirty
   }
 
+  /** From this offset on, each batch begins where the previous one ends. */
+  get contiguousFrom(): number {
+    return Math.max(this.gapsBelow, this.compactedBelow)
+  }
+
   /** Takes over the content of the file. */
   adopt(content: RecordContent): void {
     this.copyFacts(content)
@@ -61,11 +69,11 @@ export class IntegrityRecord {
   }
 
   /** Takes over what is known about the records, for a copy of a log. */
-  copyFacts(other: Pick<RecordContent, 'deletedBelow' | 'purgedBelow' | 'compactedBelow' | 'hasGaps'>): void {
+  copyFacts(other: Pick<RecordContent, 'deletedBelow' | 'purgedBelow' | 'compactedBelow' | 'gapsBelow'>): void {
     this.deletedBelow = other.deletedBelow
     this.purgedBelow = other.purgedBelow
     this.compactedBelow = other.compactedBelow
-    this.hasGaps ||= other.hasGaps
+    this.gapsBelow = Math.max(this.gapsBelow, other.gapsBelow)
     this.noteChange()
   }
 
@@ -74,10 +82,11 @@ export class IntegrityRecord {
     this.#isDirty = this.isEnabled
   }
 
-  /** Call this before appending a batch that leaves a gap. Recovery would otherwise doubt its base offset. */
-  noteGap(): void {
-    if (this.hasGaps) return
-    this.hasGaps = true
+  /** Call this before the log gets a gap that ends at `endOffset`. Recovery would otherwise doubt that base offset. */
+  noteGap(endOffset: number): void {
+    if (endOffset <= this.gapsBelow) return
+    this.gapsBelow = endOffset + this.#gapReserve
+    this.#gapReserve = Math.min(GAP_RESERVE_MAX, 4 * this.#gapReserve + 4)
     this.store()
   }
 
@@ -179,7 +188,7 @@ export class IntegrityRecord {
 
   #content(syncedEnd: number): RecordContent {
     const { segments, environment, topic, partition } = this.#log
-    const { firstOffset, deletedBelow, purgedBelow, compactedBelow, hasGaps } = this
+    const { firstOffset, deletedBelow, purgedBelow, compactedBelow, gapsBelow } = this
     const isHeld = (offset: number): boolean =>
       offset < firstOffset || (offset >= this.#held.from && offset < this.#held.to)
     const isListed = ({ baseOffset }: Segment, index: number): boolean =>
@@ -191,7 +200,7 @@ export class IntegrityRecord {
       deletedBelow,
       purgedBelow,
       compactedBelow,
-      hasGaps,
+      gapsBelow,
       segments: segments.filter(isListed).map(segment => {
         const { size, maxTimestamp, digest } = segment.record()
         return [segment.baseOffset, size, maxTimestamp, digest]
@@ -204,6 +213,6 @@ export class IntegrityRecord {
 }
 
 function isTrivial(content: RecordContent): boolean {
-  const { segments, damaged, firstOffset, deletedBelow, purgedBelow, compactedBelow, hasGaps } = content
-  return segments.length + damaged.length + firstOffset + deletedBelow + purgedBelow + compactedBelow === 0 && !hasGaps
+  const { segments, damaged, firstOffset, deletedBelow, purgedBelow, compactedBelow, gapsBelow } = content
+  return segments.length + damaged.length + firstOffset + deletedBelow + purgedBelow + compactedBelow + gapsBelow === 0
 }

@@ -206,13 +206,13 @@ export class Appender {
     let maxTimestamp = -1
     let count = 0
     let at = start
-    let hasGap = false
+    let gapEnd = 0
     // Accept batches up to the leader epoch of this fetch, and stop at a newer one. Reject offsets that go backwards.
     for (let size = wholeSize(buffer, at, end); size > 0; size = wholeSize(buffer, at, end)) {
       if (leaderEpochAt(buffer, at) > options.leaderEpoch) break
       const first = baseOffsetAt(buffer, at)
       if (first < next) throw unexpectedOffset(buffer, start, end, first, next)
-      hasGap ||= first > next
+      if (first > next) gapEnd = first
       next = lastOffsetAt(buffer, at) + 1
       if (next <= first) throw unexpectedOffset(buffer, start, end, first, next)
       if (leaderEpochAt(buffer, at) >= 0 && batch.isControl(buffer, at)) checkControl(buffer, at)
@@ -221,7 +221,7 @@ export class Appender {
       at += size
     }
     if (count === 0) return this.#fillInfo(this.#stagedEnd, 0, 0, -1, options.nowMs)
-    if (hasGap) this.#state.integrity.noteGap()
+    if (gapEnd > 0) this.#state.integrity.noteGap(gapEnd)
     const firstOffset = baseOffsetAt(buffer, start)
     this.#rollIfDue(at - start, maxTimestamp, next - 1, firstOffset, options.nowMs)
     for (let position = start; position < at; position += batch.sizeInBytes(buffer, position)) {

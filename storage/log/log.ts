@@ -437,8 +437,8 @@ export class PartitionLog {
     return environment.guardedAsync(`writing ${place.path}`, () => integrity.releaseAsync(firstOffset))
   }
 
-  noteGap(): void {
-    this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.noteGap())
+  noteGap(endOffset: number): void {
+    this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.noteGap(endOffset))
   }
 
   /** Rolls the active segment, unless it is empty. */

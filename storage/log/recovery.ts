@@ -136,10 +136,13 @@ export class LogRecovery {
   #skipSynced(segment: Segment, { position, reason }: Damage): number | null {
     const state = this.#state
     const nextBase = segment === state.active ? Infinity : state.endOffsetOf(segment)
-    const syncedEnd = Math.max(state.checkpointedRecoveryPoint, segment.recorded === null ? 0 : nextBase)
+    const listedEnd = segment.recorded === null ? 0 : nextBase
+    // A kill loses no write that the process has made, so it can only have cut the last one.
+    const syncedEnd =
+      state.environment.lineage?.wasKilled === true ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
     if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
     const intact = this.#findIntact(segment, position, Math.min(syncedEnd, nextBase - 1))
-    if (intact === null && nextBase > syncedEnd) return null
+    if (intact === null && (nextBase > syncedEnd || segment === state.active)) return null
 
     const { position: endPosition, offset: toOffset } = intact ?? { position: segment.size, offset: nextBase }
     const text = `${offsetName(segment.baseOffset)}${logSuffix} is damaged at byte ${position}: ${reason}`
@@ -314,14 +317,14 @@ export class LogRecovery {
     if (first === logEndOffset) return null
 
     const nextFirst = hasNext ? baseOffsetAt(next, 0) : Infinity
-    const isExplained = !integrity.isComplete || integrity.hasGaps || first <= integrity.compactedBelow
+    const isExplained = !integrity.isComplete || first <= integrity.contiguousFrom
     const isPlausible = hasNext
       ? nextFirst > last || nextFirst < logEndOffset
       : isExplained || last < checkpointedRecoveryPoint
     const isInSegment =
       segment === this.#state.active || last < this.#state.endOffsetOf(segment) || !integrity.isEnabled
     if (!isPlausible || !isInSegment) return `a batch has offsets ${first} to ${last}, expected ${logEndOffset}`
-    if (first > integrity.compactedBelow) integrity.noteGap()
+    if (first > integrity.compactedBelow) integrity.noteGap(first)
     return null
   }
 

@@ -60,7 +60,7 @@ export function truncateTo(
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
     state.integrity.noteTruncation(active.baseOffset, offset)
-    if (found.baseOffset !== offset) state.integrity.noteGap()
+    if (found.baseOffset !== offset) state.integrity.noteGap(offset)
     if (cause !== null) {
       const startOffset = Math.min(offset, found.baseOffset)
       setEndAside(state, { index, position: found.position, startOffset, endOffset: state.logEndOffset }, cause)

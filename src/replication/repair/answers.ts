@@ -43,7 +43,7 @@ export async function readForRepair(
   const { state } = log
   // Among gaps, only the digest of the whole segment shows that no base offset has changed.
   const segment = state.segments[state.segmentIndexOf(fromOffset)]
-  const mayHaveGaps = state.integrity.hasGaps || fromOffset < state.integrity.compactedBelow
+  const mayHaveGaps = fromOffset < state.integrity.contiguousFrom
   if (mayHaveGaps && segment?.recorded?.digest != null) await examiner.examineUnlessRecent(log, segment)
 
   const read = await readIntact(log, fromOffset, toOffset)

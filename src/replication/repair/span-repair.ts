@@ -84,7 +84,7 @@ export class SpanRepair {
       const isComplete = await this.#collect(this.#options.isTrial ? this.#doubted : span, rewrite)
       if (isComplete !== true || this.#options.isTrial) return isComplete
       const kind = this.#findings.givenUp.length > 0 ? 'loss' : 'precaution'
-      if (kind === 'loss') this.#log.noteGap()
+      if (kind === 'loss') this.#log.noteGap(this.#findings.givenUp.at(-1)!.toOffset)
       await rewrite.finish({ kind, reason: damaged.damage[0]!.reason, timeMs: this.#options.nowMs }, this.#purgedBelow)
       return true
     } finally {
@@ -149,7 +149,7 @@ export class SpanRepair {
     }
     const gapEnd = withGap === null ? Infinity : firstOffsetOf(withGap)
     const isGivenUp = covers(this.#options.expendable, { fromOffset, toOffset: gapEnd })
-    if (withGap !== null && this.#log.state.integrity.hasGaps && !isGivenUp) return withGap
+    if (withGap !== null && gapEnd <= this.#log.state.integrity.gapsBelow && !isGivenUp) return withGap
     for (const source of damagedToo) this.#findings.damagedToo.add(source)
     return Math.min(nextOffset, gapEnd)
   }

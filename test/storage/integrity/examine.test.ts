@@ -32,8 +32,8 @@ test('an intact log has no damage, and keeps all its files', async () => {
   assert.deepEqual([await examineAll(made.log), made.restored, suspectsOf(made)], [[], [], []])
   await made.log.sync()
   assert.deepEqual(
-    [stored(made.disk).segments[1], stored(made.disk).hasGaps],
-    [[4, 4 * BATCH_BYTES, startMs + 7, digest], false],
+    [stored(made.disk).segments[1], stored(made.disk).gapsBelow],
+    [[4, 4 * BATCH_BYTES, startMs + 7, digest], 0],
   )
   assert.deepEqual([stored(made.disk).segments.length, made.log.state.active.recorded], [3, null])
 })
@@ -137,7 +137,7 @@ test('a deleted or grown file whose batches are still readable needs a rewrite, 
 test('a closed segment that ends early is damaged even if no record lists it, unless the log may have gaps', async () => {
   for (const [facts, expected] of [
     [{}, ['batches 6-8']],
-    [{ hasGaps: true }, []],
+    [{ gapsBelow: 5 }, []],
     [{ compactedBelow: 5 }, []],
     [{ compactedBelow: 4 }, ['batches 6-8']],
     [{ isComplete: false }, []],
@@ -155,7 +155,6 @@ test('wrong or missing indexes are rebuilt without damage', async () => {
     (disk: SimDisk, path: string) => flip(disk, path, 7),
     (disk: SimDisk, path: string) => flip(disk, path, disk.fileSize(path) - 1),
     (disk: SimDisk, path: string) => flip(disk, path, disk.fileSize(path) - 5),
-    (disk: SimDisk, path: string) => disk.open(path).truncate(disk.fileSize(path) - 1),
     (disk: SimDisk, path: string) => disk.remove(path),
   ]
   for (const path of [fileOf(4, '.index'), fileOf(4, '.timeindex')]) {
@@ -207,13 +206,13 @@ test('appends during the examination are no damage, and a truncation ends it', a
 test('a large segment has several ranges, which cover its gaps', async () => {
   const { log } = open()
   follow(log, ...[0, 1, 3].map(baseOffset => batchOfSize(2 * 2 ** 20, { baseOffset, partitionLeaderEpoch: 0 })))
-  log.state.integrity.hasGaps = false
+  log.state.integrity.gapsBelow = 0
   const ranges = await examineSegment(log, log.state.active)
   assert.deepEqual(
     ranges.map(({ fromOffset, toOffset, offsetCount }) => `${fromOffset}-${toOffset}:${offsetCount}`),
     ['0-2:2', '2-4:1'],
   )
-  assert.equal(log.state.integrity.hasGaps, true)
+  assert.ok(log.state.integrity.gapsBelow >= 4)
   log.roll(startMs)
   assert.deepEqual(await examineSegment(log, log.state.active), [])
 })

@@ -67,8 +67,8 @@ test('a record is void after Kafka or an older version has run, or if it is dama
   const { integrity } = other.log.state
   assert.deepEqual([basesOf(other.log), damageOf(other.log), other.restored], [[4, 12], [], []])
   assert.deepEqual(
-    [integrity.deletedBelow, integrity.hasGaps, integrity.compactedBelow, other.disk.exists(recordPath)],
-    [4, true, 0, false],
+    [integrity.deletedBelow, integrity.gapsBelow, integrity.compactedBelow, other.disk.exists(recordPath)],
+    [4, 16, 0, false],
   )
   await other.log.sync()
   assert.deepEqual([stored(other.disk).lineage, listed(other.disk)], ['b', [4]])
@@ -113,7 +113,7 @@ test('a log with one segment needs no record', async () => {
   await made.log.sync()
   const { log, disk } = await reopen(made, undefined, { id: 'b', isNew: true })
   await log.sync()
-  assert.deepEqual([disk.exists(recordPath), log.state.integrity.hasGaps], [false, false])
+  assert.deepEqual([disk.exists(recordPath), log.state.integrity.gapsBelow], [false, 0])
 })
 
 test('recovery skips damage among synced batches, and keeps the later ones', async () => {
@@ -132,4 +132,23 @@ test('a wrong offset or epoch in the last batch is cut off, and reported as a lo
     overwrite(disk, fileOf(12, '.log'), 3 * BATCH_BYTES + 15, Buffer.of(10)),
   )
   assert.deepEqual([log.logEndOffset, log.latestEpoch], [15, 0])
+})
+
+test('a log that another program wrote may have gaps only in its old records', async () => {
+  const made = await reopen(await filled(), undefined, { id: 'b', isNew: true })
+  await made.log.sync()
+  put(made.log, ['new'])
+  const { log } = await recover(made, disk => flip(disk, fileOf(12, '.log'), 4 * BATCH_BYTES + 7), { id: 'b' })
+  assert.equal(log.logEndOffset, 16)
+})
+
+test('after a kill, damage among unsynced batches costs no later batch, and a torn end is cut', async () => {
+  const made = await filled()
+  made.log.state.recoveryPoint = 12
+  const edit = (disk: SimDisk) => {
+    flip(disk, fileOf(12, '.log'), BATCH_BYTES - 2)
+    disk.open(fileOf(12, '.log')).truncate(4 * BATCH_BYTES - 1)
+  }
+  const { log } = await recover(made, edit, { wasKilled: true })
+  assert.deepEqual([damageOf(log), values(log, 13)], [['unexamined 12-13'], ['v13', 'v14']])
 })

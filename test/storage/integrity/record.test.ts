@@ -71,18 +71,18 @@ test('facts are stored before they matter, survive a restart, and fall with a tr
   integrity.notePurged(3)
   assert.equal(stored(made.disk).purgedBelow, 14)
   follow(made.log, batchAt(20))
-  assert.equal(stored(made.disk).hasGaps, true)
+  assert.equal(stored(made.disk).gapsBelow, 20)
   await made.log.sync()
   made.log.advanceStart(2)
   integrity.noteDeleted(1)
   await made.log.sync()
   const { log, disk } = await reopen(made)
   const facts = () =>
-    (({ deletedBelow, purgedBelow, hasGaps }) => [deletedBelow, purgedBelow, hasGaps])(log.state.integrity)
-  assert.deepEqual(facts(), [2, 14, true])
+    (({ deletedBelow, purgedBelow, gapsBelow }) => [deletedBelow, purgedBelow, gapsBelow])(log.state.integrity)
+  assert.deepEqual(facts(), [2, 14, 20])
   log.state.integrity.compactedBelow = 14
   log.truncateTo(13)
-  assert.deepEqual([facts(), stored(disk).compactedBelow], [[2, 13, true], 13])
+  assert.deepEqual([facts(), stored(disk).compactedBelow], [[2, 13, 20], 13])
 })
 
 test('held segments are not listed, and a write in the background cannot undo that', async () => {
@@ -103,9 +103,9 @@ test('held segments are not listed, and a write in the background cannot undo th
 })
 
 test('a single fact is reason enough for a record', async () => {
-  for (const facts of [{ deletedBelow: 1 }, { purgedBelow: 1 }, { compactedBelow: 1 }, { hasGaps: true }]) {
+  for (const facts of [{ deletedBelow: 1 }, { purgedBelow: 1 }, { compactedBelow: 1 }, { gapsBelow: 1 }]) {
     const { log, disk } = open(new SimDisk())
-    log.state.integrity.copyFacts({ deletedBelow: 0, purgedBelow: 0, compactedBelow: 0, hasGaps: false, ...facts })
+    log.state.integrity.copyFacts({ deletedBelow: 0, purgedBelow: 0, compactedBelow: 0, gapsBelow: 0, ...facts })
     await log.sync()
     assert.equal(disk.exists(recordPath), true)
   }
@@ -135,4 +135,11 @@ test('retention believes neither a damaged time index nor a clock that is in dou
   assert.deepEqual(log.deleteOldSegments(startMs + 100, 16), [])
   assert.deepEqual(log.deleteOldSegments(startMs + 1e6, 16, -Infinity), [])
   assert.equal(log.deleteOldSegments(startMs + 1e6, 16).length, 4)
+})
+
+test('a log with many gaps seldom writes its record', context => {
+  const { log } = open()
+  const { mock } = context.mock.method(log.state.integrity, 'store')
+  for (let offset = 2; offset <= 2000; offset += 2) follow(log, batchAt(offset))
+  assert.ok(mock.callCount() < 10 && log.state.integrity.gapsBelow >= 2000, String(mock.callCount()))
 })

@@ -80,8 +80,8 @@ const resultOf = async (setting: Setting) => (await repair(setting)).result
 test('only the damaged offsets come from other replicas, those in sync first', async () => {
   const { result, findings, log } = await repair({ sources: [{}, {}] })
   assert.deepEqual(
-    [result, [...findings.sources], findings.areEpochsWrong, log.state.integrity.hasGaps],
-    ['.....2..........', [2], false, false],
+    [result, [...findings.sources], findings.areEpochsWrong, log.state.integrity.gapsBelow],
+    ['.....2..........', [2], false, 0],
   )
   assert.equal(await resultOf({ sources: [{}, {}], partition: { isr: [1, 3] } }), '.....3..........')
   assert.equal(await resultOf({ sources: [{ damaged: [5] }, { damaged: [7] }], damaged: [4, 7] }), '....2332........')
@@ -107,8 +107,8 @@ test('offsets that were given up, or that are below the log start offset, may be
     damaged: [5, 6],
   })
   assert.deepEqual(
-    [result, formatRanges(findings.givenUp), log.state.integrity.hasGaps],
-    ['....._2.........', '5', true],
+    [result, formatRanges(findings.givenUp), log.state.integrity.gapsBelow],
+    ['....._2.........', '5', 6],
   )
   assert.equal(await resultOf({ sources, expendable: [{ fromOffset: 6, toOffset: 7 }] }), 'false, missing 5')
   const startAt = (logStartOffset: number) => (state: LogState) => Object.assign(state, { logStartOffset })
@@ -130,9 +130,10 @@ test('a source with a hole is the last choice, and is taken only if the log may 
   assert.equal(await resultOf({ sources: [holed, {}] }), '.....3..........')
   assert.equal(await resultOf({ sources: [holed], damaged: [4, 5, 6] }), 'false, missing 5')
   const expendable = [{ fromOffset: 5, toOffset: 6 }]
-  const { findings } = await repair({ sources: [holed], expendable, prepare: state => state.integrity.noteGap() })
+  const { findings } = await repair({ sources: [holed], expendable, prepare: state => state.integrity.noteGap(6) })
   assert.deepEqual(findings.givenUp, expendable)
-  assert.equal(await resultOf({ sources: [holed], prepare: state => state.integrity.noteGap() }), '....._..........')
+  assert.equal(await resultOf({ sources: [holed], prepare: state => state.integrity.noteGap(6) }), '....._..........')
+  assert.equal(await resultOf({ sources: [holed], prepare: state => state.integrity.noteGap(5) }), 'false, missing 5')
   assert.equal(await resultOf({ sources: [{ ...holed, cleanedBelow: 8 }, {}] }), '....._..........')
   assert.equal(await resultOf({ sources: [{ ...holed, cleanedBelow: 5 }, {}] }), '.....3..........')
 })
