@@ -6,6 +6,8 @@ import { StoredFile } from './stored-file.js'
 import type { StoredName } from './stored-name.js'
 import type { FolderLane, QueuedOperation } from './write-queue.js'
 
+const SEGMENT_FILE = /\d{20}\.(log|index|timeindex|txnindex)$/
+
 /**
  * The data of one queued append. A later truncation lowers `length`, which hides the rest from readers. The append
  * still writes all of `bytes`, and the truncation runs after it.
@@ -219,6 +221,10 @@ export class FileState {
 
   #writeTo(file: File, pieces: readonly Piece[], writer: GroupWriter | null): Promise<void> {
     const { threads, now, isFast } = this.#context
+    // Another program has cut a segment or an index. Leave a hole for the repair, as an open descriptor would.
+    if (file.size < pieces[0]!.position && SEGMENT_FILE.test(file.path)) {
+      return threads.truncate(file, pieces[0]!.position).then(() => this.#writeTo(file, pieces, null))
+    }
     // Refuse to append if the file has an unexpected size: the bytes would land at the wrong position.
     if (file.size !== pieces[0]!.position) {
       throw systemError('EIO', `the file has ${file.size} bytes instead of ${pieces[0]!.position}`, file.path)

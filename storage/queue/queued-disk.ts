@@ -65,10 +65,10 @@ export class QueuedDisk implements Disk {
       return file.read(0, file.size)
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error
-      // If another program has deleted the file, forget its name, so that the next attempt sees it as missing.
+      // If another program has deleted or cut the file, forget its name, so that the next attempt sees it as missing.
       const state = this.#file(path)
       const forget = (failure: unknown): void => {
-        if (!isMissing(failure)) throw failure
+        if (!isMissing(failure) && !(failure as { isShortRead?: boolean }).isShortRead) throw failure
         if (this.exists(path) && this.#file(path) === state) this.remove(path)
       }
       throw new ColdRead(error.path, () => error.load().catch(forget))
