@@ -353,11 +353,18 @@ export class PartitionLog {
 
   /** Prepares an inactive segment for upload, and reads its indexes. Rejects with LogError if it does not exist. */
   async copyOf(baseOffset: number): Promise<SegmentUpload> {
-    // An uploaded segment is never repaired, and the replicas delete theirs. So check it first.
+    await this.expectIntact(baseOffset)
+    return copyOf(this.state, baseOffset)
+  }
+
+  /**
+   * Examines a segment, and rejects with LogError if it is damaged. An uploaded segment is never repaired, and the
+   * replicas delete theirs. So it is checked before its upload, and again before the upload counts.
+   */
+  async expectIntact(baseOffset: number): Promise<void> {
     const segment = this.state.segments.find(one => one.baseOffset === baseOffset)
     if (segment !== undefined && this.state.integrity.isEnabled) await examineSegment(this, segment)
     if (segment?.damage[0] !== undefined) throw knownDamage(segment.damage[0])
-    return copyOf(this.state, baseOffset)
   }
 
   /** Reads the leader epochs and producer state at the first local segment, to initialize a copy of this log. */

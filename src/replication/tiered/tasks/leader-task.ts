@@ -237,6 +237,7 @@ export class LeaderTask {
     await metadata.write([{ type: 'segment', segment }])
     count(segment.of.topic, 'copyRequests')
     await uploadSegment(store, segment, copy, this.#stop.signal)
+    await log.expectIntact(baseOffset)
     this.#failedIds.delete(segment.id)
     await metadata.write([buildStateUpdate(context, segment, SegmentState.COPY_FINISHED)])
     count(segment.of.topic, 'copyBytes', segment.size)
