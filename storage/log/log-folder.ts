@@ -1,4 +1,4 @@
-import { formatPartitionMetadata } from '../directory/checkpoint.js'
+import { formatPartitionMetadata, readPartitionMetadata } from '../directory/checkpoint.js'
 import { partitionMetadataName } from '../file-names.js'
 import type { LogState } from './log-state.js'
 
@@ -36,6 +36,19 @@ export class LogFolder {
     this.#topicId = topicId
     this.#isTopicIdSynced = false
     this.namesChanged()
+  }
+
+  /** Writes `partition.metadata` again if it is damaged or missing. Rejects with LogError. */
+  async restoreTopicId(): Promise<void> {
+    const { environment, place } = this.#log
+    const path = this.#log.pathOf(partitionMetadataName)
+    const isOver = (): boolean => this.#log.isClosed || this.#log.pathOf(partitionMetadataName) !== path
+    const read = (): string | null => (isOver() ? null : readPartitionMetadata(environment.disk, path))
+    const found = await environment.readingAsync(place.path, () => environment.io.read(read))
+    const topicId = this.#topicId
+    if (isOver() || topicId === null || found === topicId) return
+    environment.guarded(`writing ${path}`, () => this.writeTopicId(topicId))
+    environment.onRestored(path, 'it does not have the id of its topic')
   }
 
   /** Treats `partition.metadata` as missing, because its content is wrong. */

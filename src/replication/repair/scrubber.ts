@@ -157,6 +157,7 @@ export class Scrubber {
       attempts = 0
     }
     const { log } = partition
+    await this.#guarded(() => log.state.folder.restoreTopicId())
     if (log.state.integrity.isDirty && !log.isClosed) await this.#guarded(() => log.recordIntegrity())
   }
 

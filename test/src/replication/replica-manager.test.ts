@@ -194,17 +194,20 @@ test('logs that the first metadata does not assign to this broker are stray, and
 })
 
 /** Restarts a broker whose log `t-0` has two records and lost its topic id. */
-async function afterLostId(options: {
-  readonly replicas?: number[]
-  readonly isr?: number[]
-  readonly leader?: number
-}) {
+async function afterLostId(
+  options: {
+    readonly replicas?: number[]
+    readonly isr?: number[]
+    readonly leader?: number
+  },
+  forge?: (id: string) => string,
+) {
   const first = await replicaSetting()
   first.broker.createTopic('t', 1)
   produceTo(first.client, batchOf(['a', 'b']))
   const id = first.broker.topicIds.get('t')!
   const left = first.disk.killed()
-  left.replaceFile('/data/t-0/partition.metadata', Buffer.alloc(0))
+  left.replaceFile('/data/t-0/partition.metadata', Buffer.from(forge ? `version: 0\ntopic_id: ${forge(id)}` : ''))
   const next = await replicaSetting({
     disk: left,
     clock: first.clock,
@@ -221,6 +224,14 @@ test('a log without a topic id keeps its records and gets the id if the replica 
   assert.match(disk.readFile('/data/t-0/partition.metadata').toString(), new RegExp(`topic_id: ${id}$`))
   assert.equal(produceTo(client, batchOf(['c'])).baseOffset, 2)
   assert.ok(logger.lines.some(({ level, message }) => level === 'warn' && /has no topic id/.test(message)))
+})
+
+test('an id with one wrong character is damaged, but one with two belongs to another topic', async () => {
+  const changed = (count: number) => (id: string) =>
+    [...id].map((char, at) => (at >= count ? char : char === 'x' ? 'y' : 'x')).join('')
+  const { id, strays, log } = await afterLostId({}, changed(1))
+  assert.deepEqual([strays, log.topicId, log.logEndOffset], [[], id, 2])
+  assert.equal((await afterLostId({}, changed(2))).strays.length, 1)
 })
 
 test('a log without a topic id is stray if the replica is not in the ISR, and the new log is empty', async () => {

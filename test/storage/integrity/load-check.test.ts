@@ -152,3 +152,12 @@ test('after a kill, damage among unsynced batches costs no later batch, and a to
   const { log } = await recover(made, edit, { wasKilled: true })
   assert.deepEqual([damageOf(log), values(log, 13)], [['unexamined 12-13'], ['v13', 'v14']])
 })
+
+test('a damaged last batch is a lost tail after a kill, and a torn write after a crash', async () => {
+  for (const wasKilled of [true, false]) {
+    const made = await filled()
+    put(made.log, ['v16'])
+    const { log } = await recover(made, disk => flip(disk, fileOf(12, '.log'), 5 * BATCH_BYTES - 2), { wasKilled })
+    assert.deepEqual([log.logEndOffset, log.state.integrity.hasLostTail], [16, wasKilled])
+  }
+})

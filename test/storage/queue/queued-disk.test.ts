@@ -150,3 +150,30 @@ test('a queued disk shows what a plain disk would show, and stores the same file
     }
   }
 })
+
+test('a file that another program has deleted or cut counts as missing when it is read', async () => {
+  for (const content of [null, Buffer.from('on')]) {
+    const system = new SimDisk('posix')
+    const { io, failures } = queueOn(system)
+    const { disk } = io
+    disk.makeDirectory('/data/a')
+    disk.writeFile('/data/a/one', Buffer.from('one'))
+    await io.whenWritten('/data/a')
+    system.corrupt('/data/a/one', content)
+    const read = () => (disk.exists('/data/a/one') ? disk.readFile('/data/a/one') : null)
+    assert.deepEqual([await io.read(read), failures], [null, []])
+  }
+})
+
+test('an append to a segment that another program has cut leaves a hole', async () => {
+  const system = new SimDisk('posix')
+  const { io, failures } = queueOn(system)
+  const path = '/data/a/00000000000000000000.log'
+  io.disk.makeDirectory('/data/a')
+  io.disk.writeFile(path, Buffer.from('one'))
+  await io.whenWritten('/data/a')
+  system.corrupt(path, Buffer.from('o'))
+  io.disk.open(path).append([Buffer.from('two')])
+  await io.whenWritten('/data/a')
+  assert.deepEqual([system.readFile(path).toString(), failures], ['o\0\0two', []])
+})

@@ -193,3 +193,25 @@ test('new damage is repaired at once, although other damage of the replica has t
   c.replicas(1).repairs.retry()
   assert.deepEqual(missing(), [[[range(5, 6)], []]])
 })
+
+test('a scrub restores a damaged topic id, which would make the log a stray at the next start', async t => {
+  const c = await DamagedCluster.start(t)
+  const path = '/a/t-0/partition.metadata'
+  const { disk } = c.node(2)
+  const intact = disk.readFile(path)
+  disk.open(path).writeAt(30, Buffer.from('????'))
+  await c.scrub(2)
+  assert.deepEqual(disk.readFile(path), intact)
+})
+
+test('a false suspicion ends although the scrubber examines its segment all the time', async t => {
+  const c = await DamagedCluster.start(
+    t,
+    {},
+    { 'log.scrub.bytes.per.second': '4000000', 'log.scrub.interval.ms': '500' },
+  )
+  c.log(2).state.environment.suspect(c.fileOf(4))
+  c.flip(2, 1)
+  await c.whenRepaired(2)
+  assert.deepEqual(c.repairs(2), ['1 from 1'])
+})
