@@ -85,7 +85,11 @@ export class LossChecker {
       const isFlushed = plan.isFlushed || name.startsWith(SEGMENTS_TOPIC)
       const wasUnsynced = log.syncedEnd < log.end || revivedTear < log.end
       if (fault === 'disk' || (!isFlushed && wasUnsynced)) this.#exposed.add(name)
-      const survivingEnd = Math.max(0, ...this.#replicas(name).map(id => this.#heldEnd(id, name)))
+      const keptEnd = (id: number) => (plan.damage ? this.#world.damage.keptEnd(id, name) : Infinity)
+      const survivingEnd = Math.max(
+        0,
+        ...this.#replicas(name).map(id => Math.min(this.#heldEnd(id, name), keptEnd(id))),
+      )
       if (survivingEnd >= heldEnd || !this.#exposed.has(name)) continue
       const committed = this.committedLog(name)
       committed.destroyedFrom = Math.min(committed.destroyedFrom, survivingEnd)

@@ -1,5 +1,7 @@
 import { ResourceType } from '#src/metadata/image.js'
+import { formatPartitionMetadata } from '#storage/directory/checkpoint.js'
 import { parentOf } from '#storage/directory/durable-directory.js'
+import { partitionMetadataName } from '#storage/file-names.js'
 import { Violation } from '../checkers/history.js'
 import { type LogFile, type LoggedBatch, splitPartition } from '../checkers/logs.js'
 import { METADATA_PARTITION } from '../checkers/metadata.js'
@@ -60,16 +62,49 @@ export class DamageChecker {
   isSurvivable(node: SimNode, path: string, content: Buffer | null): boolean {
     const { logs } = this.#world
     const file = logs.segmentAt(node.id, path)
-    if (file === undefined) return true
     const partition = partitionOf(path)
+    const threatened = this.#threatenedBy(node, path, content ?? NONE)
+    if (file === undefined && threatened.length === 0) return true
     const keepers = this.#keepersOf(partition).filter(other => other !== node)
     // A process goes on writing to a deleted segment, so those later records need another copy too.
     const isWritingToNothing = ({ id }: SimNode) => logs.log(id, partition)?.inOrder().at(-1)?.loss === 'deleted'
-    if (content === null && keepers.every(isWritingToNothing)) return false
+    if (content === null && file !== undefined && keepers.every(isWritingToNothing)) return false
 
     const copies = keepers.map(other => this.#safeBatches(other, partition))
-    const isKept = (found: LoggedBatch) => copies.some(safe => safe.has(identify(found)))
-    return file.batches.every(found => isKept(found) || isIntactIn(content ?? NONE, found))
+    return threatened.every(found => copies.some(safe => safe.has(identify(found))))
+  }
+
+  /** The batches that a node cannot supply with this content of a file, now or after its next start. */
+  #threatenedBy({ id }: SimNode, path: string, content: Buffer): LoggedBatch[] {
+    const { logs } = this.#world
+    const log = logs.log(id, partitionOf(path))
+    if (path.endsWith(partitionMetadataName)) return log?.batches() ?? []
+    const file = logs.segmentAt(id, path)
+    const hit = file?.batches.filter(found => !isIntactIn(content, found)) ?? []
+    const isTail = hit.length > 0 && this.#hasPowerFailures && file === log?.inOrder().at(-1)
+    return isTail ? [...log!.batchesFrom(hit[0]!.baseOffset)] : hit
+  }
+
+  get #hasPowerFailures(): boolean {
+    return POWER_FAULTS.some(fault => this.#world.plan.faults.has(fault))
+  }
+
+  /**
+   * The offset from which a damaged replica may set its records aside after a power failure. Nothing tells damage in the
+   * last segment from a torn write, or a log without its topic id from that of an earlier topic.
+   */
+  keptEnd(nodeId: number, partition: string): number {
+    const { logs, nodes, truth } = this.#world
+    const last = logs.log(nodeId, partition)?.inOrder().at(-1)
+    if (last === undefined || !this.#harmed.has(`${nodeId} ${partition}`)) return Infinity
+    const node = nodes[nodeId - 1]!
+    const path = `${parentOf(last.path)}/${partitionMetadataName}`
+    const id = truth.image.topics.byName(splitPartition(partition)[0])?.id ?? ''
+    const hasId = contentOf(node, { path }).equals(formatPartitionMetadata(id))
+    if (!hasId && this.#damagedPaths.has(`${nodeId} ${path}`)) return 0
+    if (!this.#hasPowerFailures || !this.isScarred(nodeId, partition)) return Infinity
+    const bytes = contentOf(node, last)
+    return last.batches.find(found => !isIntactIn(bytes, found))?.baseOffset ?? Infinity
   }
 
   /** The replicas that are not about to leave. */
@@ -85,9 +120,8 @@ export class DamageChecker {
 
   /** The intact batches of a replica that no power failure can take. */
   #safeBatches(node: SimNode, partition: string): Set<string> {
-    const { logs, plan } = this.#world
-    const log = logs.log(node.id, partition)
-    const end = POWER_FAULTS.some(fault => plan.faults.has(fault)) ? (log?.syncedEnd ?? 0) : Infinity
+    const log = this.#world.logs.log(node.id, partition)
+    const end = Math.min(this.#hasPowerFailures ? (log?.syncedEnd ?? 0) : Infinity, this.keptEnd(node.id, partition))
     const intact = (log?.inOrder() ?? []).flatMap(file => {
       const bytes = this.isScarred(node.id, partition) ? contentOf(node, file) : null
       return file.batches.filter(found => found.lastOffset < end && (bytes === null || isIntactIn(bytes, found)))
