@@ -193,6 +193,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       budget: 100,
       load: 'cpu',
     },
+    damage: {
+      question: "Do committed records survive one node's damaged files and wrong clock, and is that node repaired?",
+      short: [''],
+      long: ['--long'],
+      budget: 35,
+      load: 'cpu',
+    },
     mixed: {
       question: 'Do Ottla and Kafka nodes form one cluster?',
       short: ['--only c2 --short'],

@@ -1,0 +1,182 @@
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
+import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
+import { Metadata } from '#protocol/messages/metadata.js'
+import type { SuiteContext } from '../../harness/checks.js'
+import { logPath } from '../../harness/folders.js'
+import { runOrThrow } from '../../harness/process.js'
+import { askAddress } from '../../support/cluster-client.js'
+import { placedTopic } from '../../support/fixtures/new-topics.js'
+import { eventually } from '../../support/wait.js'
+import { type Properties, Site, type SiteNode } from '../mistakes/site.js'
+import type { Programs } from '../mixed/programs.js'
+
+/** The program under test. */
+export interface Target {
+  /** The script of the `ottla` command. */
+  readonly script: string
+  /** If set, Apache Kafka runs instead. */
+  readonly kafka: Programs | null
+  /** False for Kafka and earlier releases, which lack the scrubber's options. */
+  readonly hasScrubber: boolean
+  /** How long a check waits for a repair. */
+  readonly patienceMs: number
+}
+
+export type TopicConfigs = Readonly<Record<string, string | number>>
+export type LogLine = Readonly<Record<string, unknown>>
+
+export const IDS = [1, 2, 3]
+export const METADATA = '__cluster_metadata'
+/** The node whose disk or clock lies, unless a scenario needs the active controller. */
+export const VICTIM = 1
+export const HEALTHY = 2
+
+const SETUP_MS = 60_000
+const CLUSTER_ID = 'b3R0bGEtZGFtYWdlLXRlcw'
+const OPTIONS: Properties = {
+  'auto.leader.rebalance.enable': 'false',
+  'broker.heartbeat.interval.ms': '250',
+  'broker.session.timeout.ms': '4000',
+  'controller.quorum.append.linger.ms': '0',
+  'controller.quorum.election.backoff.max.ms': '300',
+  'replica.fetch.backoff.ms': '100',
+  'replica.fetch.wait.max.ms': '100',
+  'log.initial.task.delay.ms': '0',
+  'log.retention.check.interval.ms': '250',
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+}
+
+/** Three nodes. Each topic has one partition with a replica on each node. */
+export class Cluster {
+  readonly site: Site
+  readonly target: Target
+
+  private constructor(target: Target) {
+    this.site = new Site(target.script)
+    this.target = target
+  }
+
+  /** The nodes' output is kept in logs whose names begin with `name`. */
+  static async start(context: SuiteContext, name: string, target: Target, options: Properties = {}): Promise<Cluster> {
+    const cluster = new Cluster(target)
+    const { site } = cluster
+    context.defer(async () => {
+      for (const { id, output } of site.nodes) writeFileSync(logPath(`damage-${name}-${id}`), output)
+      await site.remove()
+    })
+    await site.install(3, { ...OPTIONS, 'log.scrub.interval.ms': target.hasScrubber ? '1000' : undefined, ...options })
+    await Promise.all(site.nodes.map(node => cluster.#prepare(node)))
+    await site.start()
+    return cluster
+  }
+
+  readonly addresses = (): string[] => this.site.nodes.filter(node => node.isRunning).map(node => node.address)
+
+  folder(topic: string, id = VICTIM): string {
+    return join(this.site.node(id).data, `${topic}-0`)
+  }
+
+  /** Repeats a check until it passes, or throws its last error. */
+  eventually<T>(check: () => T | Promise<T>, timeoutMs = this.target.patienceMs): Promise<T> {
+    return eventually(async () => check(), timeoutMs, 150)
+  }
+
+  async createTopics(names: readonly string[], leader: number, configs: TopicConfigs): Promise<void> {
+    const topics = names.map(name => placedTopic(name, [preferring(leader)], configs))
+    await this.eventually(async () => {
+      const response = await askAddress(this.#anyAddress, CreateTopics, { topics, timeoutMs: SETUP_MS })
+      const failed = response.topics.find(({ errorCode }) => errorCode !== 0)
+      assert(failed === undefined, `cannot create ${failed?.name}: ${failed?.errorMessage}`)
+    }, SETUP_MS)
+    await this.eventually(() => this.assertInSync(names), SETUP_MS)
+  }
+
+  /** Returns the partition of each topic, or of all topics. */
+  async describe(names: readonly string[] | null, address = this.#anyAddress) {
+    const request = { topics: names?.map(name => ({ name })) ?? null, allowAutoTopicCreation: false }
+    const { topics } = await askAddress(address, Metadata, request, 12)
+    return topics.map(({ name, partitions }) => ({ name, ...(partitions[0] ?? assert.fail(`${name} is unknown`)) }))
+  }
+
+  /** Throws unless each running node knows that all running nodes are in the ISR. */
+  async assertInSync(names: readonly string[] | null): Promise<void> {
+    const addresses = this.addresses()
+    for (const address of addresses) {
+      for (const { name, isrNodes } of await this.describe(names, address)) {
+        assert(isrNodes.length === addresses.length, `the ISR of ${name} is ${isrNodes}`)
+      }
+    }
+  }
+
+  /** Makes a node the preferred leader, and elects it as soon as it is in the ISR. */
+  async lead(names: readonly string[], id: number): Promise<void> {
+    const topics = names.map(name => ({ name, partitions: [{ partitionIndex: 0, replicas: preferring(id) }] }))
+    const topicPartitions = names.map(topic => ({ topic, partitions: [0] }))
+    await this.eventually(async () => {
+      const findOther = async () =>
+        (await this.describe(names, this.site.node(id).address)).find(({ leaderId }) => leaderId !== id)
+      if ((await findOther()) === undefined) return
+      await askAddress(this.#anyAddress, AlterPartitionReassignments, { topics })
+      await askAddress(this.#anyAddress, ElectLeaders, { electionType: 0, topicPartitions })
+      const other = await findOther()
+      assert(other === undefined, `node ${id} cannot lead ${other?.name}, whose ISR is ${other?.isrNodes}`)
+    })
+  }
+
+  async activeController(): Promise<number> {
+    return this.eventually(async () => {
+      const request = { topics: [{ topicName: METADATA, partitions: [{ partitionIndex: 0 }] }] }
+      const quorum = (await askAddress(this.#anyAddress, DescribeQuorum, request)).topics[0]?.partitions[0]
+      assert(quorum?.errorCode === 0, 'there is no active controller')
+      return quorum.leaderId
+    })
+  }
+
+  /** Moves the wall clock of the victim to the real time plus `shiftMs`. */
+  async shiftClock(shiftMs: number): Promise<void> {
+    const node = this.site.node(VICTIM)
+    const known = node.output.length
+    writeFileSync(this.#shiftFile, String(shiftMs))
+    if (!node.isRunning) return
+    node.signal('SIGUSR2')
+    await this.eventually(() => assert(node.output.includes(`clock by ${shiftMs} ms`, known), 'the clock is unchanged'))
+  }
+
+  /** Returns the warnings and errors of a node, after the first `known` characters of its output. */
+  warnings(id: number, known = 0): LogLine[] {
+    const lines = this.site.node(id).output.slice(known).split('\n').slice(0, -1)
+    return lines.filter(line => /^\{"level":[456]0/.test(line)).map(line => JSON.parse(line))
+  }
+
+  get #anyAddress(): string {
+    return this.addresses().at(-1)!
+  }
+
+  get #shiftFile(): string {
+    return join(this.site.folder, 'clock-shift')
+  }
+
+  async #prepare(node: SiteNode): Promise<void> {
+    const { kafka, script } = this.target
+    if (kafka !== null) {
+      node.command = kafka.kafkaServer(node.file, ['-Dorg.slf4j.simpleLogger.log.org.apache.kafka.raft=warn'])
+      await runOrThrow(...kafka.kafkaTool('kafka.tools.StorageTool', ['format', '-t', CLUSTER_ID, '-c', node.file]))
+    } else if (node.id === VICTIM) {
+      writeFileSync(this.#shiftFile, '0')
+      const preload = fileURLToPath(new URL('shifted-clock.cjs', import.meta.url))
+      const environment = ['env', '-u', 'NODE_EXTRA_CA_CERTS', `CLOCK_SHIFT_FILE=${this.#shiftFile}`]
+      node.command = [...environment, process.execPath, '--require', preload, script, 'start', node.file]
+    }
+  }
+}
+
+function preferring(leader: number): number[] {
+  return [leader, ...IDS.filter(id => id !== leader)]
+}

@@ -1,0 +1,104 @@
+/** Reads the files of a replica, and checks them against each other. */
+import assert from 'node:assert/strict'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { type Batch, hasValidChecksum, markerOf, parseBatches } from './batches.js'
+
+export interface Segment {
+  /** The path of its files, without the extension. */
+  readonly stem: string
+  readonly baseOffset: number
+  readonly size: number
+  readonly batches: readonly Batch[]
+}
+
+/** Returns the paths of the files whose names end like this, in the order of their names. */
+export function filesOf(folder: string, ending: string): string[] {
+  const names = readdirSync(folder).filter(name => name.endsWith(ending))
+  return names.sort().map(name => join(folder, name))
+}
+
+export function readSegments(folder: string): Segment[] {
+  return filesOf(folder, '.log').map(file => {
+    const content = readFileSync(file)
+    const baseOffset = Number.parseInt(basename(file), 10)
+    return { stem: file.slice(0, -'.log'.length), baseOffset, size: content.length, batches: parseBatches(content) }
+  })
+}
+
+/** Returns all batches. Throws if one is damaged or out of order, or if offsets are missing without `allowsGaps`. */
+export function checkBatches(segments: readonly Segment[], allowsGaps = false): Batch[] {
+  let next = segments[0]?.baseOffset ?? 0
+  for (const { baseOffset, size, batches } of segments) {
+    assert(baseOffset >= next, `segment ${baseOffset} overlaps the one before`)
+    for (const batch of batches) {
+      assert(hasValidChecksum(batch), `the batch at offset ${batch.baseOffset} has a wrong checksum`)
+      const isInOrder = allowsGaps ? batch.baseOffset >= next : batch.baseOffset === next
+      assert(isInOrder, `offset ${batch.baseOffset} follows offset ${next - 1}`)
+      assert(batch.lastOffset >= baseOffset, `segment ${baseOffset} has offset ${batch.lastOffset}`)
+      next = batch.lastOffset + 1
+    }
+    const parsed = batches.reduce((sum, { bytes }) => sum + bytes.length, 0)
+    assert(parsed === size, `segment ${baseOffset} has no batch at byte ${parsed}`)
+  }
+  return segments.flatMap(({ batches }) => batches)
+}
+
+/** A running node may keep the indexes of its active segment in memory, so only `isStopped` checks those. */
+export function checkIndexes(segments: readonly Segment[], isStopped: boolean): void {
+  for (const segment of isStopped ? segments : segments.slice(0, -1)) {
+    checkOffsetIndex(segment)
+    checkTimeIndex(segment)
+    checkTransactionIndex(segment, segments)
+  }
+}
+
+function readIndex({ stem, baseOffset }: Segment, extension: string, entryBytes: number): Buffer[] {
+  const content = existsSync(stem + extension) ? readFileSync(stem + extension) : Buffer.alloc(0)
+  assert(content.length % entryBytes === 0, `the ${extension} of segment ${baseOffset} ends within an entry`)
+  return Array.from({ length: content.length / entryBytes }, (_, index) => content.subarray(index * entryBytes))
+}
+
+/** The index is sparse, so any entry may be missing. A read that begins at an entry must not skip its offset. */
+function checkOffsetIndex(segment: Segment): void {
+  for (const entry of readIndex(segment, '.index', 8)) {
+    const [offset, position] = [segment.baseOffset + entry.readInt32BE(0), entry.readInt32BE(4)]
+    const isRight = segment.batches.some(batch => batch.position === position && batch.baseOffset <= offset)
+    assert(isRight, `the .index of segment ${segment.baseOffset} has offset ${offset} at byte ${position}`)
+  }
+}
+
+/** Retention trusts the last entry. */
+function checkTimeIndex(segment: Segment): void {
+  const { baseOffset, batches } = segment
+  const times = readIndex(segment, '.timeindex', 12).map(entry => Number(entry.readBigInt64BE(0)))
+  const known = batches.map(({ maxTimestamp }) => maxTimestamp)
+  const isRight = times.every(time => known.includes(time)) && Math.max(...known) === (times.at(-1) ?? -Infinity)
+  assert(isRight, `the .timeindex of segment ${baseOffset} has wrong timestamps`)
+}
+
+function checkTransactionIndex(segment: Segment, segments: readonly Segment[]): void {
+  const listed = readIndex(segment, '.txnindex', 34).map(entry =>
+    [2, 10, 18].map(at => Number(entry.readBigInt64BE(at))),
+  )
+  const aborted: number[][] = []
+  const firstOffsets = new Map<number, number>()
+  for (const batch of segments.flatMap(({ batches }) => batches).filter(({ isTransactional }) => isTransactional)) {
+    const { producerId, baseOffset } = batch
+    if (!firstOffsets.has(producerId)) firstOffsets.set(producerId, baseOffset)
+    if (markerOf(batch) === 'abort' && segment.batches.includes(batch)) {
+      aborted.push([producerId, firstOffsets.get(producerId)!, baseOffset])
+    }
+    if (batch.isControl) firstOffsets.delete(producerId)
+  }
+  assert(`${listed}` === `${aborted}`, `the .txnindex of segment ${segment.baseOffset} has ${listed}, not ${aborted}`)
+}
+
+/** Each leader epoch of the batches must begin where the checkpoint says. */
+export function checkLeaderEpochs(folder: string, batches: readonly Batch[]): void {
+  const lines = readFileSync(join(folder, 'leader-epoch-checkpoint'), 'utf8').split('\n')
+  const firsts = batches.filter(({ leaderEpoch }, index) => leaderEpoch !== batches[index - 1]?.leaderEpoch)
+  for (const { leaderEpoch, baseOffset } of firsts) {
+    assert(lines.includes(`${leaderEpoch} ${baseOffset}`), `leader-epoch-checkpoint lacks epoch ${leaderEpoch}`)
+  }
+}

@@ -1,0 +1,29 @@
+/** Damages files. Bytes change in place, so a node that has the file open sees the change. */
+import assert from 'node:assert/strict'
+import { closeSync, openSync, readFileSync, readSync, writeSync } from 'node:fs'
+
+export function overwrite(file: string, position: number, bytes: Uint8Array): void {
+  const descriptor = openSync(file, 'r+')
+  writeSync(descriptor, bytes, 0, bytes.length, position)
+  closeSync(descriptor)
+}
+
+function readByte(file: string, position: number): number {
+  const byte = Buffer.alloc(1)
+  const descriptor = openSync(file, 'r')
+  const count = readSync(descriptor, byte, 0, 1, position)
+  closeSync(descriptor)
+  assert.equal(count, 1, `${file} has no byte ${position}`)
+  return byte[0]!
+}
+
+export function flipBit(file: string, position: number, mask: number): void {
+  overwrite(file, position, Buffer.of(readByte(file, position) ^ mask))
+}
+
+/** Flips a bit of the byte at `distance` from the last occurrence of `content`. */
+export function flipBitNear(file: string, content: string | Buffer, distance: number, mask: number): void {
+  const position = readFileSync(file).lastIndexOf(content)
+  assert(position >= 0, `${file} does not contain ${content}`)
+  flipBit(file, position + distance, mask)
+}

@@ -1,0 +1,131 @@
+import assert from 'node:assert/strict'
+import { TransactionalProducer } from '../../support/transactional-producer.js'
+import { type Batch, type Entry, replayTransactions } from './batches.js'
+import { consume, newRecord, produce } from './client.js'
+import { type Cluster, IDS } from './cluster.js'
+import { checkBatches, checkIndexes, checkLeaderEpochs, readSegments } from './disk.js'
+
+const BATCH_RECORDS = 20
+const VALUE_BYTES = 100
+/** 2,000 records fill four segments of 440 records, and part of a fifth. */
+export const SMALL_SEGMENTS = { 'internal.segment.bytes': 50_000 }
+
+/** A topic, and the values that its producers have committed. */
+export class Ledger {
+  readonly cluster: Cluster
+  readonly topic: string
+  readonly values: string[] = []
+  /** DeleteRecords has removed this many of the first values. A replica may still have them. */
+  deletedCount = 0
+
+  constructor(cluster: Cluster, topic: string) {
+    this.cluster = cluster
+    this.topic = topic
+  }
+
+  /** The victim's folder of the partition. */
+  get folder(): string {
+    return this.cluster.folder(this.topic)
+  }
+
+  async write(count: number): Promise<void> {
+    const values = Array.from({ length: count }, (_, index) => {
+      const number = String(this.values.length + index).padStart(6, '0')
+      return `amount=${number} `.padEnd(VALUE_BYTES, '.')
+    })
+    // Each batch has its own timestamp, so that the time index gets several entries.
+    const batchCount = Math.ceil(count / BATCH_RECORDS)
+    const batches = Array.from({ length: batchCount }, (_, index) =>
+      values
+        .slice(index * BATCH_RECORDS, (index + 1) * BATCH_RECORDS)
+        .map(value => newRecord(null, value, Date.now() - batchCount + index)),
+    )
+    await produce(this.cluster, this.topic, batches)
+    this.values.push(...values)
+  }
+
+  /** Throws unless all three disks have the same batches, with exactly the committed values. */
+  checkDisks(): void {
+    const logs = onEachNode('disk', id => {
+      const folder = this.cluster.folder(this.topic, id)
+      const segments = readSegments(folder)
+      const batches = checkBatches(segments)
+      this.#compare(replayTransactions(batches).committed)
+      const isStopped = !this.cluster.site.node(id).isRunning
+      checkIndexes(segments, isStopped)
+      if (isStopped) checkLeaderEpochs(folder, batches)
+      return batches.filter(({ lastOffset }) => lastOffset >= this.deletedCount)
+    })
+    assertSameBatches(logs)
+  }
+
+  /** Throws unless a consumer gets exactly the committed values from each replica. */
+  checkConsumers(): Promise<void> {
+    return checkEachReplica(this.cluster, this.topic, entries => this.#compare(entries))
+  }
+
+  /** Resolves when the disks, the consumers and the ISR are right. */
+  untilIntact(): Promise<void> {
+    return untilAllPass(this.cluster, [
+      () => this.checkDisks(),
+      () => this.checkConsumers(),
+      () => this.cluster.assertInSync([this.topic]),
+    ])
+  }
+
+  #compare(found: readonly Entry[]): void {
+    const entries = found.filter(({ offset }) => offset >= this.deletedCount)
+    const values = this.values.slice(this.deletedCount)
+    assert(entries.length === values.length, `has ${entries.length} of ${values.length} records`)
+    const wrong = entries.find(({ value }, index) => value?.toString() !== values[index])
+    assert(wrong === undefined, `has "${wrong?.value?.subarray(0, 13)}" at offset ${wrong?.offset}`)
+  }
+}
+
+export async function newProducer(cluster: Cluster, transactionalId: string): Promise<TransactionalProducer> {
+  const producer = new TransactionalProducer(cluster.addresses, transactionalId, 2)
+  await producer.init(900_000)
+  return producer
+}
+
+/** Runs `check` for all nodes, and throws one error that names each node for which it fails. */
+export function onEachNode<T>(subject: string, check: (id: number) => T): T[] {
+  const problems: string[] = []
+  const results = IDS.flatMap(id => {
+    try {
+      return [check(id)]
+    } catch (error) {
+      problems.push(`${subject} ${id}: ${(error as Error).message}`)
+      return []
+    }
+  })
+  assert(problems.length === 0, problems.join('\n'))
+  return results
+}
+
+export async function checkEachReplica(cluster: Cluster, topic: string, check: (entries: Entry[]) => void) {
+  const reads = await Promise.allSettled(IDS.map(id => consume(cluster.site.node(id).address, topic)))
+  onEachNode('consumer of node', id => {
+    const read = reads[IDS.indexOf(id)]!
+    if (read.status === 'rejected') throw read.reason
+    check(read.value)
+  })
+}
+
+export function assertSameBatches(logs: readonly (readonly Batch[])[]): void {
+  const [first, ...others] = logs.map(batches => Buffer.concat(batches.map(({ bytes }) => bytes)))
+  assert(
+    others.every(other => other.equals(first!)),
+    'the disks have different batches',
+  )
+}
+
+/** Waits for each check in turn. If time is up, the error has the last problem of every check that still fails. */
+export async function untilAllPass(cluster: Cluster, checks: readonly (() => unknown)[]): Promise<void> {
+  const deadline = Date.now() + cluster.target.patienceMs
+  const problems: string[] = []
+  for (const check of checks) {
+    await cluster.eventually(check, deadline - Date.now()).catch(error => problems.push(error.message))
+  }
+  if (problems.length > 0) throw problems.join('\n')
+}

@@ -1,0 +1,192 @@
+/** Each file of the log directory and of the metadata log gets each kind of damage. Each case needs a restart. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { DeleteRecords } from '#protocol/messages/delete-records.js'
+import { check, inParallel, part, type SuiteContext } from '../../harness/checks.js'
+import { askAddress } from '../../support/cluster-client.js'
+import { QUICK_COMPACTION } from './away.js'
+import { leaderAddress, newRecord, produce, untilRetentionCheck } from './client.js'
+import { Cluster, IDS, METADATA, type Target, VICTIM } from './cluster.js'
+import { filesOf } from './disk.js'
+import { Ledger, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
+import { checkMetadataLogs } from './metadata.js'
+import {
+  applyDamage,
+  DAMAGES,
+  type Damage,
+  type DamagedFile,
+  NAME_DAMAGES,
+  OutcomeTable,
+  outcomeOf,
+  WITHOUT_SIBLING,
+} from './sweep.js'
+
+type Situation = 'stopped' | 'running' | 'running leader' | 'running follower'
+
+interface FileKind {
+  readonly name: string
+  /** Gets the log directory. All files of a kind are damaged at once. */
+  readonly find: (data: string) => DamagedFile[]
+  readonly situations?: readonly Situation[]
+  readonly damages?: readonly Damage[]
+  /** The node may refuse to start, if it names the file. A person then replaces its disk. */
+  readonly mayNeedPerson?: boolean
+}
+
+/** For the metadata log, the leader is the active controller. A stopped node has resigned. */
+const QUORUM_SITUATIONS: readonly Situation[] = ['stopped', 'running leader', 'running follower']
+const OPTIONS = {
+  'log.cleaner.backoff.ms': '100',
+  'log.flush.offset.checkpoint.interval.ms': '200',
+  'log.flush.start.offset.checkpoint.interval.ms': '200',
+  'replica.high.watermark.checkpoint.interval.ms': '200',
+  'internal.metadata.log.segment.bytes': '4096',
+  'metadata.log.max.record.bytes.between.snapshots': '3000',
+  'metadata.max.idle.interval.ms': '100',
+}
+
+/** A bit flips in the first digit of the offset of the topic `led`, or else in the last line. */
+function checkpoint(name: string, siblingName: string): FileKind {
+  const find = (data: string): DamagedFile[] => {
+    const path = join(data, name)
+    const line = readFileSync(path, 'latin1').indexOf('\nled 0 ')
+    return [{ path, sibling: join(data, siblingName), ...(line < 0 ? {} : { position: line + '\nled 0 '.length }) }]
+  }
+  return { name: `\`${name}\``, find }
+}
+
+function uniqueFile(name: string, more: Partial<FileKind> = {}): FileKind {
+  return { name: `\`${name}\``, find: data => [{ path: join(data, name) }], damages: WITHOUT_SIBLING, ...more }
+}
+
+/** `index` is the place among the files with this ending. Without it, the file is unique. */
+function metadataFile(name: string, endings: readonly string[], index?: number): FileKind {
+  const find = (data: string) =>
+    endings.map(ending => {
+      const files = filesOf(join(data, `${METADATA}-0`), ending)
+      return { path: files.at(index ?? 0)!, sibling: files.at((index ?? 0) - 1) }
+    })
+  const damages = index === undefined ? WITHOUT_SIBLING : DAMAGES
+  return { name: `metadata log: ${name}`, find, situations: QUORUM_SITUATIONS, damages }
+}
+
+const FILES: readonly FileKind[] = [
+  checkpoint('recovery-point-offset-checkpoint', 'cleaner-offset-checkpoint'),
+  checkpoint('replication-offset-checkpoint', 'cleaner-offset-checkpoint'),
+  checkpoint('log-start-offset-checkpoint', 'replication-offset-checkpoint'),
+  checkpoint('cleaner-offset-checkpoint', 'replication-offset-checkpoint'),
+  { name: 'their `.crc`', find: data => filesOf(data, '.crc').map(path => ({ path })), damages: NAME_DAMAGES },
+  uniqueFile('.kafka_cleanshutdown', { situations: ['stopped'] }),
+  uniqueFile('meta.properties', { mayNeedPerson: true }),
+  metadataFile('closed `.log`', ['.log'], -2),
+  metadataFile('active `.log`', ['.log'], -1),
+  metadataFile('`.timeindex`', ['.timeindex'], -2),
+  metadataFile('newest snapshot', ['.checkpoint'], -1),
+  metadataFile('`leader-epoch-checkpoint`', ['leader-epoch-checkpoint']),
+  { ...metadataFile('`quorum-state`', ['quorum-state']), mayNeedPerson: true },
+]
+
+interface Case {
+  readonly name: string
+  readonly file: FileKind
+  readonly damage: Damage
+  readonly situation: Situation
+}
+
+export async function sweepDirectory(context: SuiteContext, target: Target): Promise<void> {
+  const table = new OutcomeTable(FILES.map(({ name }) => name))
+  await inParallel(FILES, 3, async file => {
+    const waiting = (file.situations ?? ['stopped', 'running'])
+      .flatMap(situation =>
+        (file.damages ?? DAMAGES).map(damage => ({
+          name: `${file.name}, ${damage}, ${situation}`,
+          file,
+          damage,
+          situation,
+        })),
+      )
+      .filter(({ name }) => name.includes(context.match))
+    while (waiting.length > 0) await part(context, '', own => sweepUntilFailure(own, target, waiting, table))
+  })
+  table.print()
+}
+
+/** Takes cases from `waiting` and runs them on one cluster. A failure may leave that cluster broken. */
+async function sweepUntilFailure(context: SuiteContext, target: Target, waiting: Case[], table: OutcomeTable) {
+  let next = waiting.shift()
+  const cluster = await Cluster.start(context, next!.name.replace(/[^a-z]+/g, '-'), target, OPTIONS)
+  const ledgers = await prepare(cluster)
+  while (next !== undefined) {
+    const one = next
+    next = undefined
+    await check(context, one.name, async () => {
+      const outcome = await table.record(one.file.name, one.damage, one.situation, () => survive(cluster, ledgers, one))
+      next = waiting.shift()
+      return outcome
+    })
+  }
+}
+
+/** Gives each checkpoint a line, and the metadata log several segments and snapshots. */
+async function prepare(cluster: Cluster): Promise<Ledger[]> {
+  const ledgers = [new Ledger(cluster, 'led'), new Ledger(cluster, 'followed')]
+  for (const ledger of ledgers) {
+    await cluster.createTopics([ledger.topic], VICTIM, SMALL_SEGMENTS)
+    await ledger.write(2000)
+    ledger.deletedCount = 30
+    const topics = [{ name: ledger.topic, partitions: [{ partitionIndex: 0, offset: ledger.deletedCount }] }]
+    await askAddress(await leaderAddress(cluster, ledger.topic), DeleteRecords, { topics, timeoutMs: 30_000 })
+  }
+  await cluster.createTopics(['compacted'], VICTIM, QUICK_COMPACTION)
+  await cluster.eventually(async () => {
+    await produce(cluster, 'compacted', [[newRecord('key', 'value')]])
+    assert.match(readFileSync(join(cluster.site.node(VICTIM).data, 'cleaner-offset-checkpoint'), 'utf8'), /compacted/)
+  })
+  return ledgers
+}
+
+async function survive(cluster: Cluster, ledgers: readonly Ledger[], one: Case): Promise<string> {
+  const { site } = cluster
+  const node = site.node(await chooseNode(cluster, one.situation))
+  await cluster.lead(['led'], node.id)
+  await cluster.lead(['followed'], IDS.find(id => id !== node.id)!)
+  await cluster.eventually(() => assertHasMetadataFiles(cluster, node.id), 60_000)
+  await Promise.all(ledgers.map(ledger => ledger.write(20)))
+
+  if (one.situation === 'stopped') await site.stop(node.id)
+  const known = node.output.length
+  const files = one.file.find(node.data)
+  assert(files.length > 0, 'there is no such file')
+  for (const file of files) applyDamage(one.damage, file)
+  if (one.situation !== 'stopped') {
+    await untilAllPass(cluster, [() => checkMetadataLogs(cluster), () => cluster.assertInSync(null)])
+    await site.stop(node.id)
+  }
+
+  const refusal = await site.start(node.id).catch((error: Error) => error)
+  if (refusal !== undefined) {
+    if (!one.file.mayNeedPerson) throw refusal
+    assert(node.output.includes(basename(files[0]!.path), known), `the refusal names no file: ${refusal.message}`)
+    node.emptyDisk()
+    await site.start(node.id)
+  }
+
+  await cluster.lead(['led', 'followed'], node.id)
+  await untilRetentionCheck(cluster, node.id)
+  await Promise.all(ledgers.map(ledger => ledger.untilIntact()))
+  await untilAllPass(cluster, [() => checkMetadataLogs(cluster), () => cluster.assertInSync(null)])
+  return refusal === undefined ? outcomeOf(cluster.warnings(node.id, known)) : 'needs a person'
+}
+
+async function chooseNode(cluster: Cluster, situation: Situation): Promise<number> {
+  if (situation === 'stopped' || situation === 'running') return VICTIM
+  const controller = await cluster.activeController()
+  return situation === 'running leader' ? controller : IDS.find(id => id !== controller)!
+}
+
+/** The repair of the case before may have replaced the metadata log. Then no-op records must fill it again. */
+function assertHasMetadataFiles(cluster: Cluster, id: number): void {
+  const folder = cluster.folder(METADATA, id)
+  assert(filesOf(folder, '.log').length >= 3 && filesOf(folder, '.checkpoint').length >= 2, 'the metadata log is short')
+}
