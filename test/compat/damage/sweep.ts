@@ -48,8 +48,8 @@ function defaultPosition(content: Buffer): number {
 /** The first pattern that matches a warning of the damaged node names the outcome. */
 const OUTCOMES: readonly (readonly [string, RegExp])[] = [
   ['repaired', /"sources":\[\d/],
-  ['fetched again', /truncated|set aside|fetch(es|ing)? .*again/],
-  ['rebuilt', /rebuil|repaired/],
+  ['fetched again', /"truncated":\{|are set aside/],
+  ['rebuilt', /rebuil|repaired/i],
 ]
 
 /** Names what a node did about damage that it has survived. */
