@@ -53,10 +53,11 @@ export function checkIndexes(segments: readonly Segment[], isStopped: boolean): 
   }
 }
 
-function readIndex({ stem, baseOffset }: Segment, extension: string, entryBytes: number): Buffer[] {
+/** Returns the whole entries. Like Kafka, it ignores a part of an entry at the end. */
+function readIndex({ stem }: Segment, extension: string, entryBytes: number): Buffer[] {
   const content = existsSync(stem + extension) ? readFileSync(stem + extension) : Buffer.alloc(0)
-  assert(content.length % entryBytes === 0, `the ${extension} of segment ${baseOffset} ends within an entry`)
-  return Array.from({ length: content.length / entryBytes }, (_, index) => content.subarray(index * entryBytes))
+  const length = Math.floor(content.length / entryBytes)
+  return Array.from({ length }, (_, index) => content.subarray(index * entryBytes))
 }
 
 /** The index is sparse, so any entry may be missing. A read that begins at an entry must not skip its offset. */

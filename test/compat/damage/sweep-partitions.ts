@@ -52,7 +52,7 @@ export async function sweepPartitions(context: SuiteContext, target: Target): Pr
   const table = new OutcomeTable(FILES.map(({ name }) => name))
   for (const state of ['stopped', 'running'] as const) {
     const cases = FILES.flatMap(file =>
-      (file.damages ?? DAMAGES).flatMap(damage =>
+      damagesOf(file, state).flatMap(damage =>
         (['leader', 'follower'] as const).map(role => {
           return { name: `${file.name}, ${damage}, ${state} ${role}`, file, damage, role, state }
         }),
@@ -63,10 +63,16 @@ export async function sweepPartitions(context: SuiteContext, target: Target): Pr
   table.print()
 }
 
+function damagesOf({ ending, index, damages = DAMAGES }: FileKind, state: Case['state']): readonly Damage[] {
+  // A running node has the entries of these indexes in memory, and their files are empty.
+  const isEmpty = state === 'running' && index === SEGMENTS.active && ['.index', '.timeindex'].includes(ending)
+  return isEmpty ? ['deleted', 'swapped'] : damages
+}
+
 async function sweep(context: SuiteContext, target: Target, cases: readonly Case[], table: OutcomeTable) {
   const { state } = cases[0]!
-  // Hundreds of partitions make a pass of the scrubber and a check by the test take seconds.
-  const options = { 'log.scrub.interval.ms': target.hasScrubber ? '5000' : undefined }
+  // At the default rate, a pass over a thousand small segments takes over half a minute.
+  const options = target.hasScrubber ? { 'log.scrub.interval.ms': '10000', 'log.scrub.bytes.per.second': '1000000000' } : {}
   const cluster = await Cluster.start(context, `partitions-${state}`, target, options)
   const { site } = cluster
   const prepared = await prepare(cluster, cases)
@@ -130,13 +136,15 @@ async function prepare(cluster: Cluster, cases: readonly Case[]): Promise<Prepar
 
   const producer = await newProducer(cluster, 'aborting')
   for (let segment = 0; segment < SEGMENT_COUNT; segment++) {
+    // The transaction has another place in the next segment, so that their indexes differ.
+    const earlierCount = segment % 2 === 0 ? 20 : 60
     await inParallel(ledgers, 16, async ledger => {
-      await ledger.write(SEGMENT_RECORDS - 20)
+      await ledger.write(earlierCount)
       await producer.send(ledger.topic, 0, ['aborted'])
     })
     await producer.end(false)
     await producer.init()
-    await inParallel(ledgers, 16, ledger => ledger.write(20))
+    await inParallel(ledgers, 16, ledger => ledger.write(SEGMENT_RECORDS - earlierCount))
     if (segment !== 1) continue
     await cluster.lead(topicsOf('leader'), VICTIM)
     await cluster.lead(topicsOf('follower'), HEALTHY)

@@ -48,7 +48,7 @@ function defaultPosition(content: Buffer): number {
 /** The first pattern that matches a warning of the damaged node names the outcome. */
 const OUTCOMES: readonly (readonly [string, RegExp])[] = [
   ['repaired', /"sources":\[\d/],
-  ['fetched again', /"truncated":\{|are set aside/],
+  ['fetched again', /"truncated":\{|are set aside|stray log|lost records/],
   ['rebuilt', /rebuil|repaired/i],
 ]
 
