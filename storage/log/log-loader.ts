@@ -107,7 +107,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   if (record === null) adoptLog(state)
   state.integrity.hasLostTail ||= state.integrity.isEnabled && state.logEndOffset < options.recoveryPoint
   if (state.integrity.hasLostTail && recovery?.truncated == null) {
-    notes.push(`The log has lost records: it ends at offset ${state.logEndOffset} now`)
+    notes.push(`The log may have lost records: its checkpoints lie beyond its end offset ${state.logEndOffset}`)
     recovery ??= emptyReport(state, notes)
   }
   for (const segment of state.damagedSegments) environment.suspect(segment.pathOf(logSuffix), true)

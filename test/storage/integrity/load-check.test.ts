@@ -92,7 +92,7 @@ test('the record of another partition is not believed', async () => {
 test('the start reports a lost end, although it has truncated nothing', async () => {
   const notesOf = ({ report }: Rig) => report.recoveries.flatMap(({ notes }) => notes)
   const shortened = await reopen(await filled(), without(12))
-  assert.deepEqual(notesOf(shortened), ['The log has lost records: it ends at offset 12 now'])
+  assert.deepEqual(notesOf(shortened), ['The log may have lost records: its checkpoints lie beyond its end offset 12'])
   assert.deepEqual(notesOf(await reopen(await filled())), [])
 })
 
