@@ -28,6 +28,12 @@ export interface Target {
   readonly patienceMs: number
 }
 
+interface Plan {
+  readonly options?: Properties
+  /** The `log.scrub.interval.ms` of the nodes that scrub often, by id. The others scrub only after each start. */
+  readonly scrubIntervals?: Readonly<Record<number, number>>
+}
+
 export type TopicConfigs = Readonly<Record<string, string | number>>
 export type LogLine = Readonly<Record<string, unknown>>
 
@@ -46,7 +52,6 @@ const OPTIONS: Properties = {
   'controller.quorum.append.linger.ms': '0',
   'controller.quorum.election.backoff.max.ms': '300',
   'replica.fetch.backoff.ms': '100',
-  'replica.fetch.wait.max.ms': '100',
   'log.initial.task.delay.ms': '0',
   'log.retention.check.interval.ms': '250',
   'offsets.topic.num.partitions': '1',
@@ -64,14 +69,20 @@ export class Cluster {
   }
 
   /** The nodes' output is kept in logs whose names begin with `name`. */
-  static async start(context: SuiteContext, name: string, target: Target, options: Properties = {}): Promise<Cluster> {
+  static async start(context: SuiteContext, name: string, target: Target, plan: Plan): Promise<Cluster> {
+    const { options = {}, scrubIntervals = {} } = plan
     const cluster = new Cluster(target)
     const { site } = cluster
     context.defer(async () => {
       for (const { id, output } of site.nodes) writeFileSync(logPath(`damage-${name}-${id}`), output)
       await site.remove()
     })
-    await site.install(3, { ...OPTIONS, 'log.scrub.interval.ms': target.hasScrubber ? '1000' : undefined, ...options })
+    await site.install(3, { ...OPTIONS, ...options })
+    for (const [id, intervalMs] of Object.entries(target.hasScrubber ? scrubIntervals : {})) {
+      // At the default rate, a pass over a thousand small segments would take over half a minute.
+      const rate = { 'log.scrub.interval.ms': String(intervalMs), 'log.scrub.bytes.per.second': '1000000000' }
+      Object.assign(site.node(Number(id)).properties, rate)
+    }
     await Promise.all(site.nodes.map(node => cluster.#prepare(node)))
     await site.start()
     return cluster

@@ -157,10 +157,10 @@ interface Prepared extends Scenario {
   readonly checkMore: (() => Promise<void>) | undefined
 }
 
-export async function damageFiles(context: SuiteContext, target: Target): Promise<void> {
+export async function damageFiles(context: SuiteContext, target: Target, isLong: boolean): Promise<void> {
   const chosen = SCENARIOS.filter(({ name }) => name.includes(context.match))
   if (chosen.length === 0) return
-  const cluster = await Cluster.start(context, 'files', target)
+  const cluster = await Cluster.start(context, 'files', target, { scrubIntervals: { [VICTIM]: 1500 } })
   const { site } = cluster
   await cluster.createTopics([OFFSETS, TRANSACTIONS], VICTIM, { 'cleanup.policy': 'compact' })
   const prepared = await Promise.all(chosen.map(scenario => prepare(cluster, scenario)))
@@ -175,7 +175,8 @@ export async function damageFiles(context: SuiteContext, target: Target): Promis
   const restarted = damage('before-restart')
   // The victim rolls a new segment, which looks like the start of its log after the restart.
   for (const { ledger } of restarted) await ledger.write(440)
-  for (const id of IDS) {
+  // The short form moves the leaders instead of restarting the other nodes.
+  for (const id of isLong ? IDS : [VICTIM]) {
     await site.stop(id)
     if (id === VICTIM) restarted.push(...damage('stopped'))
     await site.start(id)

@@ -15,7 +15,7 @@ export class Ledger {
   readonly cluster: Cluster
   readonly topic: string
   readonly values: string[] = []
-  /** DeleteRecords has removed this many of the first values. A replica may still have them. */
+  /** DeleteRecords has removed this many of the first values. A disk may still have them. */
   deletedCount = 0
 
   constructor(cluster: Cluster, topic: string) {
@@ -61,7 +61,10 @@ export class Ledger {
 
   /** Throws unless a consumer gets exactly the committed values from each replica. */
   checkConsumers(): Promise<void> {
-    return checkEachReplica(this.cluster, this.topic, entries => this.#compare(entries))
+    return checkEachReplica(this.cluster, this.topic, entries => {
+      assert((entries[0]?.offset ?? Infinity) >= this.deletedCount, 'gets deleted records')
+      this.#compare(entries)
+    })
   }
 
   /** Resolves when the disks, the consumers and the ISR are right. */

@@ -71,7 +71,7 @@ async function damageNode(context: SuiteContext, target: Target, isLong: boolean
     ({ needsPreload }) => target.kafka === null || !needsPreload,
   )
   if (chosen.length === 0) return
-  const cluster = await Cluster.start(context, 'node', target, QUICK_EXPIRY)
+  const cluster = await Cluster.start(context, 'node', target, { options: QUICK_EXPIRY })
   await cluster.createTopics([OFFSETS], HEALTHY, QUICK_COMPACTION)
   await cluster.createTopics([TRANSACTIONS], HEALTHY, { 'cleanup.policy': 'compact' })
   for (const { name, run } of chosen) await check(context, name, () => run(cluster))

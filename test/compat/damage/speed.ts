@@ -24,13 +24,12 @@ function newBatch(count: number) {
 export function measureRepair(context: SuiteContext, target: Target): Promise<void> {
   return check(context, 'one bit in a partition of 2 GiB is found and repaired under load', async () => {
     // The segments have the default size of 1 GiB, and the nodes the default timeouts.
-    const cluster = await Cluster.start(context, 'speed', target, {
-      'log.scrub.interval.ms': undefined,
+    const options = {
       'broker.session.timeout.ms': undefined,
       'broker.heartbeat.interval.ms': undefined,
-      'replica.fetch.wait.max.ms': undefined,
       'replica.fetch.backoff.ms': undefined,
-    })
+    }
+    const cluster = await Cluster.start(context, 'speed', target, { options })
     await cluster.createTopics([TOPIC], VICTIM, {})
     const [full, small] = [newBatch(512), newBatch(100)]
     for (let mib = 0; mib < PARTITION_MIB; mib += 16) await produce(cluster, TOPIC, new Array(32).fill(full))

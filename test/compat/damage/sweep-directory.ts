@@ -32,6 +32,8 @@ interface FileKind {
   readonly damages?: readonly Damage[]
   /** The node may refuse to start, if it names the file. A person then replaces its disk. */
   readonly mayNeedPerson?: boolean
+  /** A running node may end with an error, if its next start repairs the damage. */
+  readonly mayStop?: boolean
 }
 
 /** For the metadata log, the leader is the active controller. A stopped node has resigned. */
@@ -46,6 +48,8 @@ const OPTIONS = {
   'metadata.max.idle.interval.ms': '100',
 }
 
+const PLAN = { options: OPTIONS, scrubIntervals: Object.fromEntries(IDS.map(id => [id, 1000])) }
+
 /** A bit flips in the first digit of the offset of the topic `led`, or else in the last line. */
 function checkpoint(name: string, siblingName: string): FileKind {
   const find = (data: string): DamagedFile[] => {
@@ -56,17 +60,22 @@ function checkpoint(name: string, siblingName: string): FileKind {
   return { name: `\`${name}\``, find }
 }
 
+/** The bit flips in a letter that stays a letter, so the id remains valid. */
+function findDirectoryId(data: string): DamagedFile[] {
+  const path = join(data, 'meta.properties')
+  return [{ path, position: readFileSync(path, 'latin1').search(/(?<=directory\.id=.*)[h-wH-W]/) }]
+}
+
 function uniqueFile(name: string, more: Partial<FileKind> = {}): FileKind {
   return { name: `\`${name}\``, find: data => [{ path: join(data, name) }], damages: WITHOUT_SIBLING, ...more }
 }
 
 /** `index` is the place among the files with this ending. Without it, the file is unique. */
-function metadataFile(name: string, endings: readonly string[], index?: number): FileKind {
-  const find = (data: string) =>
-    endings.map(ending => {
-      const files = filesOf(join(data, `${METADATA}-0`), ending)
-      return { path: files.at(index ?? 0)!, sibling: files.at((index ?? 0) - 1) }
-    })
+function metadataFile(name: string, ending: string, index?: number): FileKind {
+  const find = (data: string) => {
+    const files = filesOf(join(data, `${METADATA}-0`), ending)
+    return [{ path: files.at(index ?? 0)!, sibling: files.at((index ?? 0) - 1) }]
+  }
   const damages = index === undefined ? WITHOUT_SIBLING : DAMAGES
   return { name: `metadata log: ${name}`, find, situations: QUORUM_SITUATIONS, damages }
 }
@@ -79,12 +88,14 @@ const FILES: readonly FileKind[] = [
   { name: 'their `.crc`', find: data => filesOf(data, '.crc').map(path => ({ path })), damages: NAME_DAMAGES },
   uniqueFile('.kafka_cleanshutdown', { situations: ['stopped'] }),
   uniqueFile('meta.properties', { mayNeedPerson: true }),
-  metadataFile('closed `.log`', ['.log'], -2),
-  metadataFile('active `.log`', ['.log'], -1),
-  metadataFile('`.timeindex`', ['.timeindex'], -2),
-  metadataFile('newest snapshot', ['.checkpoint'], -1),
-  metadataFile('`leader-epoch-checkpoint`', ['leader-epoch-checkpoint']),
-  { ...metadataFile('`quorum-state`', ['quorum-state']), mayNeedPerson: true },
+  { name: 'its `directory.id`', find: findDirectoryId, damages: ['flipped bit'], mayNeedPerson: true },
+  metadataFile('closed `.log`', '.log', -2),
+  { ...metadataFile('active `.log`', '.log', -1), mayStop: true },
+  metadataFile('`.timeindex`', '.timeindex', -2),
+  metadataFile('newest snapshot', '.checkpoint', -1),
+  metadataFile('`leader-epoch-checkpoint`', 'leader-epoch-checkpoint'),
+  metadataFile('`quorum-state`', 'quorum-state'),
+  metadataFile('`quorum-synced`', 'quorum-synced'),
 ]
 
 interface Case {
@@ -115,7 +126,7 @@ export async function sweepDirectory(context: SuiteContext, target: Target): Pro
 /** Takes cases from `waiting` and runs them on one cluster. A failure may leave that cluster broken. */
 async function sweepUntilFailure(context: SuiteContext, target: Target, waiting: Case[], table: OutcomeTable) {
   let next = waiting.shift()
-  const cluster = await Cluster.start(context, next!.name.replace(/[^a-z]+/g, '-'), target, OPTIONS)
+  const cluster = await Cluster.start(context, `directory ${next!.name}`.replace(/[^a-z]+/g, '-'), target, PLAN)
   const ledgers = await prepare(cluster)
   while (next !== undefined) {
     const one = next
@@ -160,9 +171,13 @@ async function survive(cluster: Cluster, ledgers: readonly Ledger[], one: Case):
   assert(files.length > 0, 'there is no such file')
   for (const file of files) applyDamage(one.damage, file)
   if (one.situation !== 'stopped') {
-    await untilAllPass(cluster, [() => checkMetadataLogs(cluster), () => cluster.assertInSync(null)])
+    // A node stops if a batch of its metadata log is damaged before it has applied it.
+    const hasGivenUp = () => !node.isRunning && one.file.mayStop === true
+    await untilAllPass(cluster, [() => hasGivenUp() || checkMetadataLogs(cluster), () => cluster.assertInSync(null)])
     await site.stop(node.id)
   }
+  const hasFailed = (await node.exited()) !== 0
+  assert(!hasFailed || one.file.mayStop, 'the node has failed')
 
   const refusal = await site.start(node.id).catch((error: Error) => error)
   if (refusal !== undefined) {
@@ -176,7 +191,8 @@ async function survive(cluster: Cluster, ledgers: readonly Ledger[], one: Case):
   await untilRetentionCheck(cluster, node.id)
   await Promise.all(ledgers.map(ledger => ledger.untilIntact()))
   await untilAllPass(cluster, [() => checkMetadataLogs(cluster), () => cluster.assertInSync(null)])
-  return refusal === undefined ? outcomeOf(cluster.warnings(node.id, known)) : 'needs a person'
+  if (refusal !== undefined) return 'needs a person'
+  return `${hasFailed ? 'stops, then ' : ''}${outcomeOf(cluster.warnings(node.id, known))}`
 }
 
 async function chooseNode(cluster: Cluster, situation: Situation): Promise<number> {

@@ -71,11 +71,7 @@ function damagesOf({ ending, index, damages = DAMAGES }: FileKind, state: Case['
 
 async function sweep(context: SuiteContext, target: Target, cases: readonly Case[], table: OutcomeTable) {
   const { state } = cases[0]!
-  // At the default rate, a pass over a thousand small segments takes over half a minute.
-  const options = target.hasScrubber
-    ? { 'log.scrub.interval.ms': '10000', 'log.scrub.bytes.per.second': '1000000000' }
-    : {}
-  const cluster = await Cluster.start(context, `partitions-${state}`, target, options)
+  const cluster = await Cluster.start(context, `partitions-${state}`, target, { scrubIntervals: { [VICTIM]: 10_000 } })
   const { site } = cluster
   const prepared = await prepare(cluster, cases)
   const problems = new Map<Case, string>()

@@ -48,8 +48,9 @@ function defaultPosition(content: Buffer): number {
 /** The first pattern that matches a warning of the damaged node names the outcome. */
 const OUTCOMES: readonly (readonly [string, RegExp])[] = [
   ['repaired', /"sources":\[\d/],
-  ['fetched again', /"truncated":\{|are set aside|stray log|lost records/],
+  ['fetched again', /"truncated":\{|are set aside|stray log|lost records|"setAside"/],
   ['rebuilt', /rebuil|repaired/i],
+  ['ignored', /ignoring the file|renamed a damaged/],
 ]
 
 /** Names what a node did about damage that it has survived. */
