@@ -20,6 +20,7 @@ import type { LogEnvironment } from './log-environment.js'
 import { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
 import { LogRecovery } from './recovery.js'
+import { moveStart } from './retention.js'
 
 export interface LoadLogOptions {
   readonly environment: LogEnvironment
@@ -105,6 +106,9 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   yield* repairIndexes(state, { unindexed, recoveryPoint: isClean ? Infinity : options.recoveryPoint, notes })
   let recovery = yield* findLogEnd(state, options, notes)
   if (record === null) adoptLog(state)
+  // Deleted records must not come back if the checkpoint of the log start offsets is damaged.
+  const { deletedBelow } = state.integrity
+  if (deletedBelow > state.logStartOffset && deletedBelow <= state.logEndOffset) moveStart(state, deletedBelow)
   state.integrity.hasLostTail ||= state.integrity.isEnabled && state.logEndOffset < options.recoveryPoint
   if (state.integrity.hasLostTail && recovery?.truncated == null) {
     notes.push(`The log may have lost records: its checkpoints lie beyond its end offset ${state.logEndOffset}`)

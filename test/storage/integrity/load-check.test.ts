@@ -96,6 +96,15 @@ test('the start reports a lost end, although it has truncated nothing', async ()
   assert.deepEqual(notesOf(await reopen(await filled())), [])
 })
 
+test('deleted records stay deleted without the checkpoint of the log start offsets', async () => {
+  for (const offset of [2, 16]) {
+    const made = await filled()
+    made.log.advanceStart(offset)
+    const { log } = await reopen(made, disk => disk.remove('/data/log-start-offset-checkpoint'))
+    assert.equal(log.logStartOffset, offset)
+  }
+})
+
 test('a directory without a lineage ignores records, and writes none', async () => {
   const made = await filled()
   await made.directory.close(7, log => log.logEndOffset)
