@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
@@ -75,7 +76,9 @@ export class Cluster {
     const { site } = cluster
     context.defer(async () => {
       for (const { id, output } of site.nodes) writeFileSync(logPath(`damage-${name}-${id}`), output)
-      await site.remove()
+      await site.kill()
+      // On a busy disk, a synchronous removal would use up the patience of checks on another cluster.
+      await rm(site.folder, { recursive: true, force: true })
     })
     await site.install(3, { ...OPTIONS, ...options })
     for (const [id, intervalMs] of Object.entries(target.hasScrubber ? scrubIntervals : {})) {
