@@ -4,7 +4,7 @@ import type { PartitionLog } from '../log/log.js'
 import { baseOffsetAt, lastOffsetAt } from '../segment/any-batch.js'
 import type { Segment } from '../segment/segment.js'
 import type { BatchScan } from './batch-scan.js'
-import { type Damage, wholeDamage } from './damage.js'
+import type { Damage } from './damage.js'
 import { addDigest, digestBatch } from './digest.js'
 import { IndexCheck } from './index-check.js'
 import { describeSize } from './load-check.js'
@@ -48,7 +48,7 @@ export async function examineSegment(
   const damage = findDamage(reading, scan, digest, files.logBytes)
   if (damage.length === 0 && !isInPlace) {
     if (segment.size === 0 && segment === log.state.active) segment.recreateFiles()
-    else damage.push(...wholeDamage(segment, reading.toOffset, 'file', describeFile(reading, files.logBytes)))
+    else damage.push(...reading.wholeDamage('file', describeFile(reading, files.logBytes)))
   }
   if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes, onRebuilt)))
   if (damage.length > 0) {
@@ -117,8 +117,7 @@ async function digestRanges(scan: BatchScan, indexes: IndexCheck): Promise<Diges
 
 /** Combines the damage that the scan has met with what only the integrity record can show. */
 function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, logBytes: number): Damage[] {
-  const { segment, size, toOffset } = reading
-  const { recorded } = segment
+  const { segment, size, toOffset, recorded } = reading
   const damage = [...scan.damage]
   if (damage.length > 0 && logBytes < size) damage[0] = { ...damage[0]!, reason: describeFile(reading, logBytes) }
   if (damage.at(-1)?.endPosition === size) return damage
@@ -131,7 +130,7 @@ function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, lo
   if (damage.length > 0 || recorded === null || (size === recorded.size && (recorded.digest ?? digest) === digest)) {
     return damage
   }
-  return [...wholeDamage(segment, toOffset, 'batches', `${reading.name} has other batches than were written`)]
+  return [...reading.wholeDamage('batches', `${reading.name} has other batches than were written`)]
 }
 
 /** Whether the segment's batches must reach its end offset, because nothing has ever left a gap there. */
@@ -151,7 +150,7 @@ async function checkDerived(
   indexes: IndexCheck,
   onRebuilt?: (reason: string) => void,
 ): Promise<readonly Damage[]> {
-  const { segment, toOffset } = reading
+  const { segment } = reading
   const wrong = files.missing.find(suffix => suffix !== txnIndexSuffix) ?? indexes.findWrong()
   if (wrong !== null) await reading.attempt(() => segment.rebuildOffLoop(wrong))
   // Older versions of Kafka write other entries, so a segment that they may have written proves no fault.
@@ -162,5 +161,5 @@ async function checkDerived(
     !files.missing.includes(txnIndexSuffix) && (await reading.lookUp(() => segment.checkAborted())) !== null
   if (isAbortedIntact && segment.damage.length === 0) return []
   const reason = segment.damage[0]?.reason ?? `${offsetName(segment.baseOffset)}${txnIndexSuffix} is damaged or missing`
-  return wholeDamage(segment, toOffset, 'derived', reason)
+  return reading.wholeDamage('derived', reason)
 }

@@ -65,7 +65,8 @@ export function applyRecord(state: LogState, content: RecordContent): void {
 }
 
 export function describeSize({ baseOffset, size }: { baseOffset: number; size: number }, expected: number): string {
-  const problem = size === 0 ? 'is missing or empty' : `has ${size} bytes instead of ${expected}`
+  const wrongSize = size === expected ? 'ends before the next segment' : `has ${size} bytes instead of ${expected}`
+  const problem = size === 0 ? 'is missing or empty' : wrongSize
   return `${offsetName(baseOffset)}${logSuffix} ${problem}`
 }
 
@@ -75,6 +76,8 @@ export function adoptLog(state: LogState): void {
   integrity.isComplete = integrity.isEnabled
   // Within a lineage, a log that has lost its record may also have lost its first segments.
   if (environment.lineage?.isNew === true) integrity.noteDeleted(logStartOffset)
+  else if (integrity.isEnabled && !state.isTiered && logStartOffset === state.segments[0]!.baseOffset)
+    integrity.doubtStart()
   if (state.segments.length === 1) return
   integrity.compactedBelow = config.cleanupPolicy.compact ? state.active.baseOffset : state.cleanedOffset
   integrity.gapsBelow = state.logEndOffset

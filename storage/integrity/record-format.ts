@@ -23,6 +23,7 @@ export interface RecordContent {
   readonly purgedBelow: number
   readonly compactedBelow: number
   readonly gapsBelow: number
+  readonly doubtedStart: number
   /** The closed segments that are synced, ascending. */
   readonly segments: readonly [baseOffset: number, size: number, maxTimestamp: number | null, digest: number | null][]
   /** The segments whose repair is not complete. */

@@ -4,6 +4,7 @@ import type { Segment } from '../segment/segment.js'
 import { formatRecord, integrityName, type RecordContent } from './record-format.js'
 
 const NOTHING_HELD = { from: 0, to: 0 }
+const FACTS = ['deletedBelow', 'purgedBelow', 'compactedBelow', 'gapsBelow', 'doubtedStart'] as const
 const GAP_RESERVE_MAX = 2 ** 24
 
 /**
@@ -24,6 +25,8 @@ export class IntegrityRecord {
   compactedBelow = 0
   /** Below this offset, offsets may be missing between batches for other reasons, as in a mirrored topic. */
   gapsBelow = 0
+  /** The log started here when its record was lost, so it may have lost earlier segments too; 0 if it is not in doubt. */
+  doubtedStart = 0
   /** Whether a missing file, or a missing entry in it, means that there is nothing to record. */
   isComplete: boolean
   /** Whether the start has found that the log lost records at its end. */
@@ -54,6 +57,16 @@ export class IntegrityRecord {
     return this.#isDirty
   }
 
+  /** True until other replicas have confirmed the log start offset, or it has moved for a known reason. */
+  get isStartDoubted(): boolean {
+    return this.doubtedStart > 0 && this.doubtedStart === this.#log.logStartOffset
+  }
+
+  doubtStart(offset = this.#log.logStartOffset): void {
+    if (offset !== this.doubtedStart) this.noteChange()
+    this.doubtedStart = offset
+  }
+
   /** From this offset on, each batch begins where the previous one ends. */
   get contiguousFrom(): number {
     return Math.max(this.gapsBelow, this.compactedBelow)
@@ -69,8 +82,9 @@ export class IntegrityRecord {
   }
 
   /** Takes over what is known about the records, for a copy of a log. */
-  copyFacts(other: Pick<RecordContent, 'deletedBelow' | 'purgedBelow' | 'compactedBelow' | 'gapsBelow'>): void {
+  copyFacts(other: Pick<RecordContent, (typeof FACTS)[number]>): void {
     this.deletedBelow = other.deletedBelow
+    this.doubtedStart = other.doubtedStart
     this.purgedBelow = other.purgedBelow
     this.compactedBelow = other.compactedBelow
     this.gapsBelow = Math.max(this.gapsBelow, other.gapsBelow)
@@ -103,9 +117,9 @@ export class IntegrityRecord {
     this.noteChange()
   }
 
-  /** Whether deleting the segments below `offset` needs a write of the file first. */
+  /** Whether deleting the segments below `offset` needs a write of the file first. Without a file, they look lost. */
   listsBelow(offset: number): boolean {
-    return this.#listed.some(baseOffset => baseOffset < offset)
+    return this.isEnabled && offset > 0 && (this.#stored === null || this.#listed.some(listed => listed < offset))
   }
 
   /** Call this before deleting the segments below `offset`. */
@@ -135,7 +149,7 @@ export class IntegrityRecord {
   /** Call this before truncating the segment that begins at `baseOffset` to `offset`, and removing the later ones. */
   noteTruncation(baseOffset: number, offset: number): void {
     const isListed = this.#listed.some(listed => listed >= baseOffset)
-    const isAffected = isListed || Math.max(this.compactedBelow, this.firstOffset) > offset
+    const isAffected = isListed || Math.max(this.compactedBelow, this.firstOffset, this.deletedBelow) > offset
     for (const name of ['firstOffset', 'deletedBelow', 'purgedBelow', 'compactedBelow'] as const) {
       this[name] = Math.min(this[name], offset)
     }
@@ -188,7 +202,7 @@ export class IntegrityRecord {
 
   #content(syncedEnd: number): RecordContent {
     const { segments, environment, topic, partition } = this.#log
-    const { firstOffset, deletedBelow, purgedBelow, compactedBelow, gapsBelow } = this
+    const { firstOffset, deletedBelow, purgedBelow, compactedBelow, gapsBelow, doubtedStart } = this
     const isHeld = (offset: number): boolean =>
       offset < firstOffset || (offset >= this.#held.from && offset < this.#held.to)
     const isListed = ({ baseOffset }: Segment, index: number): boolean =>
@@ -201,6 +215,7 @@ export class IntegrityRecord {
       purgedBelow,
       compactedBelow,
       gapsBelow,
+      doubtedStart,
       segments: segments.filter(isListed).map(segment => {
         const { size, maxTimestamp, digest } = segment.record()
         return [segment.baseOffset, size, maxTimestamp, digest]
@@ -213,6 +228,8 @@ export class IntegrityRecord {
 }
 
 function isTrivial(content: RecordContent): boolean {
-  const { segments, damaged, firstOffset, deletedBelow, purgedBelow, compactedBelow, gapsBelow } = content
-  return segments.length + damaged.length + firstOffset + deletedBelow + purgedBelow + compactedBelow + gapsBelow === 0
+  return (
+    content.segments.length + content.damaged.length + content.firstOffset === 0 &&
+    FACTS.every(fact => content[fact] === 0)
+  )
 }

@@ -4,6 +4,8 @@ import { LogError } from '../log/log-error.js'
 import type { LogState } from '../log/log-state.js'
 import type { Segment } from '../segment/segment.js'
 import { BatchScan } from './batch-scan.js'
+import { type Damage, type DamageKind, wholeDamage } from './damage.js'
+import type { RecordedSegment } from './record-format.js'
 
 /** The largest page (folio) in the page cache. A page is evicted only if the dropped range covers all of it. */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024
@@ -24,6 +26,8 @@ export class SegmentReading {
   readonly size: number
   readonly toOffset: number
   readonly isClosed: boolean
+  /** The segment's entry in the integrity record. A segment that was rolled meanwhile has one for more batches. */
+  readonly recorded: RecordedSegment | null
   readonly name: string
   readonly #truncations: number
   readonly #folder: string
@@ -37,10 +41,16 @@ export class SegmentReading {
     this.size = segment.size
     this.toOffset = state.endOffsetOf(segment)
     this.isClosed = segment !== state.active
+    this.recorded = this.isClosed ? segment.recorded : null
     this.name = offsetName(segment.baseOffset) + logSuffix
     this.#truncations = state.truncations
     this.#folder = state.place.path
     this.#pace = pace
+  }
+
+  /** Marks the part of the segment that this reading covers. */
+  wholeDamage(kind: DamageKind, reason: string): readonly Damage[] {
+    return wholeDamage({ baseOffset: this.segment.baseOffset, size: this.size }, this.toOffset, kind, reason)
   }
 
   expectUnchanged(): void {

@@ -9,7 +9,9 @@ import { knownDamage, type Segment } from '../segment/segment.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
 import { Appender } from './appender.js'
 import type { EpochEntry } from './epoch-history.js'
+import { expectOrderedBounds } from './invariants.js'
 import type { LogConfig } from './log-config.js'
+import { newSegment } from './log-loader.js'
 import type { LogState } from './log-state.js'
 import type {
   AbortedTransaction,
@@ -431,6 +433,25 @@ export class PartitionLog {
     for (const segment of closed) segment.damage = wholeDamage(segment, state.endOffsetOf(segment), 'outdated', reason)
     this.storeIntegrity()
     for (const segment of closed) state.environment.suspect(segment.pathOf(logSuffix), true)
+  }
+
+  /** Lowers the log start offset, and marks the offsets from `baseOffset` to the first segment as lost. Throws LogError. */
+  restoreStart(baseOffset: number, logStartOffset: number, nowMs: number): void {
+    const { state } = this
+    const toOffset = state.segments[0]!.baseOffset
+    expectOrderedBounds(state, baseOffset, logStartOffset)
+    state.environment.guarded(`repairing ${state.place.path}`, () => {
+      state.integrity.firstOffset = 0
+      state.integrity.noteDeleted(logStartOffset)
+      const segment = newSegment(state.environment, state.place, baseOffset, nowMs)
+      state.spliceSegments(0, 0, segment)
+      state.folder.namesChanged()
+      state.logStartOffset = logStartOffset
+      this.markDamaged(
+        segment,
+        wholeDamage(segment, toOffset, 'outdated', `the segments before offset ${toOffset} are missing`),
+      )
+    })
   }
 
   /** Writes the integrity record before any later change of the log. Throws LogError. */

@@ -144,6 +144,7 @@ export function truncateFullyAndStartAt(
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
     state.integrity.noteTruncation(0, offset)
+    if (state.integrity.listsBelow(offset)) state.integrity.store(0)
     if (cause !== null) setAllAside(state, cause)
     for (const segment of [...state.segments].reverse()) segment.removeFiles()
     state.snapshots.remove(() => true)

@@ -25,11 +25,25 @@ export async function answerQuestion(
     if (question.action === 'read') return await readForRepair(partition, question, nodeId, examiner)
     if (question.action === 'digest' && isComparable(partition, question, nodeId))
       return await digest(partition, question)
+    if (question.action === 'start') return describeStart(partition, question.fromOffset, nodeId)
     if (question.action === 'check') suspectOffset(partition.log, question.fromOffset)
   } catch (error) {
     if (!(error instanceof LogError)) throw error
   }
   return absent
+}
+
+function describeStart({ log, isr, highWatermark }: Partition, fromOffset: number, nodeId: number): AnswerFields {
+  const { isStartDoubted, deletedBelow } = log.state.integrity
+  const kind = log.logEndOffset < fromOffset ? 'absent' : isStartDoubted ? 'damaged' : 'intact'
+  const committedBelow = isr.includes(nodeId) ? highWatermark : 0
+  return {
+    kind,
+    nextOffset: log.logStartOffset,
+    baseOffset: log.state.segments[0]!.baseOffset,
+    deletedBelow,
+    committedBelow,
+  }
 }
 
 /** Reads intact batches, with what a repair must know to join them to those of another replica. */

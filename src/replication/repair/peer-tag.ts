@@ -25,6 +25,8 @@ const QuestionMessage = message({
      * - time: only the wall clock;
      * - read: intact batches from `fromOffset` on, whether they are committed or not;
      * - digest: a digest of the committed batches in the range, if the replica is in sync in this leader epoch;
+     * - start: the log start offset as `nextOffset`. The kind is `absent` if the log ends before `fromOffset`, and
+     *   `damaged` if that start is in doubt;
      * - check: nothing, but the sender has got damaged batches for `fromOffset`.
      */
     action: string,
@@ -51,6 +53,9 @@ const AnswerMessage = message({
     /** How far compaction has come, and where it last removed a tombstone or a marker. */
     cleanedBelow: int64.default(0),
     purgedBelow: int64.default(0),
+    /** The base offset of the first segment, and the offset below which somebody has deleted the records. */
+    baseOffset: int64.default(0),
+    deletedBelow: int64.default(0),
     /** The high watermark, or 0 if the replica is not in sync. */
     committedBelow: int64.default(0),
   },

@@ -142,7 +142,7 @@ export class SpanRepair {
         this.#isWide = true
         return 'wide'
       } else if (this.#fits(piece, fromOffset, spanEnd)) {
-        const usable = source === nodeId || this.#isCompacted(piece) ? piece : beforeFirstGap(piece, fromOffset)
+        const usable = this.#mayHaveGaps(piece, fromOffset) ? piece : beforeFirstGap(piece, fromOffset)
         if (usable.nextOffset > fromOffset) return usable
         withGap ??= piece
       }
@@ -189,7 +189,8 @@ export class SpanRepair {
     return purgedBelow <= Math.max(offset, this.#cleanedBelow)
   }
 
-  #isCompacted({ cleanedBelow }: Piece): boolean {
+  #mayHaveGaps({ nodeId, cleanedBelow }: Piece, fromOffset: number): boolean {
+    if (nodeId === this.#parts.nodeId && fromOffset < this.#log.state.integrity.contiguousFrom) return true
     return this.#log.config.cleanupPolicy.compact || cleanedBelow > this.#takenEnd
   }
 

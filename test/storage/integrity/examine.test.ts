@@ -230,3 +230,20 @@ test('a damaged segment is not uploaded', async () => {
   await log.copyOf(0)
   await assert.rejects(log.copyOf(4), corrupt)
 })
+
+test('a segment that grows and is rolled during its examination is not damaged, and keeps its later batches', async () => {
+  for (const isLost of [false, true]) {
+    const { log, disk } = await filled()
+    const segment = log.state.active
+    if (isLost) disk.remove(fileOf(12, '.log'))
+    await examineSegment(log, segment, async () => {
+      put(log, ['later'])
+      log.roll(startMs)
+      await log.sync()
+    })
+    assert.deepEqual(
+      segment.damage.map(({ toOffset, endPosition }) => [toOffset, endPosition]),
+      isLost ? [[16, 4 * BATCH_BYTES]] : [],
+    )
+  }
+})

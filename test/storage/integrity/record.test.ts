@@ -4,7 +4,19 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { basesOf, fileOf, follow, settled } from '../log/support.js'
 import { put, startMs, values } from '../support.js'
-import { batchAt, damageOf, examineAll, filled, flip, listed, open, recordPath, reopen, stored } from './support.js'
+import {
+  batchAt,
+  damageOf,
+  examineAll,
+  filled,
+  flip,
+  listed,
+  open,
+  recordPath,
+  reopen,
+  stored,
+  suspectsOf,
+} from './support.js'
 
 test('a segment is listed only when it is closed and synced', async () => {
   const { log, disk } = await filled()
@@ -47,6 +59,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
       )
       for (let seed = 0; seed < 3; seed++) {
         const after = open(disk.crashed(seed))
+        assert.equal(after.log.state.integrity.isStartDoubted, false)
         assert.deepEqual([damageOf(after.log), await examineAll(after.log)], [[], []], `step ${step}, seed ${seed}`)
         values(after.log)
       }
@@ -103,9 +116,22 @@ test('held segments are not listed, and a write in the background cannot undo th
 })
 
 test('a single fact is reason enough for a record', async () => {
-  for (const facts of [{ deletedBelow: 1 }, { purgedBelow: 1 }, { compactedBelow: 1 }, { gapsBelow: 1 }]) {
+  for (const facts of [
+    { deletedBelow: 1 },
+    { purgedBelow: 1 },
+    { compactedBelow: 1 },
+    { gapsBelow: 1 },
+    { doubtedStart: 1 },
+  ]) {
     const { log, disk } = open(new SimDisk())
-    log.state.integrity.copyFacts({ deletedBelow: 0, purgedBelow: 0, compactedBelow: 0, gapsBelow: 0, ...facts })
+    log.state.integrity.copyFacts({
+      deletedBelow: 0,
+      purgedBelow: 0,
+      compactedBelow: 0,
+      gapsBelow: 0,
+      doubtedStart: 0,
+      ...facts,
+    })
     await log.sync()
     assert.equal(disk.exists(recordPath), true)
   }
@@ -142,4 +168,31 @@ test('a log with many gaps seldom writes its record', context => {
   const { mock } = context.mock.method(log.state.integrity, 'store')
   for (let offset = 2; offset <= 2000; offset += 2) follow(log, batchAt(offset))
   assert.ok(mock.callCount() < 10 && log.state.integrity.gapsBelow >= 2000, String(mock.callCount()))
+})
+
+test('a log gets a record before it first loses its beginning, so that only a lost record is in doubt', async () => {
+  for (const change of [CHANGES.retention!, CHANGES['a restart at a later offset']!]) {
+    const { log, disk } = open()
+    disk.holdSyncs()
+    put(log, Array(9).fill('x'))
+    log.roll(startMs)
+    change(log)
+    const killed = disk.killed()
+    assert.equal(open(killed).log.state.integrity.isStartDoubted, false)
+    const again = killed.killed()
+    again.remove(recordPath)
+    const made = open(again)
+    assert.deepEqual([made.log.state.integrity.isStartDoubted, suspectsOf(made).length], [true, 1])
+    await made.log.sync()
+    assert.equal((await reopen(made)).log.state.integrity.isStartDoubted, true)
+  }
+})
+
+test('a truncation below deleted offsets is stored at once, because they would hide the new records', async () => {
+  const { log, disk } = open()
+  put(log, ['a', 'b', 'c'])
+  log.advanceStart(2)
+  await log.sync()
+  log.truncateTo(0)
+  assert.equal(stored(disk).deletedBelow, 0)
 })

@@ -69,7 +69,7 @@ function progressText(watches: readonly BrokerWatch[]): string {
 
 function repairLines(repair: Repair): string[] {
   const { node, reason, ranges, sources, givenUp } = repair
-  const what = ranges.length === 0 ? 'a derived file' : offsetsText(ranges)
+  const what = ranges.length === 0 ? 'a file' : offsetsText(ranges)
   const from = sources.length === 0 ? '' : ` with records from ${nodesText(sources)}`
   const lost = givenUp.length === 0 ? '' : `, but gave up ${offsetsText(givenUp)}`
   return [`Node ${node} repaired ${what} of ${nameOf(repair)}${from}${lost}.`, `  Cause: ${sentence(reason)}`]

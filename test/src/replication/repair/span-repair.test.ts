@@ -170,3 +170,10 @@ test('a wide repair changes its source only where no deleted key can return', as
   const later = (state: LogState) => state.integrity.notePurged(14)
   assert.equal(await resultOf({ sources: [{ cleanedBelow: 12 }], prepare: later }), 'false, missing ')
 })
+
+test('a hole among the batches of this replica is not copied into the new segment', async () => {
+  const prepare = ({ segments: [, segment] }: LogState) => {
+    segment!.damage = [{ ...segment!.damage[0]!, endPosition: 4 * BATCH_BYTES }]
+  }
+  assert.equal(await resultOf({ sources: [{}], prepare }), '.....222........')
+})

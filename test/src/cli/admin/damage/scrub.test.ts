@@ -25,7 +25,7 @@ test('scrub waits for the check and the repair, and reports only new repairs', a
     'Checked 2.0 KiB on nodes 1 and 2.',
     'Node 1 repaired offsets 10-19 of orders-0 with records from nodes 2 and 3, but gave up offset 11.',
     '  Cause: 0.log is damaged.',
-    'Node 1 repaired a derived file of orders-0.',
+    'Node 1 repaired a file of orders-0.',
     '  Cause: 0.index is wrong.',
     'All replicas are intact now.',
   ])

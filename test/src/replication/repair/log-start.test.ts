@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import { ALL, DamagedCluster } from './support.js'
+
+const RECORD = '/a/t-0/integrity-checkpoint'
+const remove = (c: DamagedCluster, id: number, ...paths: string[]) => paths.map(path => c.node(id).disk.remove(path))
+const isDoubted = (c: DamagedCluster, id: number) => c.log(id).state.integrity.isStartDoubted
+
+test('a replica that has lost its first segments together with its record gets them back', async t => {
+  for (const deletedBelow of [0, 2]) {
+    const c = await DamagedCluster.start(t)
+    c.partition(1).deleteRecords(deletedBelow)
+    await c.produce('next')
+    await c.restart(2, () => remove(c, 2, RECORD, c.fileOf(0), c.fileOf(4)))
+    await c.whenRepaired(2)
+    await c.scrub(2)
+    const expected = [[`${deletedBelow}-7 from 1`], [...ALL.slice(deletedBelow), 'next'], 0]
+    assert.deepEqual([c.repairs(2), c.values(2), c.log(2).epochOf(deletedBelow)], expected)
+  }
+})
+
+test('a leader tells no follower and no consumer a start that is in doubt', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1, 2])
+  await c.stop(2)
+  await c.restart(1, () => remove(c, 1, RECORD, c.fileOf(0)))
+  await c.cluster.until(() => c.partition(1).isLeader)
+  await c.cluster.clock.advance(3000)
+  assert.deepEqual(
+    [isDoubted(c, 1), await c.fetchError(1, 3), await c.fetchError(1, 4)],
+    [true, ErrorCode.KAFKA_STORAGE_ERROR, 0],
+  )
+  await c.cluster.finish(c.node(2).start())
+  await c.whenRepaired(1)
+  assert.deepEqual([c.values(1), c.values(2)], [ALL, ALL])
+})
+
+test('a start that the other replicas share, or that somebody has asked for, is no damage', async t => {
+  for (const replicas of [[1], [1, 2, 3]]) {
+    const c = await DamagedCluster.start(t, {}, { 'log.retention.check.interval.ms': '500' }, replicas)
+    if (replicas.length > 1) await c.stop(3)
+    c.partition(1).deleteRecords(4)
+    await c.produce('next')
+    await c.cluster.clock.advance(1500)
+    await c.restart(1, () => remove(c, 1, RECORD))
+    await c.cluster.clock.advance(1000)
+    assert.deepEqual([isDoubted(c, 1), c.log(1).logStartOffset, c.repairs(1)], [false, 4, []])
+  }
+})
+
+test('lost first records that all other replicas have deleted are given up without a person', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.restart(1, () => remove(c, 1, c.fileOf(0), c.fileOf(4)))
+  await c.whenRepaired(1)
+  await c.cluster.until(() => c.cluster.state('t').endsWith('1,2,3'))
+  const others = [1, 2, 3].filter(id => !c.partition(id).isLeader)
+  const { leader } = c.cluster.partition('t')
+  for (const id of others) {
+    c.log(id).advanceStart(4)
+    c.log(id).deleteOldSegments(c.cluster.clock.wallTime(), 12)
+  }
+  c.flip(leader, 0)
+  await c.scrub(leader)
+  assert.deepEqual(
+    [c.values(leader), c.status(leader).damagedCount, c.lines(leader, /no replica has/)],
+    [ALL.slice(1), 0, []],
+  )
+})
