@@ -19,8 +19,7 @@ export async function answerQuestion(
   nodeId: number,
   examiner: Examiner,
 ): Promise<AnswerFields> {
-  const absent = { kind: 'absent', nextOffset: question.toOffset }
-  if (partition === undefined || partition.isOffline) return absent
+  if (partition === undefined || partition.isOffline) return { kind: 'unavailable' }
   try {
     if (question.action === 'read') return await readForRepair(partition, question, nodeId, examiner)
     if (question.action === 'digest' && isComparable(partition, question, nodeId))
@@ -30,7 +29,7 @@ export async function answerQuestion(
   } catch (error) {
     if (!(error instanceof LogError)) throw error
   }
-  return absent
+  return { kind: 'unavailable' }
 }
 
 function describeStart({ log, isr, highWatermark }: Partition, fromOffset: number, nodeId: number): AnswerFields {

@@ -44,7 +44,7 @@ const AnswerMessage = message({
   flexible: '0+',
   fields: {
     wallTime: int64.default(-1),
-    /** `kind`, `nextOffset` and `batches` are those of IntactBatches. */
+    /** `kind`, `nextOffset` and `batches` are those of IntactBatches. The kind `unavailable` is no answer. */
     kind: string.default('absent'),
     nextOffset: int64.default(-1),
     batches: bytes.nullable().default(null),
@@ -70,16 +70,16 @@ export const ANSWER_TAG = privateMessageTag(30_021, AnswerMessage)
 
 export type Peers = Pick<BrokerClients, 'call'>
 
-/** Resolves with null if the broker does not answer, or does not know the field. Never rejects. */
+/** Resolves with null if the broker cannot answer now, or does not know the field. Never rejects. */
 export async function askPeer(
   peers: Peers,
   nodeId: number,
   question: Encodable<typeof QuestionMessage.fields>,
 ): Promise<Answer | null> {
   try {
-    return ANSWER_TAG.read(
-      await peers.call(nodeId, DescribeLogDirs, 2, { topics: [], ...QUESTION_TAG.write(question) }),
-    )
+    const response = await peers.call(nodeId, DescribeLogDirs, 2, { topics: [], ...QUESTION_TAG.write(question) })
+    const answer = ANSWER_TAG.read(response)
+    return answer?.kind === 'unavailable' ? null : answer
   } catch {
     return null
   }

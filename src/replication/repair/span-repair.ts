@@ -14,6 +14,7 @@ export class Findings {
   /** The offsets that no replica could supply, and that an operator has given up. */
   readonly givenUp: OffsetRange[] = []
   readonly sources = new Set<number>()
+  /** The replicas that did not answer, or whose batches could not be used in this attempt. */
   readonly unreachable = new Set<number>()
   /** The replicas that are damaged at a missing offset too. */
   readonly damagedToo = new Set<number>()
@@ -131,6 +132,8 @@ export class SpanRepair {
     let nextOffset = fromOffset < logStartOffset ? Math.min(logStartOffset, range.toOffset) : range.toOffset
     let withGap: Piece | null = null
     const damagedToo: number[] = []
+    /** The sources that have compacted too far. A later attempt can take the earlier offsets from them too. */
+    const ahead: number[] = []
     for (const source of this.#sourcesFor(fromOffset)) {
       const piece = await readPiece(this.#parts, this.#partition, source, range)
       if (this.#partition.log !== this.#log || this.#log.isClosed) throw this.#log.state.closedError()
@@ -141,7 +144,8 @@ export class SpanRepair {
       else if (!this.#isWide && source !== nodeId && piece.purgedBelow > logStartOffset) {
         this.#isWide = true
         return 'wide'
-      } else if (this.#fits(piece, fromOffset, spanEnd)) {
+      } else if (this.#isWide && !this.#mayFollow(piece.purgedBelow, fromOffset)) ahead.push(source)
+      else if (this.#fits(piece, spanEnd)) {
         const usable = this.#mayHaveGaps(piece, fromOffset) ? piece : beforeFirstGap(piece, fromOffset)
         if (usable.nextOffset > fromOffset) return usable
         withGap ??= piece
@@ -151,6 +155,7 @@ export class SpanRepair {
     const isGivenUp = covers(this.#options.expendable, { fromOffset, toOffset: gapEnd })
     if (withGap !== null && gapEnd <= this.#log.state.integrity.gapsBelow && !isGivenUp) return withGap
     for (const source of damagedToo) this.#findings.damagedToo.add(source)
+    for (const source of ahead) if (source !== nodeId) this.#findings.unreachable.add(source)
     return Math.min(nextOffset, gapEnd)
   }
 
@@ -166,9 +171,8 @@ export class SpanRepair {
   }
 
   /** Whether the batches belong to this log's history, and can follow those that were taken. */
-  #fits(piece: Piece, fromOffset: number, spanEnd: number): boolean {
+  #fits(piece: Piece, spanEnd: number): boolean {
     const { batches, nodeId, nextOffset, committedBelow } = piece
-    if (this.#isWide && !this.#mayFollow(piece.purgedBelow, fromOffset)) return false
     if (batches.length === 0) return true
     if (baseOffsetAt(batches[0]!, 0) < this.#takenEnd || nextOffset > spanEnd) return false
     // By log matching, the same epoch at an offset means the same batch. So does a commit on both sides.

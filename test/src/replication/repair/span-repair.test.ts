@@ -164,7 +164,8 @@ test('once any replica has removed a tombstone, the log is replaced from its sta
 test('a wide repair changes its source only where no deleted key can return', async () => {
   const prepare = (state: LogState) => state.integrity.notePurged(7)
   const first = { damaged: [5], cleanedBelow: 6 }
-  assert.equal(await resultOf({ sources: [first, { purgedBelow: 7 }], prepare }), 'false, missing 5')
+  const { result, findings } = await repair({ sources: [first, { purgedBelow: 7 }, { kind: 'unavailable' }], prepare })
+  assert.deepEqual([result, [...findings.unreachable].sort()], ['false, missing 5', [3, 4]])
   assert.equal(await resultOf({ sources: [first, { purgedBelow: 6 }], prepare }), '22222333........')
   // The later segments of this replica lack a tombstone that the source has not compacted with.
   const later = (state: LogState) => state.integrity.notePurged(14)
