@@ -3,6 +3,7 @@ import type { IoChoice } from '../io-plan.js'
 import { OPERATOR_MUTANTS } from '../operator/mutants.js'
 import type { SimMutant } from '../search.js'
 import { BALANCE_MUTANTS } from './balance-mutants.js'
+import { DAMAGE_MUTANTS } from './damage-mutants.js'
 import { GROUP_MUTANTS } from './group-mutants.js'
 import { IO_MUTANTS } from './io-mutants.js'
 import type { Edit } from './mutable-build.js'
@@ -313,6 +314,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...IO_MUTANTS,
   ...BALANCE_MUTANTS,
   ...TIERED_MUTANTS,
+  ...DAMAGE_MUTANTS,
   ...OPERATOR_MUTANTS,
 ]
 

@@ -1,0 +1,33 @@
+/** Bugs in the guards against damaged files and wrong clocks. */
+import type { Mutant } from './mutants.js'
+
+const DAMAGE = { nodes: 3, damage: true, focus: ['--transactions', 'no', '--faults', 'kill', '--fault-ms', '6000'] }
+
+export const DAMAGE_MUTANTS: readonly Mutant[] = [
+  {
+    ...DAMAGE,
+    name: 'expires records by a clock that the other brokers contradict',
+    seed: 72,
+    file: 'src/replication/repair/cluster-clock.js',
+    find: 'return this.#isConfirmed || !this.#hasPeers ? wallTime : -Infinity;',
+    put: 'return this.ownWallTime();',
+    breaks: 'no record expires early',
+  },
+  {
+    ...DAMAGE,
+    name: 'scrubs no segment',
+    seed: 71,
+    file: 'src/replication/repair/scrubber.js',
+    find: 'await this.#pass(directory, position);',
+    put: '',
+    breaks: 'damage is repaired',
+  },
+  {
+    ...DAMAGE,
+    name: 'takes an active segment for a cut one',
+    file: 'storage/integrity/examine.js',
+    find: 'files.logBytes >= reading.size',
+    put: 'files.logBytes > reading.size',
+    breaks: 'no false alarm',
+  },
+]
