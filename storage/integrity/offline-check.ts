@@ -1,5 +1,5 @@
 import type { Disk } from '../disk.js'
-import { logSuffix, offsetName, offsetOfName } from '../file-names.js'
+import { logSuffix, offsetName, offsetOfName, parseFolderName } from '../file-names.js'
 import { isSegmentName } from '../set-aside/entry.js'
 import { BatchScan } from './batch-scan.js'
 import { digestBatch } from './digest.js'
@@ -26,8 +26,10 @@ export async function checkFolder(
   onBytes: (bytes: number) => void,
 ): Promise<FolderDamage[]> {
   const record = readRecord(disk, folder)
-  const listed = new Map((record === null || record === 'unusable' ? [] : record.segments).map(one => [one[0], one]))
-  const present = disk.list(folder).flatMap(({ name }) => (isSegmentName(name) ? [offsetOfName(name)] : []))
+  const name = parseFolderName(folder.split(/[/\\]/).at(-1)!)
+  const isOwn = record !== null && record !== 'unusable' && record.log === `${name?.topic}-${name?.partition}`
+  const listed = new Map((isOwn ? record.segments : []).map(one => [one[0], one]))
+  const present = disk.list(folder).flatMap(file => (isSegmentName(file.name) ? [offsetOfName(file.name)] : []))
   const bases = [...new Set([...present, ...listed.keys()])].sort((left, right) => left - right)
   const found: FolderDamage[] = []
   for (const [index, fromOffset] of bases.entries()) {

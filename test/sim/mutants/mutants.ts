@@ -135,7 +135,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'loses its vote in a power failure',
-    file: 'src/raft/log/quorum-state.js',
+    file: 'src/raft/driver.js',
     find: 'disk.replaceFile(',
     put: 'disk.writeFile(',
     nodes: 3,
@@ -144,7 +144,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'commits metadata that is not synced',
     file: 'src/raft/driver.js',
-    find: 'const synced = this.#options.log.sync()',
+    find: 'const synced = this.#syncLog()',
     put: 'const synced = Promise.resolve()',
     nodes: 3,
     focus: ['--faults', 'power,isolate'],

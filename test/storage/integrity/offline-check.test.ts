@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkFolder } from '#storage/integrity/offline-check.js'
+import { formatRecord } from '#storage/integrity/record-format.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf, folder } from '../log/support.js'
 import { batchOf } from '../support.js'
-import { BATCH_BYTES, examineAll, filled, flip, overwrite, recordPath } from './support.js'
+import { BATCH_BYTES, examineAll, filled, flip, overwrite, recordPath, stored } from './support.js'
 
 const other = batchOf({ values: ['bad'], baseOffset: 4, partitionLeaderEpoch: 0 })
 
@@ -13,6 +14,10 @@ test('a stopped folder is checked against its checksums and its record', async (
     [() => {}, []],
     [disk => flip(disk, recordPath, 20), []],
     [disk => disk.remove(recordPath), []],
+    [
+      disk => disk.writeFile(recordPath, formatRecord({ ...stored(disk), log: 'other-0', segments: [[2, 9, 0, 0]] })),
+      [],
+    ],
     [disk => flip(disk, fileOf(4, '.log'), 2 * BATCH_BYTES - 2), ['5-6']],
     [disk => flip(disk, fileOf(12, '.log'), 4 * BATCH_BYTES - 2), ['15-Infinity']],
     [disk => disk.open(fileOf(4, '.log')).truncate(BATCH_BYTES), ['5-8']],

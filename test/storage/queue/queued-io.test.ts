@@ -259,7 +259,7 @@ const LOOKUPS: Record<string, (disk: Disk, path: string) => unknown> = {
 }
 
 for (const [what, lookUp] of Object.entries(LOOKUPS)) {
-  test(`a cold read of the ${what} of a file fails only if another program removes it meanwhile`, async () => {
+  test(`a cold read of the ${what} of a file that is removed meanwhile finds it gone, or fails`, async () => {
     for (const remover of ['file', 'folder', 'other']) {
       const disk = new SimDisk('posix')
       disk.makeDirectory('/data/a')
@@ -275,7 +275,8 @@ for (const [what, lookUp] of Object.entries(LOOKUPS)) {
       else if (remover === 'folder') await io.disk.removeDirectoryAsync('/data/a')
       else disk.remove('/data/a/old')
       await threads.release()
-      assert.equal(await result, remover === 'other' ? 'ENOENT' : 'gone')
+      // A snapshot or checkpoint that another program has removed is rebuilt like a missing one.
+      assert.equal(await result, remover === 'other' && what !== 'content' ? 'ENOENT' : 'gone')
     }
   })
 }
