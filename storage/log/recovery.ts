@@ -127,7 +127,7 @@ export class LogRecovery {
     const state = this.#state
     if (segment === state.active) segment.damage = NO_DAMAGE
     if (segment.damage.length === 0) return false
-    state.logEndOffset = state.endOffsetOf(segment)
+    this.#skipTo(state.endOffsetOf(segment))
     this.#producers = null
     return true
   }
@@ -148,8 +148,18 @@ export class LogRecovery {
     const text = `${offsetName(segment.baseOffset)}${logSuffix} is damaged at byte ${position}: ${reason}`
     const damage = { kind: 'unexamined', fromOffset: state.logEndOffset, toOffset, position, endPosition } as const
     segment.damage = [...segment.damage, { ...damage, reason: text }]
-    state.logEndOffset = toOffset
+    this.#skipTo(toOffset)
     return endPosition
+  }
+
+  /** Moves past damaged batches. Only the checkpoint file can tell which leader epochs begin among them. */
+  #skipTo(offset: number): void {
+    const state = this.#state
+    for (const [epoch, start] of this.#knownEpochs) {
+      if (start >= state.logEndOffset && start < offset && epoch > state.epochs.latestEpoch)
+        state.epochs.assign(epoch, start)
+    }
+    state.logEndOffset = offset
   }
 
   /** Searches the bytes after `position` for an intact batch that begins between the log end offset and `offsetMax`. */

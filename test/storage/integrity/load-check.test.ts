@@ -170,3 +170,10 @@ test('a damaged last batch is a lost tail after a kill, and a torn write after a
     assert.deepEqual([log.logEndOffset, log.state.integrity.hasLostTail], [16, wasKilled])
   }
 })
+
+test('recovery keeps a leader epoch that begins in a damaged batch', async () => {
+  const made = await filled()
+  made.log.state.recoveryPoint = 0
+  const { log } = await recover(made, disk => flip(disk, fileOf(0, '.log'), BATCH_BYTES - 2), { wasKilled: true })
+  assert.deepEqual([damageOf(log), log.epochEntries()], [['unexamined 0-1'], [[0, 0]]])
+})
