@@ -29,7 +29,9 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
         const log = directory.get(topic.name, partition)
         if (log !== undefined && (log.topicId ?? topic.id) === topic.id) {
           endOffset = Math.max(endOffset, log.logEndOffset)
-          hasLostTail ||= log.state.integrity.hasLostTail && replicas.length > 1
+          // A clean shutdown checkpoints every log. Without that entry, nothing vouches for the end of this one.
+          const isUnvouched = directory.wasCleanShutdown && !directory.checkpointedHighWatermarks.has(name)
+          hasLostTail ||= (log.state.integrity.hasLostTail || isUnvouched) && replicas.length > 1
         }
         highWatermark = Math.max(highWatermark, directory.checkpointedHighWatermarks.get(name) ?? 0)
       }
@@ -43,7 +45,7 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
     const fields = { partitions: shortened.length, names: named(shortened) }
     logger.warn(
       fields,
-      'logs have lost committed records while this broker was down: only other replicas can have them',
+      'logs may have lost committed records while this broker was down: only other replicas can have them',
     )
   }
   return damaged

@@ -108,7 +108,7 @@ export class LogCleaner {
       const failure = this.#failures.get(log)
       if (failure !== undefined && !isRetryDue(failure, nowMs)) continue
       // Without its damaged batches, compaction would misjudge keys and transactions.
-      if (log.state.damagedSegments.length > 0) continue
+      if (log.state.damagedSegments.length > 0 || log.state.integrity.isDoubted) continue
       const plan = await this.#plan(log, nowMs)
       if (plan === null || plan.cleanableBytes === 0) {
         this.#failures.delete(log)

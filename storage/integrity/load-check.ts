@@ -74,10 +74,12 @@ export function describeSize({ baseOffset, size }: { baseOffset: number; size: n
 export function adoptLog(state: LogState): void {
   const { integrity, config, environment, logStartOffset } = state
   integrity.isComplete = integrity.isEnabled
-  // Within a lineage, a log that has lost its record may also have lost its first segments.
+  // Within a lineage, a log that has lost its record may also have lost segments.
   if (environment.lineage?.isNew === true) integrity.noteDeleted(logStartOffset)
-  else if (integrity.isEnabled && !state.isTiered && logStartOffset === state.segments[0]!.baseOffset)
-    integrity.doubtStart()
+  else if (integrity.isEnabled) {
+    const start = state.isTiered || logStartOffset > state.segments[0]!.baseOffset ? 0 : logStartOffset
+    if (start > 0 || state.segments.length > 1) integrity.doubtStart(start)
+  }
   if (state.segments.length === 1) return
   integrity.compactedBelow = config.cleanupPolicy.compact ? state.active.baseOffset : state.cleanedOffset
   integrity.gapsBelow = state.logEndOffset

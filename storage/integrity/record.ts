@@ -4,7 +4,7 @@ import type { Segment } from '../segment/segment.js'
 import { formatRecord, integrityName, type RecordContent } from './record-format.js'
 
 const NOTHING_HELD = { from: 0, to: 0 }
-const FACTS = ['deletedBelow', 'purgedBelow', 'compactedBelow', 'gapsBelow', 'doubtedStart'] as const
+const FACTS = ['deletedBelow', 'purgedBelow', 'compactedBelow', 'gapsBelow'] as const
 const GAP_RESERVE_MAX = 2 ** 24
 
 /**
@@ -25,8 +25,8 @@ export class IntegrityRecord {
   compactedBelow = 0
   /** Below this offset, offsets may be missing between batches for other reasons, as in a mirrored topic. */
   gapsBelow = 0
-  /** The log started here when its record was lost, so it may have lost earlier segments too; 0 if it is not in doubt. */
-  doubtedStart = 0
+  /** Where the log started when its record was lost. It may have lost segments too. -1 once that is settled. */
+  doubtedStart = -1
   /** Whether a missing file, or a missing entry in it, means that there is nothing to record. */
   isComplete: boolean
   /** Whether the start has found that the log lost records at its end. */
@@ -57,13 +57,17 @@ export class IntegrityRecord {
     return this.#isDirty
   }
 
+  get isDoubted(): boolean {
+    return this.doubtedStart >= 0
+  }
+
   /** True until other replicas have confirmed the log start offset, or it has moved for a known reason. */
   get isStartDoubted(): boolean {
     return this.doubtedStart > 0 && this.doubtedStart === this.#log.logStartOffset
   }
 
-  doubtStart(offset = this.#log.logStartOffset): void {
-    if (offset !== this.doubtedStart) this.noteChange()
+  doubtStart(offset: number): void {
+    this.noteChange()
     this.doubtedStart = offset
   }
 
@@ -82,7 +86,7 @@ export class IntegrityRecord {
   }
 
   /** Takes over what is known about the records, for a copy of a log. */
-  copyFacts(other: Pick<RecordContent, (typeof FACTS)[number]>): void {
+  copyFacts(other: Pick<RecordContent, (typeof FACTS)[number] | 'doubtedStart'>): void {
     this.deletedBelow = other.deletedBelow
     this.doubtedStart = other.doubtedStart
     this.purgedBelow = other.purgedBelow
@@ -230,6 +234,7 @@ export class IntegrityRecord {
 function isTrivial(content: RecordContent): boolean {
   return (
     content.segments.length + content.damaged.length + content.firstOffset === 0 &&
+    content.doubtedStart < 0 &&
     FACTS.every(fact => content[fact] === 0)
   )
 }

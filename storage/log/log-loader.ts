@@ -114,7 +114,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     notes.push(`The log may have lost records: its checkpoints lie beyond its end offset ${state.logEndOffset}`)
     recovery ??= emptyReport(state, notes)
   }
-  const unsettled = state.integrity.isStartDoubted ? state.segments.slice(0, 1) : state.damagedSegments
+  const unsettled = state.integrity.isDoubted ? state.segments.slice(0, 1) : state.damagedSegments
   for (const segment of unsettled) environment.suspect(segment.pathOf(logSuffix), true)
   state.abortedCheckpoint.update()
   removeStraySnapshots(state)

@@ -7,8 +7,8 @@ import { names } from '../storage/support.js'
 /** The record of a log with three closed segments, after a scrub. */
 const SAMPLE =
   '{"version":1,"lineage":"a","log":"events-0","firstOffset":0,"deletedBelow":0,"purgedBelow":0,' +
-  '"compactedBelow":0,"gapsBelow":0,"doubtedStart":0,"segments":[[0,284,1700000000003,2374727631],' +
-  '[4,284,1700000000007,1194133561],[8,284,1700000000011,2928105812]],"damaged":[]}\n332bc576\n'
+  '"compactedBelow":0,"gapsBelow":0,"doubtedStart":-1,"segments":[[0,284,1700000000003,2374727631],' +
+  '[4,284,1700000000007,1194133561],[8,284,1700000000011,2928105812]],"damaged":[]}\ndc28b91e\n'
 const SEAL = 'leader-epoch-checkpoint.c1d04330-7051871e.crc'
 
 test('a stored integrity record accepts its segments, and reveals the loss of one', async () => {

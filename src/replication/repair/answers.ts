@@ -33,8 +33,8 @@ export async function answerQuestion(
 }
 
 function describeStart({ log, isr, highWatermark }: Partition, fromOffset: number, nodeId: number): AnswerFields {
-  const { isStartDoubted, deletedBelow } = log.state.integrity
-  const kind = log.logEndOffset < fromOffset ? 'absent' : isStartDoubted ? 'damaged' : 'intact'
+  const { isDoubted, deletedBelow } = log.state.integrity
+  const kind = log.logEndOffset < fromOffset ? 'absent' : isDoubted ? 'damaged' : 'intact'
   const committedBelow = isr.includes(nodeId) ? highWatermark : 0
   return {
     kind,

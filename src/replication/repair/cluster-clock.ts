@@ -12,6 +12,12 @@ export interface ClusterClockParts {
   readonly skewMsMax: Millis
 }
 
+/** The offset of another broker's own clock, and the offset that it uses if that is confirmed. */
+interface PeerClock {
+  readonly own: Millis
+  readonly confirmed: readonly Millis[]
+}
+
 /** The pause between two comparisons, and the shorter one while the clock is in doubt. */
 const POLL_MS: Millis = 30_000
 const DOUBTED_POLL_MS: Millis = 1000
@@ -28,7 +34,8 @@ const LOG_MS: Millis = 300_000
  *
  *   most brokers agree                    their time counts, even against our own clock
  *   no majority, our clock is unchanged   it stays confirmed
- *   otherwise                             nothing expires by time
+ *   no majority, another is confirmed     its time counts
+ *   otherwise                             the latest time is used, and nothing expires by time
  *
  * A broker without peers that can answer believes its own clock.
  */
@@ -61,8 +68,9 @@ export class ClusterClock {
     this.port = { now, at, soon, wallTime: () => this.#wallTime() }
   }
 
-  ownWallTime(): Millis {
-    return this.#parts.clock.wallTime()
+  /** The answer to another broker's question. */
+  describe(): { readonly wallTime: Millis; readonly confirmedTime: Millis } {
+    return { wallTime: this.#parts.clock.wallTime(), confirmedTime: this.#isConfirmed ? this.#wallTime() : -1 }
   }
 
   /** The time against which ages are measured; -Infinity while nothing may expire. */
@@ -128,35 +136,37 @@ export class ClusterClock {
     this.#timer = clock.at(clock.now() + pauseMs, () => this.#poll())
   }
 
-  async #askOffset(nodeId: number): Promise<Millis | null> {
+  async #askOffset(nodeId: number): Promise<PeerClock | null> {
     const { clock, peers, skewMsMax } = this.#parts
     const askedAt = clock.now()
     const answer = this.#isClosed ? null : await askPeer(peers, nodeId, { action: 'time' })
     const tookMs = clock.now() - askedAt
-    return answer === null || tookMs > skewMsMax ? null : answer.wallTime - askedAt - tookMs / 2
+    if (answer === null || tookMs > skewMsMax) return null
+    const offsetOf = (time: Millis): Millis => time - askedAt - tookMs / 2
+    return {
+      own: offsetOf(answer.wallTime),
+      confirmed: answer.confirmedTime < 0 ? [] : [offsetOf(answer.confirmedTime)],
+    }
   }
 
-  #judge(others: readonly Millis[]): void {
+  #judge(peers: readonly PeerClock[]): void {
     const { clock, logger } = this.#parts
     const own = clock.wallTime() - clock.now()
+    const others = peers.map(peer => peer.own)
     const all = [own, ...others]
     const votesFor = (offset: Millis): number => all.filter(other => this.#agree(other, offset)).length
     const majority = all.find(offset => votesFor(offset) > Math.max(1, all.length / 2))
+    const trusted = majority ?? (this.#isConfirmed ? undefined : peers.flatMap(peer => peer.confirmed)[0])
     const wasSettled = this.#isConfirmed && !this.#isOutvoted
     this.#ownOffset = own
-    if (majority !== undefined) this.#offset = majority
-    const isUnchanged = this.#agree(own, this.#offset)
-    const isSeconded = others.some(other => this.#agree(other, this.#offset))
-    this.#isConfirmed = majority !== undefined || (this.#isConfirmed && (isUnchanged || isSeconded))
-    // The machine may have slept. Its later time is then needed to accept records, and makes none of them look older.
-    if (!this.#isConfirmed && !this.#isOutvoted && own > this.#offset) this.#offset = own
+    this.#offset = trusted ?? this.#offset
+    const isSupported = all.some(offset => this.#agree(offset, this.#offset))
+    this.#isConfirmed = trusted !== undefined || (this.#isConfirmed && isSupported)
+    // Without a verdict, use the latest time: it lets us accept all records, and makes none of them look expired.
+    if (!this.#isConfirmed) this.#offset = Math.max(this.#offset, ...others, this.#isOutvoted ? -Infinity : own)
     this.#isOutvoted = !this.#agree(own, this.#offset) && (this.#isConfirmed || this.#isOutvoted)
-    if (others.length > 0)
-      this.skewMs =
-        own -
-        (majority === own || majority === undefined
-          ? others.reduce((a, b) => (Math.abs(a - own) < Math.abs(b - own) ? a : b))
-          : majority)
+    const [nearest] = others.sort((left, right) => Math.abs(left - own) - Math.abs(right - own))
+    if (nearest !== undefined) this.skewMs = own - (this.#isOutvoted ? this.#offset : nearest)
 
     const isSettled = this.#isConfirmed && !this.#isOutvoted
     if (wasSettled) this.#doubtedAt = clock.now()

@@ -26,7 +26,7 @@ const QuestionMessage = message({
      * - read: intact batches from `fromOffset` on, whether they are committed or not;
      * - digest: a digest of the committed batches in the range, if the replica is in sync in this leader epoch;
      * - start: the log start offset as `nextOffset`. The kind is `absent` if the log ends before `fromOffset`, and
-     *   `damaged` if that start is in doubt;
+     *   `damaged` if it has lost its integrity record;
      * - check: nothing, but the sender has got damaged batches for `fromOffset`.
      */
     action: string,
@@ -43,7 +43,9 @@ const AnswerMessage = message({
   versions: '0',
   flexible: '0+',
   fields: {
+    /** The broker's own clock, and the time that it uses if other brokers have confirmed that. */
     wallTime: int64.default(-1),
+    confirmedTime: int64.default(-1),
     /** `kind`, `nextOffset` and `batches` are those of IntactBatches. The kind `unavailable` is no answer. */
     kind: string.default('absent'),
     nextOffset: int64.default(-1),

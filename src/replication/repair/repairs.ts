@@ -228,7 +228,7 @@ export class Repairs {
 
   answer(question: Question): AnswerFields | Promise<AnswerFields> {
     const { clock, clusterClock } = this.#options
-    if (question.action === 'time') return { wallTime: clusterClock?.ownWallTime() ?? clock.wallTime() }
+    if (question.action === 'time') return clusterClock?.describe() ?? { wallTime: clock.wallTime() }
     const partition = this.#replicas.topics.byId(question.topicId)?.hosted[question.partition]
     return answerQuestion(question, partition, this.#replicas.nodeId, this.#parts.examiner)
   }

@@ -1,7 +1,7 @@
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import type { Logger, Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
-import { dropExpiredStart, settleStart } from './log-start.js'
+import { dropExpiredStart, settleDoubt } from './lost-record.js'
 import { addRange, formatRanges } from './offset-ranges.js'
 import type { OffsetRange, ScrubStatus } from './scrub-tag.js'
 import type { SourceParts } from './sources.js'
@@ -93,7 +93,7 @@ export class ReplicaRepair {
   /** Resolves with whether the replica is intact now. Rejects with LogError if its log changes meanwhile. */
   async attempt(onFound: () => void): Promise<boolean> {
     const { log } = this.partition
-    if (log.state.integrity.isStartDoubted) await settleStart(this.#parts, this.partition, this.#parts.wallTime())
+    if (log.state.integrity.isDoubted) await settleDoubt(this.#parts, this.partition, this.#parts.wallTime())
     await this.#examine().finally(() => {
       this.#attempted = this.#situation
     })
@@ -106,8 +106,7 @@ export class ReplicaRepair {
         if (!segment.isRemoved && segment.damage[0]?.kind === 'derived') await rebuildDerived(log, segment)
       }
     }
-    if (log.state.damagedSegments.length > 0 || this.suspects.size > 0 || log.state.integrity.isStartDoubted)
-      return false
+    if (log.state.damagedSegments.length > 0 || this.suspects.size > 0 || log.state.integrity.isDoubted) return false
     if (this.#areEpochsWrong)
       await log.state.environment.readingAsync(log.directoryPath, () => log.state.epochFile.rebuild())
     if (this.foundAt !== Infinity) await log.sync()

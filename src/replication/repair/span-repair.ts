@@ -66,8 +66,14 @@ export class SpanRepair {
     const { state } = this.#log
     await this.#log.prepareEpochs()
     const lacksRecords = damaged.damage.some(({ fromOffset, toOffset }) => fromOffset < toOffset)
-    this.#isWide = lacksRecords && state.integrity.purgedBelow > state.logStartOffset
+    this.#isWide = lacksRecords && this.#ownPurgedBelow > state.logStartOffset
     return (await this.#replace(damaged)) ?? (await this.#replace(damaged))!
+  }
+
+  /** Records from before the integrity record may have lost any tombstone that the cleaner has visited. */
+  get #ownPurgedBelow(): number {
+    const { integrity, cleanedOffset } = this.#log.state
+    return Math.max(integrity.purgedBelow, Math.min(integrity.gapsBelow, cleanedOffset))
   }
 
   /** Resolves with null if the repair has turned out to be wide. */
@@ -96,7 +102,7 @@ export class SpanRepair {
   /** The closed segments up to the last damaged one, and up to the last tombstone or marker that we have removed. */
   #wideSpan(): Segment[] {
     const { state } = this.#log
-    const end = Math.max(state.integrity.purgedBelow, state.segments.findLast(one => one.needsRewrite)!.baseOffset + 1)
+    const end = Math.max(this.#ownPurgedBelow, state.segments.findLast(one => one.needsRewrite)!.baseOffset + 1)
     return state.segments.slice(0, -1).filter(({ baseOffset }) => baseOffset < end)
   }
 

@@ -96,7 +96,7 @@ export const electionScenarios: readonly Scenario[] = [
     async run(site) {
       const values = await harmLastReplica(site, ({ data }) => rmSync(join(data, 'orders-0'), { recursive: true }))
       await site.expectRecords('orders', values)
-      await site.node(3).logged(/logs have lost committed records/)
+      await site.node(3).logged(/logs may have lost committed records/)
     },
   },
   {

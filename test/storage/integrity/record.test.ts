@@ -121,7 +121,7 @@ test('a single fact is reason enough for a record', async () => {
     { purgedBelow: 1 },
     { compactedBelow: 1 },
     { gapsBelow: 1 },
-    { doubtedStart: 1 },
+    { doubtedStart: 0 },
   ]) {
     const { log, disk } = open(new SimDisk())
     log.state.integrity.copyFacts({
@@ -129,7 +129,7 @@ test('a single fact is reason enough for a record', async () => {
       purgedBelow: 0,
       compactedBelow: 0,
       gapsBelow: 0,
-      doubtedStart: 0,
+      doubtedStart: -1,
       ...facts,
     })
     await log.sync()

@@ -21,9 +21,12 @@ async function begin(
   const trueTime = () => trueEpochMs + clock.now()
   const setOwn = (skew: number) => (clock.epochMs = trueEpochMs + skew)
   const asked: number[] = []
+  const confirmed = new Set<number>()
   const call = async (id: number) => {
     asked.push(id)
-    return skews[id - 2] === null ? {} : ANSWER_TAG.write({ wallTime: trueTime() + skews[id - 2]! })
+    return skews[id - 2] === null
+      ? {}
+      : ANSWER_TAG.write({ wallTime: trueTime() + skews[id - 2]!, confirmedTime: confirmed.has(id) ? trueTime() : -1 })
   }
   setOwn(own)
   const made = new ClusterClock({ nodeId: 1, clock, logger, peers: { call } as unknown as Peers, skewMsMax: 1000 })
@@ -44,7 +47,7 @@ async function begin(
   }
   setBrokers()
   const lines = () => logger.lines.splice(0).map(({ level, message }) => `${level} ${message.replace(/.*: /, '')}`)
-  return { made, clock, skews, setOwn, setBrokers, errors, after, asked, lines }
+  return { made, clock, skews, setOwn, setBrokers, errors, after, asked, confirmed, lines }
 }
 
 test('nothing expires before another broker has confirmed the clock, which is then compared every 30 s', async () => {
@@ -63,7 +66,10 @@ test('a clock that jumps is never used, is reported once, and is used again when
     await after(1)
     setOwn(skew)
     assert.deepEqual([errors(), await after(5000), made.skewMs], [[0, 0], [0, 0], skew])
-    assert.deepEqual([lines(), made.ownWallTime() - made.port.wallTime()], [['error this node uses their time'], skew])
+    assert.deepEqual(
+      [lines(), made.describe().wallTime - made.port.wallTime()],
+      [['error this node uses their time'], skew],
+    )
     setOwn(5)
     assert.deepEqual(
       [await after(1000), lines()],
@@ -76,7 +82,7 @@ test('a majority corrects a clock that was wrong at the start, and is not misled
   assert.deepEqual(await (await begin([0, 0], YEAR)).after(1), [0, 0])
   const right = await begin([YEAR, 0])
   assert.deepEqual([await right.after(1), right.lines(), right.made.skewMs], [[0, 0], [], 0])
-  assert.deepEqual(await (await begin([YEAR, YEAR, 0])).after(1), [0, -Infinity])
+  assert.deepEqual(await (await begin([YEAR, YEAR, 0])).after(1), [YEAR, -Infinity])
 })
 
 test('of two brokers, the one whose clock has not changed goes on', async () => {
@@ -148,4 +154,14 @@ test('a leader whose clock is a year ahead deletes nothing, and says so', async 
   assert.ok(Math.abs(clockSkewMs - YEAR) < 1000)
   for (const id of [2, 3]) c.node(id).skewMs = YEAR
   await c.cluster.until(() => c.log(1).logStartOffset === 13)
+})
+
+test('a clock that is behind at the start stamps no record, even if there is only one other broker', async () => {
+  const { made, after, confirmed } = await begin([0], -YEAR)
+  assert.deepEqual([await after(1), made.describe().confirmedTime], [[0, -Infinity], -1])
+  confirmed.add(2)
+  assert.deepEqual([await after(1000), made.describe().confirmedTime], [[0, 0], made.port.wallTime()])
+  const ahead = await begin([0], YEAR)
+  ahead.confirmed.add(2)
+  assert.deepEqual([await ahead.after(1), ahead.made.skewMs], [[0, 0], YEAR])
 })

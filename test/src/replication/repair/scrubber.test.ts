@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { formatRecord, type RecordContent, readRecord } from '#storage/integrity/record-format.js'
 import { overwrite } from '../../../storage/integrity/support.js'
 import { batchOf } from '../../../storage/support.js'
 import { ALL, DamagedCluster } from './support.js'
@@ -76,14 +77,6 @@ test('a valid batch with other records is replaced if two replicas agree, and re
   }
 })
 
-test('a hole from before the first integrity record is filled', async t => {
-  const c = await DamagedCluster.start(t)
-  await c.restart(2, () => [c.fileOf(4), '/a/t-0/integrity-checkpoint'].map(path => c.node(2).disk.remove(path)))
-  await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3')
-  await c.scrub(2)
-  assert.deepEqual(c.values(2), ALL)
-})
-
 test('a rebuilt index counts as a repair, and a segment that cannot be checked is named', async t => {
   const c = await DamagedCluster.start(t)
   c.node(1).disk.remove('/a/t-0/00000000000000000004.timeindex')
@@ -99,4 +92,18 @@ test('a rebuilt index counts as a repair, and a segment that cannot be checked i
   mock.restore()
   await c.scrub(1)
   assert.deepEqual(c.status(1).doubts, [])
+})
+
+test('a hole from before the first integrity record is filled', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.restart(2, () => {
+    const { disk } = c.node(2)
+    const record = readRecord(disk, '/a/t-0') as RecordContent
+    disk.writeFile('/a/t-0/integrity-checkpoint', formatRecord({ ...record, gapsBelow: 12, segments: [] }))
+    disk.remove(c.fileOf(4))
+  })
+  await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3')
+  assert.equal(c.values(2).length, 8)
+  await c.scrub(2)
+  assert.deepEqual(c.values(2), ALL)
 })

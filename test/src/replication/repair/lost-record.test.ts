@@ -66,3 +66,39 @@ test('lost first records that all other replicas have deleted are given up witho
     [ALL.slice(1), 0, []],
   )
 })
+
+test('a hole in a log without a record is filled at the start, also if the topic is compacted', async t => {
+  for (const policy of ['delete', 'compact']) {
+    const c = await DamagedCluster.start(t, { 'cleanup.policy': policy })
+    await c.restart(3, () => remove(c, 3, RECORD))
+    await c.restart(2, () => remove(c, 2, RECORD, c.fileOf(4)))
+    await c.whenRepaired(2)
+    assert.deepEqual(
+      [c.repairs(2), c.values(2), c.repairs(3), c.log(3).state.integrity.isDoubted],
+      [['4-7 from 1'], ALL, [], false],
+    )
+  }
+})
+
+test('a gap stays in doubt while the other replica is down, and is accepted if there is none', async t => {
+  for (const replicas of [[1, 2], [1]]) {
+    const c = await DamagedCluster.start(t, {}, {}, replicas)
+    await c.stop(2)
+    await c.restart(1, () => remove(c, 1, RECORD, c.fileOf(4)))
+    await c.cluster.clock.advance(1000)
+    assert.deepEqual([c.log(1).state.integrity.isDoubted, c.status(1).damagedCount], [replicas.length > 1, 0])
+  }
+})
+
+test('the last leader does not lead with an emptied segment, although its checkpoints are gone too', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1, 2])
+  await c.stop(2)
+  await c.restart(1, () => {
+    remove(c, 1, '/a/replication-offset-checkpoint', '/a/recovery-point-offset-checkpoint')
+    c.node(1).disk.open(c.fileOf(8)).truncate(0)
+  })
+  await c.cluster.clock.advance(1000)
+  await c.cluster.finish(c.node(2).start())
+  await c.cluster.until(() => c.cluster.partition('t').isr.length === 2)
+  assert.deepEqual([c.values(1), c.values(2)], [ALL, ALL])
+})
