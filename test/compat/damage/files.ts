@@ -162,7 +162,9 @@ export async function damageFiles(context: SuiteContext, target: Target, isLong:
   if (chosen.length === 0) return
   const cluster = await Cluster.start(context, 'files', target, { scrubIntervals: { [VICTIM]: 1500 } })
   const { site } = cluster
-  await cluster.createTopics([OFFSETS, TRANSACTIONS], VICTIM, { 'cleanup.policy': 'compact' })
+  // A repair closes the victim's active segment. If only the victim compacted it, the disks could not be compared.
+  const uncompacted = { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': 86_400_000 }
+  await cluster.createTopics([OFFSETS, TRANSACTIONS], VICTIM, uncompacted)
   const prepared = await Promise.all(chosen.map(scenario => prepare(cluster, scenario)))
   const damage = (moment: Moment): Prepared[] => {
     const due = prepared.filter(scenario => scenario.moment === moment)
