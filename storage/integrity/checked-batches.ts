@@ -60,7 +60,10 @@ export function readChecked(
 ): ReadResult | null | Promise<ReadResult | null> {
   const check = (found: ReadResult | null): ReadResult | null => {
     try {
-      return found && { ...found, buffer: found.buffer.subarray(0, checkBatches(found.buffer)) }
+      if (found === null) return null
+      const size = checkBatches(found.buffer)
+      if (size === 0) throw damaged(offset, 'it is incomplete')
+      return { ...found, buffer: found.buffer.subarray(0, size) }
     } catch (error) {
       suspectOffset(log, offset)
       throw error

@@ -1,4 +1,5 @@
 import { type Deferred, deferred } from '../control-flow.js'
+import { isMissing } from '../disk.js'
 import { partitionMetadataName } from '../file-names.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
@@ -191,6 +192,9 @@ export class Syncer {
     const file = disk.open(path)
     try {
       await file.sync()
+    } catch (error) {
+      // A write queue still lists a file that another program has deleted.
+      if (!isMissing(error)) throw error
     } finally {
       file.close()
     }
