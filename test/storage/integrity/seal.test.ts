@@ -39,5 +39,5 @@ test('a changed digit in a checkpoint of log start offsets or leader epochs is n
     change(disk, '/data/log-start-offset-checkpoint', 'events 0 2', 'events 0 9')
     change(disk, `${folder}/leader-epoch-checkpoint`, '\n0 ', '\n4 ')
   })
-  assert.deepEqual([log.logStartOffset, epochsOf(log), report.notes.length], [0, '0@0', 1])
+  assert.deepEqual([log.logStartOffset, epochsOf(log), report.notes.length], [2, '0@2', 1])
 })
