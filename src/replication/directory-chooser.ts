@@ -78,7 +78,7 @@ export class DirectoryChooser {
         const partition = topic?.partitions[log.partition]
         const isPlacedHere = partition?.replicas.includes(nodeId) === true
         if (isPlacedHere && topic?.id === log.topicId) continue
-        if (isPlacedHere && isDamagedId(log.topicId, topic!.id, image)) log.state.folder.forgetTopicId()
+        if (isPlacedHere && isDamagedId(log.topicId, topic!.id)) log.state.folder.forgetTopicId()
         if (isPlacedHere && log.topicId === null && this.#isLostReplica(log, partition)) {
           const fields = { folder: log.directoryPath, topicId: topic!.id, logEndOffset: log.logEndOffset }
           logger.warn(fields, 'a log has no topic id: it gets the id from the metadata and keeps its records')
@@ -248,11 +248,7 @@ export class DirectoryChooser {
   }
 }
 
-/**
- * Whether a log's `partition.metadata` is damaged, and does not come from an earlier topic with the same name. Ids are
- * random, so two of them never differ in only one character, and an id never passes to a topic with another name.
- */
-function isDamagedId(found: string | null, expected: string, { topics }: MetadataImage): boolean {
-  if (found === null) return false
-  return topics.byId(found) !== undefined || [...expected].filter((char, at) => char !== found[at]).length === 1
+/** Ids are random, so one that differs in a single character is damaged, and does not belong to another topic. */
+function isDamagedId(found: string | null, expected: string): boolean {
+  return found !== null && [...expected].filter((char, at) => char !== found[at]).length === 1
 }

@@ -13,7 +13,7 @@ import { SegmentReading } from './segment-reading.js'
 /**
  * Rebuilds the transaction indexes and producer snapshots from the segment `first` on, and clears the damage of the
  * kind `derived`. State that was built from damaged batches has spread to the later snapshots, so this goes on until a
- * snapshot has the right open transactions. Returns false if it meets damage in `first`. Rejects with LogError.
+ * snapshot is right. Returns false if it meets damage in `first`. Rejects with LogError.
  */
 export async function rebuildDerived(log: PartitionLog, first: Segment): Promise<boolean> {
   const { state } = log
@@ -81,21 +81,28 @@ async function replay(
   return state.segments[state.segmentIndexOf(segment.baseOffset) + 1]
 }
 
-/** Writes the snapshot at the end of a closed segment, unless it has the right open transactions. Says which it was. */
+/** Writes the snapshot at the end of a closed segment, unless it is right. Says which it was. */
 async function updateSnapshot(reading: SegmentReading, producers: ProducerState): Promise<boolean> {
   const { state, segment } = reading
   const offset = state.endOffsetOf(segment)
   const stored = await reading.lookUp(() => state.snapshots.load(offset))
-  if (stored?.endOffset === offset && listOpen(stored) === listOpen(producers)) return true
+  if (stored?.endOffset === offset && agrees(stored, producers)) return true
   state.environment.guarded(`repairing ${state.place.path}`, () =>
     state.snapshots.add(offset, encodeSnapshot(producers)),
   )
   return false
 }
 
-function listOpen(producers: ProducerState): string {
-  const open = producers.activeProducers().filter(producer => producer.currentTransactionStartOffset >= 0)
-  return String(open.map(producer => `${producer.producerId}@${producer.currentTransactionStartOffset}`).sort())
+/** The stored state may know further producers, whose batches retention or compaction has removed. */
+function agrees(stored: ProducerState, replayed: ProducerState): boolean {
+  const known = new Map(stored.activeProducers().map(producer => [producer.producerId, producer]))
+  for (const { producerId, producerEpoch, lastSequence, currentTransactionStartOffset } of replayed.activeProducers()) {
+    const other = known.get(producerId)
+    if (other?.producerEpoch !== producerEpoch || other.lastSequence !== lastSequence) return false
+    if (other.currentTransactionStartOffset !== currentTransactionStartOffset) return false
+    known.delete(producerId)
+  }
+  return [...known.values()].every(producer => producer.currentTransactionStartOffset < 0)
 }
 
 function adoptProducers(state: LogState, producers: ProducerState): void {

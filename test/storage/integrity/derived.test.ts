@@ -80,3 +80,28 @@ test('the rebuild goes on through marked segments, and stops at other damage', a
   overwrite(made.disk, fileOf(0, '.log'), 0, Buffer.alloc(20))
   assert.deepEqual([await rebuildDerived(log, mark(log, 0)), suspectsOf(made)], [false, [0]])
 })
+
+test('a snapshot that lacks a producer, or has a wrong sequence or an ended transaction, is replaced', async () => {
+  const idempotent = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
+  const wrong = [
+    [],
+    [{ ...idempotent, baseSequence: 5 }],
+    [{ ...idempotent, producerEpoch: 1 }],
+    [{ ...idempotent, isTransactional: true }],
+    [idempotent, inTransaction(8)],
+  ]
+  for (const specs of wrong) {
+    const made = open()
+    append(made.log, batchOf(idempotent))
+    put(made.log, ['x'])
+    made.log.roll(startMs)
+    const state = new ProducerState(0)
+    for (const [baseOffset, spec] of specs.entries()) state.apply(batchOf({ ...spec, baseOffset }), 0)
+    const { log } = await reopen(made, disk => disk.writeFile(fileOf(2, '.snapshot'), encodeSnapshot(state)))
+    await rebuildDerived(log, mark(log, 0))
+    const found = log
+      .activeProducers()
+      .map(one => [one.producerId, one.producerEpoch, one.lastSequence, one.currentTransactionStartOffset])
+    assert.deepEqual(found, [[7, 0, 0, -1]])
+  }
+})

@@ -247,3 +247,36 @@ test('a segment that grows and is rolled during its examination is not damaged, 
     )
   }
 })
+
+test('an entry beyond the end of a closed segment is wrong', async () => {
+  const path = fileOf(4, '.index')
+  const made = await reopen(await filled(), disk => disk.open(path).append([Buffer.of(0, 0, 0, 9, 0, 0, 1, 0)]))
+  assert.deepEqual([await examineAll(made.log), made.restored], [[], [path]])
+})
+
+test('a deleted closed segment is read through its open descriptor, and a replaced one is opened anew', async () => {
+  const { log, disk } = await filled()
+  const other = Buffer.from(disk.readFile(fileOf(0, '.log'))).fill(1, 70, 71)
+  values(log)
+  disk.remove(LOG)
+  disk.replaceFile(fileOf(0, '.log'), other)
+  assert.deepEqual(await examineAll(log), ['batches 0-1', 'file 8-8'])
+})
+
+test('a rebuilt index is reported, unless another program may have written it', async () => {
+  for (const [gapsBelow, isScrubbed, count] of [
+    [4, false, 1],
+    [5, false, 0],
+    [5, true, 1],
+  ] as const) {
+    const { log, disk } = await filled()
+    if (isScrubbed) await examineAll(log)
+    else log.state.segments[1]!.recorded = null
+    log.state.integrity.gapsBelow = gapsBelow
+    const reasons: string[] = []
+    disk.remove(fileOf(4, '.index'))
+    for (const segment of log.state.segments)
+      await examineSegment(log, segment, undefined, reason => reasons.push(reason))
+    assert.equal(reasons.length, count)
+  }
+})

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { formatRecord } from '#storage/integrity/record-format.js'
+import type { LogConfig } from '#storage/log/log-config.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { basesOf, fileOf } from '../log/support.js'
 import { put, type Rig, rig, startMs, values } from '../support.js'
@@ -11,6 +12,7 @@ import {
   filled,
   flip,
   listed,
+  type Opening,
   open,
   overwrite,
   recordPath,
@@ -176,4 +178,24 @@ test('recovery keeps a leader epoch that begins in a damaged batch', async () =>
   made.log.state.recoveryPoint = 0
   const { log } = await recover(made, disk => flip(disk, fileOf(0, '.log'), BATCH_BYTES - 2), { wasKilled: true })
   assert.deepEqual([damageOf(log), log.epochEntries()], [['unexamined 0-1'], [[0, 0]]])
+})
+
+test('a lost record puts the start in doubt only if segments may be missing before it', async () => {
+  const tiering = { localRetentionMs: -1, localRetentionBytes: -1, isCopyDisabled: false } as NonNullable<
+    LogConfig['tiering']
+  >
+  const doubtOf = async (start: number, lost: number[], opening: Opening = {}) => {
+    const made = await filled()
+    made.log.advanceStart(start)
+    const { log } = await reopen(made, disk => [disk.remove(recordPath), without(...lost)(disk)], opening)
+    return log.state.integrity.doubtedStart
+  }
+  assert.deepEqual(
+    [await doubtOf(0, [0]), await doubtOf(0, []), await doubtOf(5, [0]), await doubtOf(0, [4, 8, 12])],
+    [4, 0, 0, -1],
+  )
+  assert.deepEqual(
+    [await doubtOf(4, [0], { config: { tiering } }), await doubtOf(0, [0], { id: 'b', isNew: true })],
+    [0, -1],
+  )
 })

@@ -81,7 +81,9 @@ test('facts are stored before they matter, survive a restart, and fall with a tr
   const made = await filled()
   const { integrity } = made.log.state
   integrity.notePurged(14)
-  integrity.notePurged(3)
+  const { ioCount } = made.disk
+  for (const offset of [3, 14]) integrity.notePurged(offset)
+  assert.equal(made.disk.ioCount, ioCount)
   assert.equal(stored(made.disk).purgedBelow, 14)
   follow(made.log, batchAt(20))
   assert.equal(stored(made.disk).gapsBelow, 20)

@@ -106,3 +106,14 @@ test('after a power failure at any step, the segment is either repaired or still
     }
   }
 })
+
+test('a rewrite touches no file of a closed log', async () => {
+  const { log, disk, directory, failures } = await damaged()
+  const rewrite = new SegmentRewrite(log, [log.state.segments[1]!], startMs)
+  await rewrite.add([batchAt(4)])
+  await directory.close(7, () => 16)
+  const { ioCount } = disk
+  rewrite.discard()
+  assert.deepEqual([disk.ioCount, failures], [ioCount, []])
+  assert.ok(!names(open(disk).disk, folder).some(name => name.endsWith('.cleaned')))
+})

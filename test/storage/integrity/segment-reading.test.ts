@@ -58,7 +58,10 @@ test('only pages that were cold and are synced are evicted after a scan', async 
   await log.sync()
   const dropped: string[] = []
   Object.assign(log.state.active.file, {
-    isCached: (position: number) => position === 2 * MIB,
+    isCached: (position: number) => {
+      assert.ok(position < log.size)
+      return position === 2 * MIB
+    },
     dropCached: (position: number, length: number) => dropped.push(`${position / MIB}+${length / MIB}`),
   })
   await examineSegment(log, log.state.active)

@@ -102,3 +102,16 @@ test('the last leader does not lead with an emptied segment, although its checkp
   await c.cluster.until(() => c.cluster.partition('t').isr.length === 2)
   assert.deepEqual([c.values(1), c.values(2)], [ALL, ALL])
 })
+
+test('a replica whose log ends before the doubted start is no reason to wait', async t => {
+  const c = await DamagedCluster.start(t, { 'min.insync.replicas': '1' }, {}, [1, 2])
+  await c.stop(2)
+  for (const offset of [4, 8]) remove(c, 2, c.fileOf(offset))
+  await c.restart(1, () => remove(c, 1, RECORD, c.fileOf(0), c.fileOf(4)))
+  await c.cluster.finish(c.node(2).start())
+  await c.cluster.until(() => c.cluster.state('t') === '1: 1,2')
+  assert.deepEqual(
+    [isDoubted(c, 1), c.values(2)],
+    [false, ALL.slice(8)],
+  )
+})

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Examiner } from '#src/replication/repair/examiner.js'
 import { formatRecord, type RecordContent, readRecord } from '#storage/integrity/record-format.js'
+import { LogError } from '#storage/log/log-error.js'
 import { overwrite } from '../../../storage/integrity/support.js'
 import { batchOf } from '../../../storage/support.js'
 import { ALL, DamagedCluster } from './support.js'
@@ -106,4 +108,22 @@ test('a hole from before the first integrity record is filled', async t => {
   assert.equal(c.values(2).length, 8)
   await c.scrub(2)
   assert.deepEqual(c.values(2), ALL)
+})
+
+test('a scrub that keeps failing ends, names at most ten doubts, and logs only unexpected errors', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  for (let count = 0; count < 9; count++) {
+    c.roll([1])
+    await c.produce('x')
+  }
+  c.roll([1])
+  const { mock } = t.mock.method(Examiner.prototype, 'examine', () => Promise.reject(new Error('a bug')))
+  await c.scrub(1)
+  assert.deepEqual([c.status(1).doubts.length, mock.callCount(), c.lines(1, /scrubbing failed/).length], [10, 65, 65])
+  c.log(1).state.environment.suspect(c.fileOf(0))
+  await c.cluster.clock.advance(50)
+  assert.equal(c.lines(1, /repair of a replica was interrupted/)[0]?.level, 'error')
+  mock.mockImplementation(() => Promise.reject(new LogError('OFFSET_OUT_OF_RANGE', 'changed')))
+  await c.cluster.clock.advance(1000)
+  assert.equal(c.lines(1, /repair of a replica was interrupted/).at(-1)?.level, 'debug')
 })

@@ -7,6 +7,7 @@ import { ANSWER_TAG, type AnswerFields, type Peers, QUESTION_TAG } from '#src/re
 import type { OffsetRange } from '#src/replication/repair/scrub-tag.js'
 import type { SourceParts } from '#src/replication/repair/sources.js'
 import { Findings, SpanRepair } from '#src/replication/repair/span-repair.js'
+import { wholeDamage } from '#storage/integrity/damage.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import type { LogState } from '#storage/log/log-state.js'
 import { BATCH_BYTES, batchAt, examineAll, filled, flip, reopen } from '../../../storage/integrity/support.js'
@@ -177,4 +178,13 @@ test('a hole among the batches of this replica is not copied into the new segmen
     segment!.damage = [{ ...segment!.damage[0]!, endPosition: 4 * BATCH_BYTES }]
   }
   assert.equal(await resultOf({ sources: [{}], prepare }), '.....222........')
+})
+
+test('a segment whose batches are all readable needs no other replica, even after compaction', async () => {
+  const prepare = (state: LogState) => {
+    state.integrity.notePurged(7)
+    state.segments[1]!.damage = wholeDamage(state.segments[1]!, 8, 'file', 'it is deleted')
+  }
+  const { result, asked } = await repair({ sources: [{}], damaged: [], prepare })
+  assert.deepEqual([result, asked], ['................', []])
 })
