@@ -148,7 +148,9 @@ export class BatchScan {
     // Several batches with the same unexpected epoch are no damage: very old versions of Kafka have written such logs.
     const epoch = leaderEpochAt(buffer, at)
     const wasWrong = this.#wasEpochWrong
-    this.#wasEpochWrong = this.#isEpochWrong(epoch, last)
+    // Before the first known epoch, only a later one is wrong.
+    const nextEpoch = this.#range.epochOf(last) < 0 && hasNext ? this.#range.epochOf(nextFirst) : -1
+    this.#wasEpochWrong = this.#isEpochWrong(epoch, last) || (nextEpoch >= 0 && epoch > nextEpoch)
     if (!this.#wasEpochWrong || wasWrong) return null
     const isRepeated = hasNext && leaderEpochAt(buffer, at + size) === epoch && this.#isEpochWrong(epoch, nextFirst)
     return isRepeated ? null : `a batch has the leader epoch ${epoch} instead of ${this.#range.epochOf(last)}`

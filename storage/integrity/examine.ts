@@ -6,7 +6,7 @@ import type { Segment } from '../segment/segment.js'
 import type { BatchScan } from './batch-scan.js'
 import type { Damage } from './damage.js'
 import { addDigest, digestBatch } from './digest.js'
-import { IndexCheck } from './index-check.js'
+import { ENTRY_BYTES, IndexCheck } from './index-check.js'
 import { describeSize } from './load-check.js'
 import { type Pace, SegmentReading } from './segment-reading.js'
 
@@ -73,7 +73,7 @@ export async function examineSegment(
 interface Files {
   /** The size of the log file on the disk; -1 if it is missing. */
   readonly logBytes: number
-  /** The suffixes of the indexes that are missing. */
+  /** The suffixes of the indexes that are missing, or that end within an entry. */
   readonly missing: readonly string[]
 }
 
@@ -85,7 +85,10 @@ async function measureFiles(reading: SegmentReading): Promise<Files> {
   if (reading.segment.hasAbortedIndex && reading.segment.aborted.digest.count > 0) suffixes.push(txnIndexSuffix)
   function* measure(calls: FileCalls): FileSteps<Files> {
     const missing: string[] = []
-    for (const suffix of suffixes) if ((yield* done(calls.stat(prefix + suffix))) === null) missing.push(suffix)
+    for (const suffix of suffixes) {
+      const size = (yield* done(calls.stat(prefix + suffix)))?.size
+      if (size === undefined || (reading.isClosed && size % (ENTRY_BYTES[suffix] ?? 1) > 0)) missing.push(suffix)
+    }
     return { logBytes: (yield* done(calls.stat(prefix + logSuffix)))?.size ?? -1, missing }
   }
   const files = await environment.guardedAsync(`reading ${place.path}`, async () => {

@@ -6,6 +6,10 @@ import type { SegmentReading } from './segment-reading.js'
 
 const OFFSET_ENTRY_BYTES = 8
 const TIME_ENTRY_BYTES = 12
+export const ENTRY_BYTES: Record<string, number> = {
+  [indexSuffix]: OFFSET_ENTRY_BYTES,
+  [timeIndexSuffix]: TIME_ENTRY_BYTES,
+}
 
 /** Compares a segment's offset and time indexes with its batches. Each entry must describe one of them. */
 export class IndexCheck {

@@ -181,6 +181,10 @@ export class EpochFile {
 
   #addEpoch(history: EpochHistory, { buffer, at }: ScannedBatch): void {
     const epoch = leaderEpochAt(buffer, at)
-    if (epoch > history.latestEpoch) history.assign(epoch, Math.max(this.#log.logStartOffset, baseOffsetAt(buffer, at)))
+    const { folder, partition } = this.#log
+    // An epoch that no leader has had yet is damage. It would hide all later epochs, and keep a follower from fetching.
+    if (epoch <= history.latestEpoch || epoch > (this.#lineage?.leaderEpochOf(folder.topicId, partition) ?? epoch))
+      return
+    history.assign(epoch, Math.max(this.#log.logStartOffset, baseOffsetAt(buffer, at)))
   }
 }

@@ -435,7 +435,7 @@ export class PartitionLog {
     for (const segment of closed) state.environment.suspect(segment.pathOf(logSuffix), true)
   }
 
-  /** Lowers the log start offset, and marks the offsets from `baseOffset` to the first segment as lost. Throws LogError. */
+  /** Lowers the log start offset, and marks all from `baseOffset` to the first segment as lost. Throws LogError. */
   restoreStart(baseOffset: number, logStartOffset: number, nowMs: number): void {
     const { state } = this
     const toOffset = state.segments[0]!.baseOffset

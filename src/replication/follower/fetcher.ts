@@ -460,6 +460,6 @@ function prepareChange(change: Change, partition: Partition): Promise<unknown> |
       // the divergence again, and the leader cannot detect one without epochs.
       return log.latestEpoch === -1 ? null : partition.prepareTruncation(change.offset)
     case 'restart':
-      return null
+      return log.prepareEpochs()
   }
 }

@@ -1,5 +1,6 @@
 import type { MetadataImage } from '../../metadata/image.js'
 import { findLineageId } from '../../metadata/registration/integrity-feature.js'
+import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import { askPeer, type Peers } from './peer-tag.js'
 
@@ -22,6 +23,8 @@ interface PeerClock {
 const POLL_MS: Millis = 30_000
 const DOUBTED_POLL_MS: Millis = 1000
 const ASKED_MAX = 4
+/** A broker that hangs must not delay the verdict of the others. */
+const ANSWER_MS_MAX: Millis = 2000
 /** A problem with the clock is logged this often. An unconfirmed clock is logged only after that time. */
 const LOG_MS: Millis = 300_000
 
@@ -86,6 +89,7 @@ export class ClusterClock {
     const now = clock.now()
     if (!this.#agree(wallTime - now, this.#ownOffset)) {
       this.#ownOffset = wallTime - now
+      if (!this.#isConfirmed && !this.#isOutvoted) this.#offset = Math.max(this.#offset, this.#ownOffset)
       this.#poll()
     }
     return this.#agree(wallTime - now, this.#offset) ? wallTime : Math.floor(now + this.#offset)
@@ -127,7 +131,13 @@ export class ClusterClock {
 
   async #compare(): Promise<void> {
     const { clock } = this.#parts
-    const answers = await Promise.all(this.#peerIds.slice(0, ASKED_MAX).map(id => this.#askOffset(id)))
+    const answers: (PeerClock | null)[] = []
+    const asking = this.#peerIds.slice(0, ASKED_MAX).map(async id => answers.push(await this.#askOffset(id)))
+    await pauseUntil(
+      clock,
+      clock.now() + ANSWER_MS_MAX,
+      Promise.all(asking).then(() => {}),
+    )
     this.#isPolling = false
     if (this.#isClosed) return
     this.#judge(answers.filter(offset => offset !== null))

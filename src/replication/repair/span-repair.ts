@@ -184,7 +184,11 @@ export class SpanRepair {
     // By log matching, the same epoch at an offset means the same batch. So does a commit on both sides.
     const { highWatermark, isPassedOver } = this.#partition
     const isCommitted = !isPassedOver && nextOffset <= Math.min(highWatermark, committedBelow)
-    return nodeId === this.#parts.nodeId || isCommitted || this.#hasOurEpochs(piece)
+    // The damage may have cost us the start of an epoch. Its leader has then written our next record too.
+    const nextEpoch = this.#log.epochOf(this.#doubted.toOffset)
+    const isOfNextEpoch = batches.every(batch => leaderEpochAt(batch, 0) === nextEpoch)
+    const hasNext = this.#doubted.toOffset < this.#log.logEndOffset
+    return nodeId === this.#parts.nodeId || isCommitted || this.#hasOurEpochs(piece) || (hasNext && isOfNextEpoch)
   }
 
   #hasOurEpochs({ batches }: Piece): boolean {

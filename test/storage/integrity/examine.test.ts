@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { digestBatch } from '#storage/integrity/digest.js'
 import { examineSegment } from '#storage/integrity/examine.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
-import { batchOfSize, fileOf, follow, inTransaction } from '../log/support.js'
+import { batchOfSize, fileOf, folder, follow, inTransaction } from '../log/support.js'
 import { append, batchOf, marker, put, startMs, values } from '../support.js'
 import {
   BATCH_BYTES,
@@ -155,6 +155,7 @@ test('wrong or missing indexes are rebuilt without damage', async () => {
     (disk: SimDisk, path: string) => flip(disk, path, 7),
     (disk: SimDisk, path: string) => flip(disk, path, disk.fileSize(path) - 1),
     (disk: SimDisk, path: string) => flip(disk, path, disk.fileSize(path) - 5),
+    (disk: SimDisk, path: string) => disk.open(path).truncate(disk.fileSize(path) - 1),
     (disk: SimDisk, path: string) => disk.remove(path),
   ]
   for (const path of [fileOf(4, '.index'), fileOf(4, '.timeindex')]) {
@@ -279,4 +280,12 @@ test('a rebuilt index is reported, unless another program may have written it', 
       await examineSegment(log, segment, undefined, reason => reasons.push(reason))
     assert.equal(reasons.length, count)
   }
+})
+
+test('a damaged epoch in the first batch does not get into a rebuilt epoch history', async () => {
+  const { log } = await reopen(await filled(), disk => {
+    disk.remove(`${folder}/leader-epoch-checkpoint`)
+    flip(disk, fileOf(0, '.log'), 12)
+  })
+  assert.deepEqual([log.latestEpoch, await examineAll(log)], [0, ['batches 0-1']])
 })

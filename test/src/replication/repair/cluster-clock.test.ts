@@ -9,7 +9,7 @@ import { ALL, DamagedCluster } from './support.js'
 
 const YEAR = 365 * 86_400_000
 
-/** Node 1 and its peers 2, 3 and so on. Each number is a clock's error, and null a broker that does not answer. */
+/** Node 1 and its peers 2, 3 and so on. Each number is a clock's error, null a broker that is down, Infinity one that hangs. */
 async function begin(
   skews: (number | null)[],
   own = 0,
@@ -24,6 +24,7 @@ async function begin(
   const confirmed = new Set<number>()
   const call = async (id: number) => {
     asked.push(id)
+    if (skews[id - 2] === Infinity) await new Promise(() => {})
     return skews[id - 2] === null
       ? {}
       : ANSWER_TAG.write({ wallTime: trueTime() + skews[id - 2]!, confirmedTime: confirmed.has(id) ? trueTime() : -1 })
@@ -164,4 +165,17 @@ test('a clock that is behind at the start stamps no record, even if there is onl
   const ahead = await begin([0], YEAR)
   ahead.confirmed.add(2)
   assert.deepEqual([await ahead.after(1), ahead.made.skewMs], [[0, 0], YEAR])
+})
+
+test('a broker that hangs delays neither a corrected clock nor the verdict', async () => {
+  const { setOwn, errors, after } = await begin([Infinity, 0], -YEAR)
+  await after(1)
+  setOwn(0)
+  assert.deepEqual(
+    [errors(), await after(2000)],
+    [
+      [0, -Infinity],
+      [0, 0],
+    ],
+  )
 })

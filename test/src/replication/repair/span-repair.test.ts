@@ -188,3 +188,9 @@ test('a segment whose batches are all readable needs no other replica, even afte
   const { result, asked } = await repair({ sources: [{}], damaged: [], prepare })
   assert.deepEqual([result, asked], ['................', []])
 })
+
+test('uncommitted batches are taken if they have the epoch of our next record', async () => {
+  const prepare = (state: LogState) => state.epochs.assign(3, 6)
+  assert.equal((await repair({ sources: [{ epoch: 3 }], prepare, isTrial: true })).result, 'true, missing ')
+  assert.equal((await repair({ sources: [{ epoch: 2 }], prepare, isTrial: true })).result, 'false, missing 5')
+})
