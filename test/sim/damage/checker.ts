@@ -191,8 +191,12 @@ export class DamageChecker {
 
   /** The first batch from the log start offset on that is not in its file as it was written. */
   #findDamagedBatch(node: SimNode, partition: string): LoggedBatch | undefined {
-    const start = node.logOf(...splitPartition(partition))?.logStartOffset ?? 0
+    const running = node.logOf(...splitPartition(partition))
+    const start = running?.logStartOffset ?? 0
+    const uploadedEnd = Math.min(running?.localStartOffset ?? 0, (running?.highestRemoteOffset ?? -1) + 1)
     for (const file of this.#world.logs.log(node.id, partition)?.inOrder() ?? []) {
+      // The disk reports nothing when local retention removes an uploaded segment that a fault had deleted.
+      if (file.loss === 'deleted' && file.batches.every(({ lastOffset }) => lastOffset < uploadedEnd)) continue
       const bytes = contentOf(node, file)
       const damaged = file.batches.find(found => found.lastOffset >= start && !isIntactIn(bytes, found))
       if (damaged !== undefined) return damaged

@@ -110,8 +110,5 @@ test('a replica whose log ends before the doubted start is no reason to wait', a
   await c.restart(1, () => remove(c, 1, RECORD, c.fileOf(0), c.fileOf(4)))
   await c.cluster.finish(c.node(2).start())
   await c.cluster.until(() => c.cluster.state('t') === '1: 1,2')
-  assert.deepEqual(
-    [isDoubted(c, 1), c.values(2)],
-    [false, ALL.slice(8)],
-  )
+  assert.deepEqual([isDoubted(c, 1), c.values(2)], [false, ALL.slice(8)])
 })
