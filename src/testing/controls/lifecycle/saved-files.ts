@@ -8,10 +8,13 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { metaPropertiesName } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { epochCheckpointName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
+import { integrityName } from '#storage/integrity/record-format.js'
 import { generationName } from '#storage/log/log-generation.js'
 import { moveTargetName } from '#storage/log/move-target.js'
 import { RefusedError } from '../../../base/errors.js'
-import { COMMITTED_NAME, HISTORY_NAME } from '../../../raft/history/history-files.js'
+import { COMMITTED_NAME, HISTORY_NAME, SYNCED_NAME } from '../../../raft/history/history-files.js'
+import { ABSTAINS_NAME } from '../../../raft/repair/folder-check.js'
+import { ABSENCE_FILE } from '../../../replication/reports/absence-file.js'
 
 const MIB = 1024 * 1024
 const SNAPSHOT_BYTES_MAX = 512 * MIB
@@ -25,6 +28,7 @@ const DIRECTORY_FILES = new Set([
   highWatermarkCheckpointName,
   logStartCheckpointName,
   recoveryPointCheckpointName,
+  ABSENCE_FILE,
 ])
 const PARTITION_FILES = new Set([
   epochCheckpointName,
@@ -32,14 +36,15 @@ const PARTITION_FILES = new Set([
   'quorum-state',
   HISTORY_NAME,
   COMMITTED_NAME,
+  SYNCED_NAME,
+  ABSTAINS_NAME,
+  integrityName,
 ])
 const NUMBERED_FILE = /^\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)$/
 const CHANGE_SUFFIXES = /(\.(deleted|cleaned|swap|part|async|tmp))+$/
-/**
- * Files that a snapshot omits: temporary files, and quorum-state. If quorum-state were restored, the voters would wait
- * for their old leader before electing a new one, which would slow down every reset.
- */
-const NOT_SAVED = /\.(deleted|cleaned|part|tmp)$|\/quorum-state$/
+const SEAL_SUFFIX = /\.[0-9a-f]{8}-[0-9a-f]{8}\.crc$/
+/** Temporary files, which a snapshot omits. */
+const NOT_SAVED = /\.(deleted|cleaned|part|tmp)$/
 
 /** The content of log directories. */
 export interface SavedFiles {
@@ -69,7 +74,18 @@ export function saveFiles(disk: Reads, directories: readonly string[], bytesMax 
   const saved = paths.filter(path => !NOT_SAVED.test(path))
   const bytes = saved.reduce((sum, path) => sum + disk.fileSize(path), 0)
   expectSnapshotSize(bytes, bytesMax)
-  return { folders: new Set(folders), files: new Map(saved.map(path => [path, disk.readFile(path)])), bytes }
+  return { folders: new Set(folders), files: new Map(saved.map(path => [path, readSaved(disk, path)])), bytes }
+}
+
+/** Voters forget their leader. Otherwise they would wait for it before each election, and slow down every reset. */
+function readSaved(disk: Reads, path: string): Buffer {
+  const content = disk.readFile(path)
+  if (!path.endsWith('/quorum-state')) return content
+  return Buffer.from(content.toString().replace(/"(leaderId|votedId)":\d+/g, '"$1":-1'))
+}
+
+function plainName(name: string): string {
+  return name.replace(CHANGE_SUFFIXES, '').replace(SEAL_SUFFIX, '')
 }
 
 export function expectSnapshotSize(bytes: number, bytesMax = SNAPSHOT_BYTES_MAX): void {
@@ -108,14 +124,14 @@ function listOwn(disk: Reads, directories: readonly string[], { withDeleted }: {
   for (const directory of new Set(directories)) {
     for (const { name, isDirectory } of disk.exists(directory) ? disk.list(directory) : []) {
       const path = `${directory}/${name}`
-      if (!isDirectory && DIRECTORY_FILES.has(name.replace(CHANGE_SUFFIXES, ''))) paths.push(path)
+      if (!isDirectory && DIRECTORY_FILES.has(plainName(name))) paths.push(path)
       const folder = isDirectory ? parseFolderName(name) : null
       if (folder !== null && (withDeleted || folder.state !== 'delete')) folders.push(path)
     }
   }
   for (const folder of folders) {
     for (const { name, isDirectory } of disk.list(folder)) {
-      const plain = name.replace(CHANGE_SUFFIXES, '')
+      const plain = plainName(name)
       const hasKnownForm = [NUMBERED_FILE, generationName, moveTargetName].some(form => form.test(plain))
       if (!isDirectory && (PARTITION_FILES.has(plain) || hasKnownForm)) paths.push(`${folder}/${name}`)
     }
