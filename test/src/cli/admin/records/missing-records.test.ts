@@ -55,7 +55,8 @@ test('a flipped bit in a base offset ends the command after the intact records',
 
 test('a missing segment is named and read past, unless compaction or the user explains it', async t => {
   const { ok, consume } = await startDamaged(t, directory => {
-    for (const name of readdirSync(directory)) if (name.includes('0030.')) rmSync(join(directory, name))
+    // Without its integrity record, the node serves the hole as Kafka does.
+    for (const name of readdirSync(directory)) if (/0030\.|^integrity/.test(name)) rmSync(join(directory, name))
   })
   const rest = [...keys(0, 30), ...keys(60, 90)]
   const all = await consume()
