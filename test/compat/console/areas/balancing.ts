@@ -32,7 +32,7 @@ export async function checks({ check, defer, isKafka }: ConsoleSuite): Promise<v
   for (let partition = 0; partition < PARTITIONS; partition++) await ottla(`produce jobs -p ${partition}`, records)
   const expectNoThrottles = async () => {
     for (const owner of ['--cluster', '--broker 1', '--broker 2', '--topic jobs']) {
-      assert.doesNotMatch(await ottla(`configs list ${owner}`), /throttled|per\.second/)
+      assert.doesNotMatch(await ottla(`configs list ${owner}`), /throttled|io\.max\.bytes/)
     }
   }
   const startDrain = async (tab: Tab, throttle: string) => {

@@ -81,7 +81,7 @@ test('a drain is previewed, cancelled, interrupted with its console and continue
   const command = commandsFor(kafka)
   const throttles = async () => {
     const all = ['--cluster', '--broker 1', '--broker 2', '--topic jobs'].map(one => command.ok(`configs list ${one}`))
-    return (await Promise.all(all)).join().match(/throttled|per\.second/g)?.length ?? 0
+    return (await Promise.all(all)).join().match(/throttled|io\.max\.bytes/g)?.length ?? 0
   }
   const [first, second, reader] = [
     await consoleOf(context, kafka),
