@@ -7,6 +7,8 @@ import { isAtTheLimit, rackViolations, unevenness } from './spread.js'
 const MIB = 1024 * 1024
 const RATE = 4 * MIB
 const PARALLEL = 12
+/** All nodes share the disk of this machine. By default, they would get no replica once it is 80 % full. */
+export const BALANCE = ['cluster', 'balance', '--full-percent', 100]
 
 export async function grow(site: Site): Promise<void> {
   await Promise.all(site.cluster.nodes.filter(node => node.joins).map(node => node.start()))
@@ -14,18 +16,18 @@ export async function grow(site: Site): Promise<void> {
 
 /** Throws unless the nodes are even, and a second plan is empty. */
 async function expectBalanced(site: Site, mayRepeat = true): Promise<void> {
-  const { moves } = JSON.parse(await site.ottla('cluster', 'balance', '--dry-run', '--json')) as { moves: unknown[] }
+  const { moves } = JSON.parse(await site.ottla(...BALANCE, '--dry-run', '--json')) as { moves: unknown[] }
   const uneven = await unevenness(site)
   const mayBeGrowth = moves.length + uneven.length > 0 && uneven.every(text => text.startsWith('bytes'))
   if (mayRepeat && mayBeGrowth && (await isAtTheLimit(site))) {
-    await site.ottla('cluster', 'balance', '--yes')
+    await site.ottla(...BALANCE, '--yes')
     return expectBalanced(site, false)
   }
   assert.deepEqual({ uneven, moves, racks: await rackViolations(site) }, { uneven: [], moves: [], racks: [] })
 }
 
 export async function balance(site: Site): Promise<void> {
-  await site.ottla('cluster', 'balance', '--yes')
+  await site.ottla(...BALANCE, '--yes')
   await expectBalanced(site)
 }
 
@@ -33,9 +35,9 @@ export async function balance(site: Site): Promise<void> {
 export async function balanceWithKill(site: Site): Promise<string> {
   assert.equal((await unevenness(site)).length, 3, 'replicas, leaders and bytes are uneven at first')
   const before = await site.metadata()
-  await site.ottla('cluster', 'balance', '--dry-run')
+  await site.ottla(...BALANCE, '--dry-run')
   assert.deepEqual(copiesSince(await site.metadata(), before.end), [], 'a dry run moves nothing')
-  const args = ['cluster', 'balance', '--yes', '--throttle', RATE, '--parallel', PARALLEL]
+  const args = [...BALANCE, '--yes', '--throttle', RATE, '--parallel', PARALLEL]
   const first = new RunningCommand(site, args)
   await first.untilHalfway(before.end)
   const killedAt = Date.now()

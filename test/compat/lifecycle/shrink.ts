@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describeEnd } from '../../harness/process.js'
 import type { MixedNode } from '../mixed/node.js'
-import { balance } from './balance.js'
+import { BALANCE, balance } from './balance.js'
 import { partitionsOf } from './metadata-log.js'
 import { copiesSince, expectHalfway, RunningCommand } from './moves.js'
 import type { Site } from './site.js'
@@ -22,7 +22,7 @@ export async function drainAndReturn(site: Site, node: MixedNode): Promise<void>
   await site.ottla('cluster', 'drain', node.id, '--yes')
   await expectEmpty(site, node)
   assert.deepEqual(await rackViolations(site), [])
-  await site.ottla('cluster', 'balance', '--yes')
+  await site.ottla(...BALANCE, '--yes')
   await expectEmpty(site, node)
   await site.ottla('cluster', 'uncordon', node.id, '--yes')
   await balance(site)
