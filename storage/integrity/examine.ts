@@ -160,9 +160,15 @@ async function checkDerived(
   const isOurs = segment.baseOffset >= reading.state.integrity.gapsBelow || segment.recorded?.digest != null
   if (wrong !== null && isOurs) onRebuilt?.(`${offsetName(segment.baseOffset)}${wrong} is damaged or missing`)
 
-  const isAbortedIntact =
-    !files.missing.includes(txnIndexSuffix) && (await reading.lookUp(() => segment.checkAborted())) !== null
-  if (isAbortedIntact && segment.damage.length === 0) return []
+  const isIntact = !files.missing.includes(txnIndexSuffix) && (await isAbortedIntact(reading))
+  if (isIntact && segment.damage.length === 0) return []
   const reason = segment.damage[0]?.reason ?? `${offsetName(segment.baseOffset)}${txnIndexSuffix} is damaged or missing`
   return reading.wholeDamage('derived', reason)
+}
+
+async function isAbortedIntact(reading: SegmentReading): Promise<boolean> {
+  const { segment, isClosed } = reading
+  if ((await reading.lookUp(() => segment.checkAborted())) === null) return false
+  // That check may have read a copy in memory, but an upload reads the file.
+  return !isClosed || !segment.hasAbortedIndex || (await reading.attempt(() => segment.aborted.readAll())) !== null
 }

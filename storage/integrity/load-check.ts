@@ -77,7 +77,9 @@ export function adoptLog(state: LogState): void {
   // Within a lineage, a log that has lost its record may also have lost segments.
   if (environment.lineage?.isNew === true) integrity.noteDeleted(logStartOffset)
   else if (integrity.isEnabled) {
-    const start = state.isTiered || logStartOffset > state.segments[0]!.baseOffset ? 0 : logStartOffset
+    const { baseOffset } = state.segments[0]!
+    const isExplained = state.isTiered ? logStartOffset >= baseOffset : logStartOffset > baseOffset
+    const start = isExplained ? 0 : baseOffset
     if (start > 0 || state.segments.length > 1) integrity.doubtStart(start)
   }
   if (state.segments.length === 1) return

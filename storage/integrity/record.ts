@@ -25,7 +25,7 @@ export class IntegrityRecord {
   compactedBelow = 0
   /** Below this offset, offsets may be missing between batches for other reasons, as in a mirrored topic. */
   gapsBelow = 0
-  /** Where the log started when its record was lost. It may have lost segments too. -1 once that is settled. */
+  /** Where the local log started when its record was lost. It may have lost segments too. -1 once that is settled. */
   doubtedStart = -1
   /** Whether a missing file, or a missing entry in it, means that there is nothing to record. */
   isComplete: boolean
@@ -61,9 +61,10 @@ export class IntegrityRecord {
     return this.doubtedStart >= 0
   }
 
-  /** True until other replicas have confirmed the log start offset, or it has moved for a known reason. */
+  /** True until other replicas or the uploads confirm where the local log starts, or that moves for a known reason. */
   get isStartDoubted(): boolean {
-    return this.doubtedStart > 0 && this.doubtedStart === this.#log.logStartOffset
+    const { doubtedStart } = this
+    return doubtedStart === this.#log.localStartOffset && doubtedStart > this.#log.highestRemoteOffset + 1
   }
 
   doubtStart(offset: number): void {

@@ -77,6 +77,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     removeLeftovers(options, place, content, notes)
     content = listFolder(environment, options.path)
   }
+  const hadIndexes = content.segments.size > 0
   removeOrphans(environment, options.path, content)
   const name = `${options.topic}-${options.partition}`
   const record = content.hasRecord ? loadRecord(environment, options.path, name) : null
@@ -109,9 +110,13 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   // Deleted records must not come back if the checkpoint of the log start offsets is damaged.
   const { deletedBelow } = state.integrity
   if (deletedBelow > state.logStartOffset && deletedBelow <= state.logEndOffset) moveStart(state, deletedBelow)
-  state.integrity.hasLostTail ||= state.integrity.isEnabled && state.logEndOffset < options.recoveryPoint
+  // A young log has no checkpoint yet, but its indexes still show that its only segment is lost.
+  const isShort = state.logEndOffset < options.recoveryPoint || (hadIndexes && content.segments.size === 0)
+  state.integrity.hasLostTail ||= state.integrity.isEnabled && isShort
   if (state.integrity.hasLostTail && recovery?.truncated == null) {
-    notes.push(`The log may have lost records: its checkpoints lie beyond its end offset ${state.logEndOffset}`)
+    notes.push(
+      `The log may have lost records: its checkpoints or indexes lie beyond its end offset ${state.logEndOffset}`,
+    )
     recovery ??= emptyReport(state, notes)
   }
   const unsettled = state.integrity.isDoubted ? state.segments.slice(0, 1) : state.damagedSegments

@@ -193,8 +193,10 @@ export class LogState {
    * entry, because its start offset would otherwise be loaded as 0.
    */
   get hasOwnStart(): boolean {
-    const { logStartOffset, segments, folder } = this
-    return this.#wasTiered || logStartOffset > segments[0]!.baseOffset || (logStartOffset > 0 && folder.areNamesDirty)
+    const { logStartOffset, segments, folder, integrity } = this
+    // An entry for a doubted start would delete the records again that a repair brings back.
+    const mayReappear = logStartOffset > 0 && folder.areNamesDirty && !integrity.isStartDoubted
+    return this.#wasTiered || logStartOffset > segments[0]!.baseOffset || mayReappear
   }
 
   get name(): string {

@@ -3,7 +3,6 @@ import type { DirectoryIo } from '../directory-io.js'
 import { isMissing } from '../disk.js'
 import { logSuffix } from '../file-names.js'
 import { type Damage, wholeDamage } from '../integrity/damage.js'
-import { examineSegment } from '../integrity/examine.js'
 import type { VerificationGuard, VerificationRequest } from '../producers/verification-guards.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
@@ -354,19 +353,8 @@ export class PartitionLog {
   }
 
   /** Prepares an inactive segment for upload, and reads its indexes. Rejects with LogError if it does not exist. */
-  async copyOf(baseOffset: number): Promise<SegmentUpload> {
-    await this.expectIntact(baseOffset)
-    return copyOf(this.state, baseOffset)
-  }
-
-  /**
-   * Examines a segment, and rejects with LogError if it is damaged. An uploaded segment is never repaired, and the
-   * replicas delete theirs. So it is checked before its upload, and again before the upload counts.
-   */
-  async expectIntact(baseOffset: number): Promise<void> {
-    const segment = this.state.segments.find(one => one.baseOffset === baseOffset)
-    if (segment !== undefined && this.state.integrity.isEnabled) await examineSegment(this, segment)
-    if (segment?.damage[0] !== undefined) throw knownDamage(segment.damage[0])
+  copyOf(baseOffset: number): Promise<SegmentUpload> {
+    return copyOf(this, baseOffset)
   }
 
   /** Reads the leader epochs and producer state at the first local segment, to initialize a copy of this log. */
@@ -439,10 +427,10 @@ export class PartitionLog {
   restoreStart(baseOffset: number, logStartOffset: number, nowMs: number): void {
     const { state } = this
     const toOffset = state.segments[0]!.baseOffset
-    expectOrderedBounds(state, baseOffset, logStartOffset)
+    if (!state.isTiered) expectOrderedBounds(state, baseOffset, logStartOffset)
     state.environment.guarded(`repairing ${state.place.path}`, () => {
       state.integrity.firstOffset = 0
-      state.integrity.noteDeleted(logStartOffset)
+      if (!state.isTiered) state.integrity.noteDeleted(logStartOffset)
       const segment = newSegment(state.environment, state.place, baseOffset, nowMs)
       state.spliceSegments(0, 0, segment)
       state.folder.namesChanged()

@@ -321,7 +321,10 @@ export class LogRecovery {
     const hasNext = completeSizeAt(next, 0, segment.size - nextPosition) > 0 && magic(next, 0) === CURRENT_MAGIC
     const nextEpoch = hasNext ? leaderEpochAt(next, 0) : -1
     const epochMax = environment.lineage?.leaderEpochOf(folder.topicId, partition) ?? Infinity
-    const isEpochWrong = hasNext ? nextEpoch < epoch && nextEpoch >= epochs.latestEpoch : epoch > epochMax
+    // The epoch file is synced before the recovery point passes a batch, so it has the epochs of all earlier ones.
+    const isListed = last >= checkpointedRecoveryPoint || this.#knownEpochs.some(([known]) => known >= epoch)
+    const isUnheardOf = epoch > epochMax || (!isListed && integrity.isComplete && this.#knownEpochs.length > 0)
+    const isEpochWrong = hasNext ? nextEpoch < epoch && nextEpoch >= epochs.latestEpoch : isUnheardOf
     if (epoch > epochs.latestEpoch && isEpochWrong && integrity.isEnabled)
       return `a batch has the leader epoch ${epoch}`
     if (first === logEndOffset) return null

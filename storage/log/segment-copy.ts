@@ -1,9 +1,12 @@
 /** Reads closed segments with their indexes, epochs and producer state, so that tiered storage can copy them. */
+import { isDeepStrictEqual } from 'node:util'
 import { readInt32, readInt64 } from '#protocol/records/batch.js'
 import { formatEpochCheckpoint } from '../directory/checkpoint.js'
 import { indexSuffix } from '../file-names.js'
+import { examineSegment } from '../integrity/examine.js'
 import { snapshotAt } from '../producers/producer-loader.js'
-import type { Segment } from '../segment/segment.js'
+import { knownDamage, type Segment } from '../segment/segment.js'
+import type { PartitionLog } from './log.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { ClosedSegment, LocalBeginning, SegmentIndexes, SegmentUpload } from './tiering-types.js'
@@ -38,8 +41,14 @@ export async function repairSnapshots(state: LogState): Promise<void> {
   }
 }
 
-/** Prepares a closed segment for its upload. Rejects with LogError if there is no such segment. */
-export async function copyOf(state: LogState, baseOffset: number): Promise<SegmentUpload> {
+/**
+ * Prepares a closed segment for its upload. Rejects with LogError if there is no such segment, or if it is damaged.
+ *
+ * An uploaded segment is never repaired, and the replicas delete theirs. So the segment is examined before its upload,
+ * and again before the upload counts. A repair in between would hide damage that was uploaded, so that fails too.
+ */
+export async function copyOf(log: PartitionLog, baseOffset: number): Promise<SegmentUpload> {
+  const { state } = log
   const index = state.segmentIndexOf(baseOffset)
   const [segment, next] = [state.segments[index], state.segments[index + 1]]
   if (segment?.baseOffset !== baseOffset || next === undefined) {
@@ -47,7 +56,12 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
   }
   const source = new GuardedSegment(state, segment)
   const nextOffset = next.baseOffset
-  const files = await readIndexFiles(source, nextOffset)
+  const readIntactIndexes = async (): Promise<IndexFiles> => {
+    if (state.integrity.isEnabled) await examineSegment(log, segment)
+    if (segment.damage[0] !== undefined) throw knownDamage(segment.damage[0])
+    return readIndexFiles(source, nextOffset)
+  }
+  const files = await readIntactIndexes()
   const producerSnapshot = await source.snapshotAt(nextOffset)
   const epochs = (await source.lookUp(() => state.epochs.entries())).filter(([, start]) => start < nextOffset)
   const leaderEpochs = formatEpochCheckpoint(
@@ -58,6 +72,13 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
   return {
     ...(await source.lookUp(() => describe(segment, nextOffset))),
     indexes: { ...files, producerSnapshot, leaderEpochs },
+    async confirm() {
+      if (isDeepStrictEqual(await readIntactIndexes(), files)) return
+      throw new LogError(
+        'CORRUPT_MESSAGE',
+        `An index of segment ${baseOffset} of ${state.name} changed while it was copied`,
+      )
+    },
     async read(position, target) {
       const length = await source.run(() => segment.file.readIntoAsync(target, 0, target.length, position))
       // If the segment was not in the page cache before the upload, evict what we have just read. Otherwise a large
@@ -96,16 +117,16 @@ type IndexFiles = Pick<SegmentIndexes, 'offsetIndex' | 'timeIndex' | 'transactio
 async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promise<IndexFiles> {
   const { segment } = source
   const read = async (): Promise<IndexFiles> => {
-    const abortedBytes = await source.lookUp(() => {
+    const hasAborted = await source.lookUp(() => {
       // Loading the max timestamp checks the ends of the indexes.
       void [segment.maxTimestamp, segment.offsetIndex.count, segment.timeIndex.count]
-      return segment.hasAbortedIndex ? segment.aborted.size : 0
+      return segment.hasAbortedIndex && segment.aborted.size + segment.aborted.digest.count > 0
     })
     const [offsetIndex, timeIndex, transactionIndex] = await source.run(() =>
       Promise.all([
         segment.offsetIndex.file.readAll(),
         segment.timeIndex.file.readAll(),
-        abortedBytes === 0 ? null : segment.aborted.readAll(),
+        hasAborted ? segment.aborted.readAll() : null,
       ]),
     )
     return { offsetIndex, timeIndex, transactionIndex }

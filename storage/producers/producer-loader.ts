@@ -25,10 +25,9 @@ const INLINE_REPLAY_BYTES_MAX = 256 * 1024
 export function loadProducerState(log: LogState, endOffset: number): ProducerState {
   // Skip the replay for the metadata log, whose batches have no producer ids.
   if (log.topic === metadataTopic) return new ProducerState(endOffset)
-  const state = log.snapshots.load(endOffset)
-  if (state !== null) {
-    recallBatches(log, state)
-    return replay(log, state, endOffset)
+  for (let state = log.snapshots.load(endOffset); state !== null; state = log.snapshots.load(endOffset)) {
+    if (recallBatches(log, state)) return replay(log, state, endOffset)
+    log.snapshots.reject(state.endOffset, 'the producer snapshot does not match the batches')
   }
   return replay(log, new ProducerState(log.localStartOffset), endOffset)
 }
@@ -131,12 +130,14 @@ export function applyMarker(producers: ProducerState, marker: Buffer) {
 
 /**
  * Reads the last batches before the snapshot, because a snapshot stores only one batch per producer. After a restart, a
- * producer may resend several batches, and each must be recognized as a duplicate.
+ * producer may resend several batches, and each must be recognized as a duplicate. Returns false if these batches
+ * contradict the snapshot: its checksum does not show which log it belongs to.
  */
-function recallBatches(log: LogState, state: ProducerState): void {
+function recallBatches(log: LogState, state: ProducerState): boolean {
   const end = state.endOffset
   const segment = log.segments[log.segmentIndexOf(end - 1)]
-  if (state.count === 0 || segment === undefined || end <= segment.baseOffset || segment.needsRewrite) return
+  if (segment === undefined || end <= segment.baseOffset || segment.needsRewrite) return true
+  if (state.count === 0 && !log.integrity.isEnabled) return true
   const known = new ProducerState(segment.baseOffset)
   const endPosition = segment.positionBefore(end)
   let position = endPosition
@@ -145,10 +146,34 @@ function recallBatches(log: LogState, state: ProducerState): void {
   }
   const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
   cursor.start(segment.file, position, segment.size)
+  let firstOffset = end
   while (cursor.next()) {
     const { buffer, at } = cursor
     if (lastOffsetAt(buffer, at) >= end) break
+    firstOffset = Math.min(firstOffset, lastOffsetAt(buffer, at))
     if (magic(buffer, at) === 2 && hasProducerId(buffer, at) && !isControl(buffer, at)) known.apply(buffer, at)
   }
-  state.adoptBatches(known)
+  const isRight = !log.integrity.isEnabled || cursor.isDamaged || agrees(log, state, known, firstOffset)
+  if (isRight) state.adoptBatches(known)
+  // The fault may just as well be in a batch header.
+  else log.environment.suspect(segment.pathOf(logSuffix))
+  return isRight
+}
+
+/** Whether a snapshot has the same last batch for each producer as `known`, which has all from `firstOffset` on. */
+function agrees(log: LogState, snapshot: ProducerState, known: ProducerState, firstOffset: number): boolean {
+  const from = Math.max(firstOffset, log.logStartOffset, log.integrity.contiguousFrom, log.cleanedOffset)
+  for (const { producerId, lastOffset, lastSequence } of snapshot.entries()) {
+    const entry = known.get(producerId)
+    if (lastOffset >= from && (entry?.lastOffset !== lastOffset || entry.lastSequence !== lastSequence)) return false
+  }
+  for (const { producerId, epoch, lastOffset, lastTimestamp } of known.entries()) {
+    const entry = snapshot.get(producerId)
+    const mayBeGone = snapshot.isFull || (log.environment.lineage!.mayHaveExpired?.(lastTimestamp) ?? true)
+    // A marker with a later epoch clears the producer's batches.
+    const isKnown =
+      entry === undefined ? mayBeGone : entry.lastOffset === lastOffset || entry.lastOffset < 0 || entry.epoch > epoch
+    if (lastOffset >= from && !isKnown) return false
+  }
+  return true
 }

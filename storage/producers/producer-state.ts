@@ -187,6 +187,11 @@ export class ProducerState {
     }
   }
 
+  /** Whether each new producer displaces an old one. */
+  get isFull(): boolean {
+    return this.#entries.size >= PRODUCERS_MAX
+  }
+
   get(producerId: number): ProducerEntry | undefined {
     return this.#entries.get(producerId)
   }
@@ -222,7 +227,7 @@ export class ProducerState {
   }
 
   #add(producerId: number): ProducerEntry {
-    if (this.#entries.size >= PRODUCERS_MAX) this.#forgetOne()
+    if (this.isFull) this.#forgetOne()
     const entry = new ProducerEntry(producerId)
     this.#entries.set(producerId, entry)
     return entry

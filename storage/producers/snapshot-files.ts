@@ -59,7 +59,7 @@ export class SnapshotFiles {
 
   /** Reads the newest usable snapshot that is not above `endOffset`. Removes damaged snapshots on the way. */
   load(endOffset: number): ProducerState | null {
-    const { disk, onRestored } = this.#log.environment
+    const { disk } = this.#log.environment
     for (let index = this.#offsets.length - 1; index >= 0; index--) {
       const offset = this.#offsets[index]!
       if (offset > endOffset) continue
@@ -70,13 +70,15 @@ export class SnapshotFiles {
         this.#intact.add(offset)
         return this.#mayMissMarkers(state, endOffset) ? null : state
       }
-      this.#intact.delete(offset)
-      disk.remove(path)
-      this.#offsets.splice(index, 1)
-      this.#log.markModified()
-      onRestored(path, 'the producer snapshot is damaged')
+      this.reject(offset, 'the producer snapshot is damaged')
     }
     return null
+  }
+
+  reject(offset: number, reason: string): void {
+    this.remove(other => other === offset)
+    this.#log.markModified()
+    this.#log.environment.onRestored(this.pathOf(offset), reason)
   }
 
   /**

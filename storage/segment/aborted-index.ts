@@ -45,7 +45,8 @@ export class AbortedIndex {
 
   append(transaction: AbortedTransaction): void {
     const entry = encodeEntry(transaction)
-    if (this.#open().size === 0) this.#restart()
+    // A known digest stays, so that it exposes a file that somebody has emptied.
+    if (this.#checksums === null && this.#open().size === 0) this.#restart()
     this.#open().appendFrom(entry, 0, ENTRY_BYTES)
     this.#count(entry, 0)
     this.#isDirty = true
@@ -133,11 +134,16 @@ export class AbortedIndex {
     return this.#open().size
   }
 
-  /** Reads the file off the event loop. Access `size` first, so that the file is already open. */
+  /** Reads the file off the event loop. Access `size` first, so that the file is already open. Rejects with DamageError. */
   async readAll(): Promise<Buffer> {
     const bytes = Buffer.allocUnsafeSlow(this.size)
     const length = await this.#open().readIntoAsync(bytes, 0, bytes.length, 0)
-    return bytes.subarray(0, length - (length % ENTRY_BYTES))
+    const entries = bytes.subarray(0, length - (length % ENTRY_BYTES))
+    const size = this.digest.count * ENTRY_BYTES
+    for (let at = 0; at < Math.max(size, entries.length); at += CHUNK_BYTES) {
+      this.#expectUnchanged(entries.subarray(at, at + CHUNK_BYTES), at / CHUNK_BYTES, Math.min(CHUNK_BYTES, size - at))
+    }
+    return entries
   }
 
   sync(): Promise<void> {

@@ -234,7 +234,8 @@ export class World {
     this.note(`n${node.id}`, why)
     this.coverage.count('process ended by itself')
     if (node.onRefusal !== null) node.onRefusal(why)
-    else if (!node.mayEnd && !node.isStandIn) this.fail(new Violation(`node ${node.id} ${why}`))
+    else if (!node.mayEnd && !node.isStandIn && !this.damage.excusesExit(node, why))
+      this.fail(new Violation(`node ${node.id} ${why}`))
   }
 
   onErrorLine(who: string, message: string, fields: object): void {

@@ -185,7 +185,9 @@ export class CommitFeed {
       next = lastOffset + 1
     }
     if (next === before && !this.#own.has(next)) {
-      throw new Error(`${this.#log.directoryPath}: incomplete batch at the committed offset ${next}`)
+      throw new Error(
+        `${this.#log.directoryPath}: incomplete batch at the committed offset ${next}. Start this node again.`,
+      )
     }
   }
 

@@ -49,7 +49,7 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
   const bound = readBound(partition, parameters)
   if (asked.lastFetchedEpoch !== -1) compareHistories(asked, partition)
   const isDiverging = asked.divergingEpoch !== -1
-  const { isStartDoubted } = log.state.integrity
+  const isStartDoubted = log.state.integrity.isStartDoubted && !log.isTiered
   if (isStartDoubted && fetchOffset < logStartOffset) throw apiError('KAFKA_STORAGE_ERROR')
   if (fetchOffset < logStartOffset || (fetchOffset > log.logEndOffset && !isDiverging)) {
     throw apiError('OFFSET_OUT_OF_RANGE', `offset ${fetchOffset} is not in ${partition.name}`)

@@ -8,9 +8,10 @@ import type { SourceParts } from './sources.js'
 /**
  * - fine: no other replica contradicts this one, or it has a second replica on its side;
  * - wrong: another replica has records that this one lacks, or two others agree against it;
- * - undecided: one other replica has different batches, and there is no third.
+ * - undecided: one other replica has different batches, and there is no third;
+ * - unanswered: none of the other replicas has answered.
  */
-export type Verdict = 'fine' | 'wrong' | 'undecided'
+export type Verdict = 'fine' | 'wrong' | 'undecided' | 'unanswered'
 
 /** Compares a range of valid batches with the other in-sync replicas. Usually it asks only one of them. */
 export async function compareRange(parts: SourceParts, partition: Partition, own: DigestedRange): Promise<Verdict> {
@@ -21,9 +22,10 @@ export async function compareRange(parts: SourceParts, partition: Partition, own
   const others = partition.isr.filter(id => id !== nodeId && findLineageId(image()?.cluster.broker(id)) !== null)
   // Each replica begins with its successor, so that all pairs of three replicas are compared.
   const dissenters: Answer[] = []
+  const silent = new Set<number>()
   for (const id of [...others.filter(id => id > nodeId).sort(), ...others.filter(id => id < nodeId).sort()]) {
     if (!isComparable(partition, question, nodeId)) return 'fine'
-    const theirs = await askPeer(peers, id, question)
+    const theirs = await askPeer(peers, id, question, () => silent.add(id))
     if (theirs?.kind !== 'intact' || !isComparable(partition, question, nodeId)) continue
     const isWhole = theirs.nextOffset === toOffset
     const isSame = isWhole && theirs.digest === own.digest
@@ -34,5 +36,6 @@ export async function compareRange(parts: SourceParts, partition: Partition, own
     if (dissenters.some(({ digest }) => digest === theirs.digest)) return 'wrong'
     dissenters.push(theirs)
   }
-  return dissenters.length === others.length && others.length > 0 ? 'undecided' : 'fine'
+  if (others.length === 0) return 'fine'
+  return silent.size === others.length ? 'unanswered' : dissenters.length === others.length ? 'undecided' : 'fine'
 }

@@ -38,12 +38,12 @@ export async function settleDoubt(parts: SourceParts, partition: Partition, nowM
   integrity.doubtStart(-1)
 }
 
-/** Returns the closed segments that end before the next one begins, each with its end offset. */
+/** Returns the closed segments that end before the next one begins, or cannot be read, each with its end offset. */
 async function findGaps({ state }: PartitionLog): Promise<[Segment, number][]> {
   const gaps: [Segment, number][] = []
   for (const segment of state.segments.slice(0, -1)) {
     const reading = new SegmentReading(state, segment)
-    const endOffset = (await reading.lookUp(() => segment.readNextOffset())) ?? Infinity
+    const endOffset = (await reading.lookUp(() => segment.readNextOffset())) ?? segment.baseOffset
     if (Math.max(endOffset, state.logStartOffset) < reading.toOffset) gaps.push([segment, endOffset])
     segment.closeIdleFiles()
   }
@@ -53,16 +53,16 @@ async function findGaps({ state }: PartitionLog): Promise<[Segment, number][]> {
 /** Returns false while a replica may have earlier records, but is down or not in sync. */
 function settleStart(partition: Partition, answers: readonly (Answer | null)[], nowMs: number): boolean {
   const { log } = partition
-  const { integrity, logStartOffset } = log.state
+  const { integrity, localStartOffset, isTiered } = log.state
   const deletedBelow = Math.max(0, ...answers.map(answer => answer?.deletedBelow ?? 0))
-  const startOf = ({ nextOffset }: Answer): number => Math.max(nextOffset, deletedBelow)
-  const mayHaveMore = (one: Answer | null) => one === null || (one.kind !== 'absent' && startOf(one) < logStartOffset)
+  const startOf = ({ nextOffset, baseOffset }: Answer): number => Math.max(nextOffset, baseOffset, deletedBelow)
+  const mayHaveMore = (one: Answer | null) => one === null || (one.kind !== 'absent' && startOf(one) < localStartOffset)
   const [best] = answers
-    .flatMap(one => (one !== null && mayHaveMore(one) && one.committedBelow >= logStartOffset ? [one] : []))
+    .flatMap(one => (one !== null && mayHaveMore(one) && one.committedBelow >= localStartOffset ? [one] : []))
     .sort((left, right) => startOf(left) - startOf(right))
-  if (best === undefined && deletedBelow < logStartOffset && answers.some(mayHaveMore)) return false
+  if (best === undefined && deletedBelow < localStartOffset && answers.some(mayHaveMore)) return false
   integrity.doubtStart(0)
-  if (best !== undefined) log.restoreStart(best.baseOffset, startOf(best), nowMs)
+  if (best !== undefined) log.restoreStart(best.baseOffset, isTiered ? log.logStartOffset : startOf(best), nowMs)
   partition.wakeLater()
   return true
 }
@@ -79,7 +79,7 @@ export async function dropExpiredStart(parts: SourceParts, partition: Partition,
 /** Null stands for a broker that does not answer. Kafka and older versions are left out. */
 function askStarts({ nodeId, peers, image }: SourceParts, partition: Partition): Promise<(Answer | null)[]> {
   const { replicas, topic, index, log } = partition
-  const question = { action: 'start', topicId: topic.id, partition: index, fromOffset: log.logStartOffset }
+  const question = { action: 'start', topicId: topic.id, partition: index, fromOffset: log.localStartOffset }
   const others = replicas.filter(id => id !== nodeId && findLineageId(image()?.cluster.broker(id)) !== null)
   return Promise.all(others.map(id => askPeer(peers, id, question)))
 }

@@ -77,12 +77,14 @@ export async function askPeer(
   peers: Peers,
   nodeId: number,
   question: Encodable<typeof QuestionMessage.fields>,
+  onSilence?: () => void,
 ): Promise<Answer | null> {
   try {
     const response = await peers.call(nodeId, DescribeLogDirs, 2, { topics: [], ...QUESTION_TAG.write(question) })
     const answer = ANSWER_TAG.read(response)
     return answer?.kind === 'unavailable' ? null : answer
   } catch {
+    onSilence?.()
     return null
   }
 }

@@ -234,12 +234,12 @@ export class Repairs {
   }
 
   /** Starts what an operator asks for. Throws ApiError. */
-  perform({ action, topic, partition: index, ranges }: ScrubRequest): void {
+  perform({ action, topic, partition: index, ranges, unreachable }: ScrubRequest): void {
     if (action === 'scrub') this.scrubber.request(topic)
     else if (action === 'give-up') {
       const repair = this.#repairs.get(this.#replicas.partitionOf(topic ?? '', index))
       if (repair === undefined) return
-      repair.expendable = ranges
+      repair.expendable = { ranges, unreachable }
       this.#options.logger.warn({ partition: repair.partition.name, ranges }, 'an operator gives up damaged records')
     } else throw apiError('INVALID_REQUEST', 'The action of the scrub request is unknown.')
     this.retry()

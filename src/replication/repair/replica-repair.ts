@@ -5,7 +5,7 @@ import { dropExpiredStart, settleDoubt } from './lost-record.js'
 import { addRange, formatRanges } from './offset-ranges.js'
 import type { OffsetRange, ScrubStatus } from './scrub-tag.js'
 import type { SourceParts } from './sources.js'
-import { Findings, SpanRepair } from './span-repair.js'
+import { Findings, type SpanOptions, SpanRepair } from './span-repair.js'
 
 export interface ReplicaRepairParts extends SourceParts {
   readonly logger: Logger
@@ -29,8 +29,8 @@ export class ReplicaRepair {
   readonly partition: Partition
   /** The base offsets of the segments to examine. */
   readonly suspects = new Set<number>()
-  /** The offsets that an operator has given up. */
-  expendable: readonly OffsetRange[] = []
+  /** What an operator has given up. */
+  expendable: SpanOptions['expendable'] = { ranges: [], unreachable: [] }
   /** The result of the last complete attempt. */
   findings = new Findings()
   /** When damage was confirmed; Infinity while there are only suspicions. */

@@ -21,6 +21,8 @@ const ScrubRequestMessage = message({
     partition: int32.default(-1),
     /** With 'give-up': the offsets that may be dropped if no replica has them intact. */
     ranges: array(range),
+    /** With 'give-up': the replicas that need not answer. */
+    unreachable: array(int32),
   },
 })
 

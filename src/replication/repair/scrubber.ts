@@ -173,6 +173,8 @@ export class Scrubber {
         logger.error({ partition: partition.name, ranges }, 'the replicas differ, and no majority says which is right')
         this.#doubt(`has other batches at ${ranges} of ${partition.name} than another replica, and no third decides`)
       }
+      if (verdict === 'unanswered')
+        this.#doubt(`could not compare ${partition.name}, because no other replica answered`)
       if (verdict !== 'wrong') continue
       await log.prepare()
       if (!segment.isRemoved)

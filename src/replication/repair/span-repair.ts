@@ -4,7 +4,7 @@ import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-
 import type { Segment } from '#storage/segment/segment.js'
 import type { Partition } from '../partition/partition.js'
 import { addRange, covers } from './offset-ranges.js'
-import type { OffsetRange } from './scrub-tag.js'
+import type { OffsetRange, ScrubRequest } from './scrub-tag.js'
 import { type Piece, readPiece, type SourceParts } from './sources.js'
 
 /** What one attempt to repair a replica has learned. */
@@ -23,8 +23,8 @@ export class Findings {
 }
 
 export interface SpanOptions {
-  /** The offsets that may be dropped if no replica has them. */
-  readonly expendable: readonly OffsetRange[]
+  /** The offsets that may be dropped if no replica has them, and the replicas that need not be asked. */
+  readonly expendable: Pick<ScrubRequest, 'ranges' | 'unreachable'>
   /** Whether to write nothing, and only find out what is missing. */
   readonly isTrial: boolean
   readonly nowMs: number
@@ -114,7 +114,7 @@ export class SpanRepair {
       if (found === 'wide') return null
       if (typeof found === 'number') {
         const lost = { fromOffset: Math.max(offset, this.#log.logStartOffset), toOffset: found }
-        const isExpendable = lost.fromOffset >= found || covers(this.#options.expendable, lost)
+        const isExpendable = lost.fromOffset >= found || this.#isGivenUp(lost)
         addRange(isExpendable ? givenUp : missing, lost)
         isComplete &&= isExpendable
         offset = found
@@ -138,7 +138,7 @@ export class SpanRepair {
     let nextOffset = fromOffset < logStartOffset ? Math.min(logStartOffset, range.toOffset) : range.toOffset
     let withGap: Piece | null = null
     const damagedToo: number[] = []
-    /** The sources that have compacted too far. A later attempt can take the earlier offsets from them too. */
+    /** The sources that have compacted too far, or have uploaded these offsets. A later attempt will know more. */
     const ahead: number[] = []
     for (const source of this.#sourcesFor(fromOffset)) {
       const piece = await readPiece(this.#parts, this.#partition, source, range)
@@ -146,6 +146,7 @@ export class SpanRepair {
       if (piece === null) this.#findings.unreachable.add(source)
       if (piece === null || piece.nextOffset <= fromOffset) continue
       if (piece.kind === 'damaged') damagedToo.push(source)
+      if (piece.kind === 'absent' && this.#log.isTiered && piece.committedBelow > fromOffset) ahead.push(source)
       if (piece.kind !== 'intact') nextOffset = Math.min(nextOffset, piece.nextOffset)
       else if (!this.#isWide && source !== nodeId && piece.purgedBelow > logStartOffset) {
         this.#isWide = true
@@ -158,11 +159,17 @@ export class SpanRepair {
       }
     }
     const gapEnd = withGap === null ? Infinity : firstOffsetOf(withGap)
-    const isGivenUp = covers(this.#options.expendable, { fromOffset, toOffset: gapEnd })
+    const isGivenUp = this.#isGivenUp({ fromOffset, toOffset: gapEnd })
     if (withGap !== null && gapEnd <= this.#log.state.integrity.gapsBelow && !isGivenUp) return withGap
     for (const source of damagedToo) this.#findings.damagedToo.add(source)
     for (const source of ahead) if (source !== nodeId) this.#findings.unreachable.add(source)
     return Math.min(nextOffset, gapEnd)
+  }
+
+  /** A replica that does not answer may have the records, unless the operator has given up that replica too. */
+  #isGivenUp(range: OffsetRange): boolean {
+    const { ranges, unreachable } = this.#options.expendable
+    return covers(ranges, range) && [...this.#findings.unreachable].every(id => unreachable.includes(id))
   }
 
   #sourcesFor(offset: number): number[] {

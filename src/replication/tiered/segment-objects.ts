@@ -66,7 +66,7 @@ export function isManifest(key: string): boolean {
 export async function uploadSegment(
   store: ObjectStore,
   segment: RemoteSegment,
-  copy: SegmentUpload,
+  copy: Omit<SegmentUpload, 'confirm'>,
   signal?: AbortSignal,
 ): Promise<void> {
   if (copy.size !== segment.size) throw new Error(`a copy of ${copy.size} bytes for a segment of ${segment.size}`)

@@ -206,7 +206,7 @@ class Examination {
 
   async integrity(): Promise<string> {
     if (!this.#hasDisks) throw new CheckSkipped('needs the check of the disks')
-    const request = { topics: [], ...SCRUB_REQUEST_TAG.write({ action: 'status', ranges: [] }) }
+    const request = { topics: [], ...SCRUB_REQUEST_TAG.write({ action: 'status', ranges: [], unreachable: [] }) }
     const reached = this.#brokers.filter(({ link }) => link?.peer.isClosed === false)
     const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, request)))
     const statuses = new Map(reached.map(({ nodeId }, index) => [nodeId, SCRUB_STATUS_TAG.read(responses[index])]))

@@ -1,6 +1,6 @@
 import * as batch from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
-import { cleanedSuffix, logSuffix, offsetName } from '#storage/file-names.js'
+import { cleanedSuffix, deletedSuffix, logSuffix, offsetName } from '#storage/file-names.js'
 import type { DiskChange, SimDisk } from '../../support/disks/sim-disk.js'
 import { isIntactIn, Scars } from '../damage/scars.js'
 import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
@@ -492,7 +492,7 @@ export class LogWatcher {
     const before = folderOf(from)
     const after = folderOf(to)
     if (before?.isFuture === true && after?.isFuture === false) return this.#promoted(nodeId, before, after)
-    this.#removed(nodeId, from)
+    this.#removed(nodeId, from, to.endsWith(deletedSuffix))
     if (placeOf(to) !== null) this.#scanFile(nodeId, disk, to)
     else if (after !== null && disk.exists(to) && disk.fileSize(to) < 0) this.#scanFolder(nodeId, disk, to)
   }
@@ -517,11 +517,16 @@ export class LogWatcher {
     }
   }
 
-  #removed(nodeId: number, path: string): void {
+  #removed(nodeId: number, path: string, isRetention = false): void {
     const place = placeOf(path)
     if (place !== null) {
       const log = this.#held(nodeId, place).get(place.directory)
       log?.files.delete(place.baseOffset)
+      // The disk reports nothing when retention removes a segment that a fault had deleted.
+      const earlier = log?.inOrder().filter(({ baseOffset }) => baseOffset < place.baseOffset) ?? []
+      const isPruned = this.#tieredTopics.has(splitPartition(place.partition)[0]) && isRetention
+      if (isPruned && earlier.every(({ loss }) => loss === 'deleted'))
+        for (const { baseOffset } of earlier) log?.files.delete(baseOffset)
       const start = log?.inOrder()[0]?.baseOffset ?? 0
       if (start > place.baseOffset && !place.isFuture) this.events.pruned?.(nodeId, place.partition, start)
       return

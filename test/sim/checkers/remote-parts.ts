@@ -13,7 +13,7 @@ const MAX_TIMESTAMP = -3
  * it may become the leader. Call when it is in sync. Returns what it lacks, or null. Rejects with PeerError.
  */
 export async function findForgotten(
-  { logs }: World,
+  { logs, damage }: World,
   client: ClusterClient,
   node: SimNode,
   { name, topic, partition, deletedEnd }: PartitionHistory,
@@ -31,6 +31,8 @@ export async function findForgotten(
     const epoch = epochs.findLast(([, first]) => first <= baseOffset)?.[0]
     if (epoch !== leaderEpoch)
       return `node ${node.id} has epoch ${epoch} for ${baseOffset} of ${name}, not ${leaderEpoch}`
+    // Only a snapshot knows the producers of remote records, and uploads pass its loss on to the other replicas.
+    if (damage.hasDamagedSnapshot(name)) continue
     if (producerId < 0 || activeProducers.some(each => each.producerId === producerId)) continue
     return `node ${node.id} does not know producer ${producerId}, who wrote offset ${baseOffset} of ${name}`
   }

@@ -55,6 +55,8 @@ export class TierChecker {
       if (log === undefined) continue
       if (log.logStartOffset > history.deletedEnd) this.#expectExpired(watched, log)
       if (log.localStartOffset === watched.localStart || !log.areEpochsLoaded) continue
+      // A replica that has lost its first segments is judged once it believes its start again.
+      if (log.state.integrity.isStartDoubted) continue
       const missing = this.findUncopied(history, log, watched.localStart, log.localStartOffset)
       if (missing !== null) {
         const text = `node ${node.id} has ${history.name} from ${log.localStartOffset} on, but ${missing} has no copy`
@@ -132,7 +134,9 @@ export class TierChecker {
     const epochs = log.epochEntries()
     for (const { baseOffset, lastOffset, leaderEpoch } of copied) {
       if (baseOffset > offset || lastOffset < offset) continue
-      if (epochs.findLast(([, first]) => first <= offset)?.[0] === leaderEpoch) offset = lastOffset + 1
+      // A replica with a damaged checkpoint lacks the remote epochs for a while. `findForgotten` demands their return.
+      const lost = this.#world.plan.damage === null ? undefined : leaderEpoch
+      if ((epochs.findLast(([, first]) => first <= offset)?.[0] ?? lost) === leaderEpoch) offset = lastOffset + 1
     }
     return offset < to ? offset : null
   }

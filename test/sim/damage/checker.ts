@@ -29,6 +29,8 @@ export class DamageChecker {
   readonly #scarred = new Set<string>()
   /** The files, as `<node> <path>`, that a fault has ever damaged. */
   readonly #damagedPaths = new Set<string>()
+  /** The process of the metadata node that ran when a fault last damaged a metadata file. */
+  #damagedUnder = -1
 
   constructor(world: World) {
     this.#world = world
@@ -147,6 +149,7 @@ export class DamageChecker {
     this.#damagedPaths.add(`${id} ${path}`)
     if (path.endsWith('/quorum-state')) this.#world.truth.voteDamaged(id, String(content))
     else if (partition === METADATA_PARTITION) this.#world.truth.damaged(id)
+    if (partition === METADATA_PARTITION && node.isRunning) this.#damagedUnder = node.incarnation
     if (file === undefined) return
 
     this.#scarred.add(`${id} ${partition}`)
@@ -165,6 +168,12 @@ export class DamageChecker {
       if (this.#findDamagedBatch(node, partition) !== undefined) replicas.mayLoseTail(node.id, partition)
       losses.shortened(node.id, partition, () => log.forgetLostTail(file => contentOf(node, file)))
     }
+  }
+
+  /** A node stops if it needs metadata that a fault has damaged under it. Its next start must repair the file. */
+  excusesExit({ id, incarnation }: SimNode, why: string): boolean {
+    const isHit = id === this.#world.plan.damage?.metadataNode && incarnation === this.#damagedUnder
+    return isHit && why.startsWith('failed: ') && why.includes(METADATA_PARTITION)
   }
 
   /** `what` describes an operation that got an injected error, and includes its path. */
@@ -193,15 +202,29 @@ export class DamageChecker {
   #findDamagedBatch(node: SimNode, partition: string): LoggedBatch | undefined {
     const running = node.logOf(...splitPartition(partition))
     const start = running?.logStartOffset ?? 0
-    const uploadedEnd = Math.min(running?.localStartOffset ?? 0, (running?.highestRemoteOffset ?? -1) + 1)
+    const isUploaded = ({ lastOffset }: LoggedBatch): boolean =>
+      lastOffset < (running?.localStartOffset ?? 0) && (lastOffset < start || this.#isCopied(partition, lastOffset))
     for (const file of this.#world.logs.log(node.id, partition)?.inOrder() ?? []) {
       // The disk reports nothing when local retention removes an uploaded segment that a fault had deleted.
-      if (file.loss === 'deleted' && file.batches.every(({ lastOffset }) => lastOffset < uploadedEnd)) continue
+      if (file.loss === 'deleted' && file.batches.every(isUploaded)) continue
       const bytes = contentOf(node, file)
       const damaged = file.batches.find(found => found.lastOffset >= start && !isIntactIn(bytes, found))
       if (damaged !== undefined) return damaged
     }
     return undefined
+  }
+
+  #isCopied(partition: string, offset: number): boolean {
+    const { segments, truth } = this.#world
+    const [topic, index] = splitPartition(partition)
+    return segments
+      .of(truth.image.topics.byName(topic)?.id ?? '', index)
+      .some(one => one.startOffset <= offset && offset < one.nextOffset && segments.stateOf(one) === 'copied')
+  }
+
+  /** Whether a fault has damaged a producer snapshot of this partition on any node. */
+  hasDamagedSnapshot(partition: string): boolean {
+    return [...this.#damagedPaths].some(path => path.endsWith('.snapshot') && partitionOf(path) === partition)
   }
 
   /** Reads the files of all replicas. Returns what is still damaged or missing, or null. */

@@ -20,7 +20,9 @@ export class RetentionChecker {
     // Without damage, clocks are set by minutes on several nodes at once, so there is no majority with the true time.
     if (plan.damage === null || plan.tiered !== null || known === undefined) return
     const node = nodes[nodeId - 1]!
-    const start = node.logOf(...splitPartition(name))?.logStartOffset ?? 0
+    const log = node.logOf(...splitPartition(name))
+    // Nobody acts on a doubted start. It is judged once it is settled, and all replicas must be equal in the end.
+    const start = log === undefined || log.state.integrity.isStartDoubted ? 0 : log.logStartOffset
     const from = Math.max(this.#starts.get(name) ?? 0, known.requestedEnd)
     if (start <= from) return
 

@@ -5,9 +5,10 @@ import { rebuildDerived } from '#storage/integrity/derived.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
 import { encodeSnapshot } from '#storage/producers/snapshot.js'
+import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf, inTransaction } from '../log/support.js'
 import { append, batchOf, marker, put, startMs } from '../support.js'
-import { damageOf, examineAll, flip, open, overwrite, reopen, suspectsOf } from './support.js'
+import { corrupt, damageOf, examineAll, flip, open, overwrite, reopen, suspectsOf } from './support.js'
 
 /** Segments of two offsets. Producer 1 writes at 0 and aborts at 5; producer 2 writes at 2 and stays open. */
 async function transactions() {
@@ -104,4 +105,40 @@ test('a snapshot that lacks a producer, or has a wrong sequence or an ended tran
       .map(one => [one.producerId, one.producerEpoch, one.lastSequence, one.currentTransactionStartOffset])
     assert.deepEqual(found, [[7, 0, 0, -1]])
   }
+})
+
+test('a valid snapshot that contradicts the batches before it is replaced', async () => {
+  const snapshotOf = (...batches: (readonly [producerId: number, baseSequence: number, baseOffset: number])[]) => {
+    const state = new ProducerState(0)
+    for (const [producerId, baseSequence, baseOffset] of batches)
+      state.apply(batchOf({ producerId, producerEpoch: 0, baseSequence, baseOffset }), 0)
+    return encodeSnapshot(state)
+  }
+  const load = async (snapshot: Buffer, isExpired = false) => {
+    const made = open()
+    for (const baseSequence of [0, 1]) append(made.log, batchOf({ producerId: 7, producerEpoch: 0, baseSequence }))
+    put(made.log, ['plain'])
+    const edit = (disk: SimDisk) => disk.writeFile(fileOf(3, '.snapshot'), snapshot)
+    const again = await reopen(made, edit, { mayHaveExpired: () => isExpired })
+    const producers = again.log.state.producers.activeProducers().map(one => `${one.producerId}@${one.lastSequence}`)
+    return `${producers} ${again.restored.length} ${suspectsOf(again).length}`
+  }
+  assert.equal(await load(snapshotOf([7, 1, 1])), '7@1 0 0')
+  assert.equal(await load(snapshotOf(), true), ' 0 0')
+  const wrong = [snapshotOf(), snapshotOf([7, 0, 0]), snapshotOf([7, 5, 1]), snapshotOf([7, 1, 1], [8, 0, 2])]
+  for (const snapshot of wrong) assert.equal(await load(snapshot), '7@1 1 1')
+})
+
+test('an upload fails if its transaction index is emptied, or if an index changes before it is confirmed', async () => {
+  const { log, disk } = await transactions()
+  const copy = await log.copyOf(4)
+  await copy.confirm()
+  const other = await log.copyOf(0)
+  other.indexes.timeIndex.fill(0)
+  await assert.rejects(other.confirm(), corrupt)
+
+  disk.open(fileOf(4, '.txnindex')).truncate(0)
+  await assert.rejects(log.state.segments[2]!.aborted.readAll(), { name: 'DamageError' })
+  await assert.rejects(copy.confirm(), corrupt)
+  await assert.rejects(log.copyOf(4), corrupt)
 })

@@ -94,7 +94,9 @@ test('the record of another partition is not believed', async () => {
 test('the start reports a lost end, although it has truncated nothing', async () => {
   const notesOf = ({ report }: Rig) => report.recoveries.flatMap(({ notes }) => notes)
   const shortened = await reopen(await filled(), without(12))
-  assert.deepEqual(notesOf(shortened), ['The log may have lost records: its checkpoints lie beyond its end offset 12'])
+  assert.deepEqual(notesOf(shortened), [
+    'The log may have lost records: its checkpoints or indexes lie beyond its end offset 12',
+  ])
   assert.deepEqual(notesOf(await reopen(await filled())), [])
 })
 
@@ -198,4 +200,37 @@ test('a lost record puts the start in doubt only if segments may be missing befo
     [await doubtOf(4, [0], { config: { tiering } }), await doubtOf(0, [0], { id: 'b', isNew: true })],
     [0, -1],
   )
+  assert.equal(await doubtOf(0, [0], { config: { tiering } }), 4)
+})
+
+test('indexes without a segment show that a log without any checkpoint has lost its records', async () => {
+  const hasLost = async (...suffixes: string[]) => {
+    const made = open()
+    put(made.log, ['x'])
+    const { log } = await recover(made, disk => suffixes.map(suffix => disk.remove(fileOf(0, suffix))))
+    return log.state.integrity.hasLostTail
+  }
+  assert.deepEqual([await hasLost(), await hasLost('.index'), await hasLost('.log')], [false, false, true])
+})
+
+test('a synced last batch must have a leader epoch that the checkpoint knows', async () => {
+  const endOf = async (isSynced: boolean) => {
+    const made = await filled()
+    if (!isSynced) put(made.log, ['x'])
+    const count = isSynced ? 4 : 5
+    const { log } = await recover(made, disk => flip(disk, fileOf(12, '.log'), (count - 1) * BATCH_BYTES + 15))
+    return [log.logEndOffset, log.epochEntries().length]
+  }
+  assert.deepEqual([await endOf(true), await endOf(false)].map(String), ['15,1', '17,2'])
+})
+
+test('a doubted start gets no checkpoint, and an upload up to it ends the doubt', async () => {
+  const { log } = await reopen(await filled(), disk => [disk.remove(recordPath), without(0)(disk)])
+  const { state } = log
+  state.folder.namesChanged()
+  const seen = [2, 3].map(offset => {
+    state.highestRemoteOffset = offset
+    return `${state.integrity.isStartDoubted} ${state.hasOwnStart}`
+  })
+  assert.deepEqual(seen, ['true false', 'false true'])
 })

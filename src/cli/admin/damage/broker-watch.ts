@@ -69,7 +69,7 @@ export class BrokerWatch {
 
   /** Sends a request, and keeps the status in its response. Rejects only if the user lacks the permission. */
   async send(request: Pick<ScrubRequest, 'action'> & Partial<ScrubRequest>): Promise<void> {
-    const response = await this.#ask(SCRUB_REQUEST_TAG.write({ ranges: [], ...request }))
+    const response = await this.#ask(SCRUB_REQUEST_TAG.write({ ranges: [], unreachable: [], ...request }))
     if (response !== null) this.#keep(SCRUB_STATUS_TAG.read(response))
   }
 

@@ -4,7 +4,7 @@ import { ascending, unique } from '../../../base/lists.js'
 import { Failure, shellWord } from '../../../kafka-client/failure.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { covers } from '../../../replication/repair/offset-ranges.js'
-import type { OffsetRange } from '../../../replication/repair/scrub-tag.js'
+import type { ScrubRequest } from '../../../replication/repair/scrub-tag.js'
 import { nodesText } from '../../../runtime/text.js'
 import { mergeRanges, offsetsText, sentence } from '../../../tools/doctor/damage.js'
 import type { AdminSession } from '../session.js'
@@ -46,9 +46,9 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
   }
 
   const targets = watches.filter(watch => watch.failure === null && watch.damaged.length > 0)
-  await Promise.all(targets.map(watch => watch.send({ action: 'give-up', topic, partition, ranges })))
+  await Promise.all(targets.map(watch => watch.send({ action: 'give-up', topic, partition, ranges, unreachable })))
   session.terminal.progress(`Waiting for the repair of ${name}`)
-  await pollBrokers(targets, () => targets.every(watch => hasEnded(watch, ranges)))
+  await pollBrokers(targets, () => targets.every(watch => hasEnded(watch, loss)))
   const repairs = watches.flatMap(watch => watch.repairs)
   const repaired = targets.filter(watch => watch.damaged.length === 0).map(({ node }) => node)
   const done = `Gave up ${offsetsText(ranges)} of ${name} on ${nodesText(repaired)}.`
@@ -57,7 +57,8 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
   await session.show({ ...plan, repairs }, [...(options.yes ? lines : []), ...result])
   const unfinished = targets.find(watch => watch.damaged.length > 0)
   if (unfinished === undefined) return
-  const cause = unfinished.failure?.message ?? `Node ${unfinished.node} has found more damage.`
+  const cause =
+    unfinished.failure?.message ?? `Node ${unfinished.node} has found more damage, or a replica has stopped responding.`
   throw new Failure(`${name} may still be damaged. ${cause} Run this command again`)
 }
 
@@ -72,9 +73,11 @@ async function readLoss({ terminal }: AdminSession, watches: readonly BrokerWatc
   return { ranges: mergeRanges(damaged.flatMap(({ missing }) => missing)), unreachable, damaged }
 }
 
-/** Whether the replica is repaired, has failed, or lacks records that were not given up. */
-function hasEnded({ failure, damaged: [damage] }: BrokerWatch, givenUp: readonly OffsetRange[]): boolean {
-  return failure !== null || damage === undefined || !damage.missing.every(range => covers(givenUp, range))
+/** Whether the replica is repaired, has failed, or lacks records or replicas that were not given up. */
+function hasEnded({ failure, damaged: [damage] }: BrokerWatch, givenUp: Pick<ScrubRequest, 'ranges' | 'unreachable'>) {
+  if (failure !== null || damage === undefined) return true
+  const isOtherSilent = damage.unreachable.some(node => !givenUp.unreachable.includes(node))
+  return isOtherSilent || !damage.missing.every(range => covers(givenUp.ranges, range))
 }
 
 function adviceLines({ connectionFlags }: AdminSession, topic: string): string[] {

@@ -189,7 +189,9 @@ export class LeaderTask {
     for (;;) {
       const next = await this.#withLog(() => {
         const [first] = this.#measure()
-        return first !== undefined && first.nextOffset <= this.#partition.lastStableOffset ? first : null
+        // Earlier segments may be lost here, and nobody would upload them after a later one.
+        if (first === undefined || this.#log.state.integrity.isStartDoubted) return null
+        return first.nextOffset <= this.#partition.lastStableOffset ? first : null
       })
       if (next === null) return false
       await this.#copy(next)
@@ -237,7 +239,7 @@ export class LeaderTask {
     await metadata.write([{ type: 'segment', segment }])
     count(segment.of.topic, 'copyRequests')
     await uploadSegment(store, segment, copy, this.#stop.signal)
-    await log.expectIntact(baseOffset)
+    await copy.confirm()
     this.#failedIds.delete(segment.id)
     await metadata.write([buildStateUpdate(context, segment, SegmentState.COPY_FINISHED)])
     count(segment.of.topic, 'copyBytes', segment.size)
@@ -282,7 +284,8 @@ export class LeaderTask {
   /** The first readable offset: in a remote segment that the metadata lists, or in the local log. */
   #listedStart(): number {
     const log = this.#log
-    if (!log.isTiered || !this.#context.metadata.isComplete) return log.logStartOffset
+    if (!log.isTiered || !this.#context.metadata.isComplete || log.state.integrity.isStartDoubted)
+      return log.logStartOffset
     const first = this.#segments?.rangesFrom(lineageOf(log), 0).next().value
     return Math.min(first?.fromOffset ?? Infinity, log.localStartOffset, this.#partition.highWatermark)
   }

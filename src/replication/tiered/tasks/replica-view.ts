@@ -34,9 +34,12 @@ export function restoreLostEpochs({ metadata }: TieringContext, partition: Parti
   const knownFrom = lineage.epochs[0]?.[1] ?? log.logEndOffset
   if (!log.isTiered || knownFrom <= log.logStartOffset) return
   const earlier: EpochEntry[] = []
+  let reached = 0
   for (const { segment, fromOffset, endOffset } of metadata.segmentsOf(idOf(partition))?.rangesFrom(lineage, 0) ?? []) {
     if (fromOffset >= knownFrom) break
     earlier.push(...epochsBetween(segment.epochs, fromOffset, endOffset + 1))
+    reached = endOffset + 1
   }
-  log.prependEpochs(earlier)
+  // A follower's metadata may still lack the latest segments, whose epochs it could not add later.
+  if (partition.isLeader || reached >= knownFrom) log.prependEpochs(earlier)
 }

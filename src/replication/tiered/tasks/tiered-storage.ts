@@ -18,7 +18,7 @@ import type { SegmentRecord } from '../metadata/records.js'
 import { SegmentState } from '../remote-segment.js'
 import type { TierCounts, TierStatus } from '../tier.js'
 import { LeaderTask } from './leader-task.js'
-import { idOf, noteRemoteOffset } from './replica-view.js'
+import { idOf, noteRemoteOffset, restoreLostEpochs } from './replica-view.js'
 import { Sweep } from './sweep.js'
 import type { TieringContext } from './task-context.js'
 import { UploadQuota } from './upload-quota.js'
@@ -210,8 +210,12 @@ export class TieredStorage implements MetadataSubscriber {
   #follow(partition: Partition): void {
     const { log } = partition
     if (!log.isTiered) return
+    const update = (): void => {
+      if (!log.isClosed && this.catalog.isReady(idOf(partition))) restoreLostEpochs(this.#context, partition)
+      noteRemoteOffset(this.#context, partition)
+    }
     // Ignore errors here, because a failing log directory reports its own failure.
-    log.readWithoutBlocking(() => noteRemoteOffset(this.#context, partition)).catch(() => {})
+    log.readWithoutBlocking(update).catch(() => {})
   }
 
   #enforceRetention(partition: Partition): void {

@@ -27,7 +27,8 @@ interface Setting {
   readonly damaged?: readonly number[]
   readonly partition?: Partial<Partition>
   readonly prepare?: (state: LogState) => unknown
-  readonly expendable?: readonly OffsetRange[]
+  readonly expendable?: OffsetRange[]
+  readonly excused?: number[]
   readonly isTrial?: boolean
 }
 
@@ -66,9 +67,11 @@ async function repair({ sources, damaged = [5], prepare, expendable = [], isTria
   const examiner = new Examiner({ now: () => 0, soon: setImmediate } as never)
   const parts = { nodeId: 1, peers: { call } as unknown as Peers, examiner, image } as unknown as SourceParts
   const findings = new Findings()
-  const isDone = await new SpanRepair(parts, partition, findings, { expendable, isTrial, nowMs: startMs }).run(
-    log.state.segments[1]!,
-  )
+  const isDone = await new SpanRepair(parts, partition, findings, {
+    expendable: { ranges: expendable, unreachable: setting.excused ?? [] },
+    isTrial,
+    nowMs: startMs,
+  }).run(log.state.segments[1]!)
   if (!isDone || isTrial)
     return { findings, asked, log, result: `${isDone}, missing ${formatRanges(findings.missing)}` }
   await rebuildDerived(log, log.state.damagedSegments[0]!)
@@ -98,6 +101,13 @@ test('nothing changes unless every offset has a source', async () => {
   assert.deepEqual([asked.filter(id => id === 2).length, log.state.segments[1]!.damage[0]!.kind], [1, 'batches'])
   const trial = await repair({ sources: [{}], isTrial: true })
   assert.deepEqual([trial.result, trial.log.state.segments[1]!.damage[0]!.kind], ['true, missing ', 'batches'])
+})
+
+test('offsets are not given up while a replica is silent, unless it was given up too', async () => {
+  const setting = { sources: [null], expendable: [{ fromOffset: 5, toOffset: 6 }] }
+  assert.equal(await resultOf(setting), 'false, missing 5')
+  assert.equal(await resultOf({ ...setting, excused: [3] }), 'false, missing 5')
+  assert.equal(await resultOf({ ...setting, excused: [2] }), '....._..........')
 })
 
 test('offsets that were given up, or that are below the log start offset, may be missing', async () => {

@@ -82,7 +82,7 @@ export class DamagedCluster {
   }
 
   async ask(id: number, request: Partial<ScrubRequest>) {
-    const tag = SCRUB_REQUEST_TAG.write({ action: 'status', ranges: [], ...request })
+    const tag = SCRUB_REQUEST_TAG.write({ action: 'status', ranges: [], unreachable: [], ...request })
     const response = await this.cluster.ask(id, [DescribeLogDirs, 4], { topics: [], ...tag })
     return SCRUB_STATUS_TAG.read(response) ?? response.errorCode
   }

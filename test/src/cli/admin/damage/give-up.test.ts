@@ -20,7 +20,7 @@ test('give-up-damaged sends the missing ranges to the damaged replicas, and wait
   const elsewhere = scrubStatus({ damaged: [damage({ partition: 1, missing: [range(0, 5)] })] })
   const script = [trying, trying, ...ASKED, REPAIRED]
   const { status, lines, changes } = await runScripted(giveUpDamaged, YES, script, [elsewhere], ['kafka'])
-  assert.deepEqual(changes, [{ node: 1, action: 'give-up', ...ORDERS, ranges: MISSING }])
+  assert.deepEqual(changes, [{ node: 1, action: 'give-up', ...ORDERS, ranges: MISSING, unreachable: [] }])
   assert.deepEqual(lines.slice(0, 3), [
     'No replica has offsets 12-14 of orders-0 intact.',
     '  Node 1: 0.log is damaged.',
