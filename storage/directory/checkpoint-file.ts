@@ -8,6 +8,8 @@ import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } fro
 export class CheckpointFile {
   /** Set for a file whose offsets delete records. It then gets a seal, and is ignored if that does not match. */
   lineage: Lineage | null = null
+  /** Whether the content that was loaded had no seal. A job that deletes empty files may have removed it. */
+  isUnsealed = false
   readonly #disk: Disk
   readonly #path: string
   #lines = new Map<string, CheckpointLine>()
@@ -34,7 +36,7 @@ export class CheckpointFile {
   /** Reads the file. If it is malformed, it counts as empty, and a message is added to `notes`. */
   load(notes: string[]): void {
     try {
-      expectSealed(this.#disk, this.lineage, this.#path)
+      this.isUnsealed = !expectSealed(this.#disk, this.lineage, this.#path)
       this.#offsets = readOffsetCheckpoint(this.#disk, this.#path)
     } catch (error) {
       if (isDiskError(error)) throw error

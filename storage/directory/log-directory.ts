@@ -490,6 +490,7 @@ export class LogDirectory {
       isClean,
       // Future replicas have no lines in the checkpoint files.
       logStartOffset: name === plain ? (this.#checkpoints.logStarts.offsets.get(plain) ?? 0) : 0,
+      isStartUnsealed: this.#checkpoints.logStarts.isUnsealed,
       recoveryPoint: name === plain ? (this.#checkpoints.recoveryPoints.offsets.get(plain) ?? 0) : 0,
     })
     const logs = name === plain ? this.#logs : this.#futures

@@ -29,12 +29,16 @@ export function addSeal(disk: Disk, lineage: Lineage | null, path: string, conte
   }
 }
 
-/** Throws an Error if `path` has seals of this lineage, and its content matches none. A missing file passes. */
-export function expectSealed(disk: Disk, lineage: Lineage | null, path: string): void {
-  if (lineage === null || !disk.exists(path)) return
+/**
+ * Returns false if `path` has no seal of this lineage. Throws an Error if its content matches none of its seals. A
+ * missing file passes.
+ */
+export function expectSealed(disk: Disk, lineage: Lineage | null, path: string): boolean {
+  if (lineage === null || !disk.exists(path)) return true
   const prefix = prefixOf(lineage, path)
   const seals = listSeals(disk, path).filter(seal => seal.startsWith(prefix))
-  if (seals.length === 0 || seals.includes(prefix + checksumText(disk.readFile(path)) + SEAL_SUFFIX)) return
+  if (seals.length === 0) return false
+  if (seals.includes(prefix + checksumText(disk.readFile(path)) + SEAL_SUFFIX)) return true
   throw new Error(`${path} does not match its checksum`)
 }
 

@@ -35,6 +35,8 @@ export interface LoadLogOptions {
   /** The offsets from the checkpoint files; 0 if the log has no line there. */
   readonly logStartOffset: number
   readonly recoveryPoint: number
+  /** Whether no checksum vouches for `logStartOffset`. It is then limited to what the integrity record confirms. */
+  readonly isStartUnsealed?: boolean
   readonly nowMs: number
   /**
    * Whether all records are known to have been synced. If so, damage that is followed by intact batches throws LogError
@@ -81,6 +83,9 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   removeOrphans(environment, options.path, content)
   const name = `${options.topic}-${options.partition}`
   const record = content.hasRecord ? loadRecord(environment, options.path, name) : null
+  if (record !== null && options.isStartUnsealed === true) {
+    options = { ...options, logStartOffset: Math.min(options.logStartOffset, record.deletedBelow) }
+  }
   const found = yield* openSegments(options, place, content)
   const create = (baseOffset: number) => newSegment(environment, place, baseOffset, options.nowMs)
   const segments = record === null ? found : alignSegments(found, record, create)

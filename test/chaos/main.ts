@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { createInterface } from 'node:readline'
 import { check, type SuiteContext } from '../harness/checks.js'
+import { forbidRepairs } from '../harness/false-alarms.js'
 import {
   choices,
   describeList,
@@ -149,6 +150,8 @@ compares the final state with what the clients were promised.`,
       console.log(describeList(FAULTS.map(({ name, about }) => [name, about])))
       process.exit(0)
     }
-    return flags.check === undefined ? injectFaults(context, flags) : checkAgain(context, flags.check)
+    if (flags.check !== undefined) return checkAgain(context, flags.check)
+    forbidRepairs(context)
+    return injectFaults(context, flags)
   },
 })('npm run chaos --', process.argv.slice(2))

@@ -1,6 +1,6 @@
 /** The one way to start a node, or another program that runs beside the checks. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs'
 import { setPriority } from 'node:os'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -30,6 +30,17 @@ const running = new Set<Program>()
 process.once('exit', () => {
   for (const program of running) program.kill()
 })
+
+const watchers = new Set<(output: string) => void>()
+
+/** Passes on the output of each program when it ends. Call the result to stop; that passes on the rest. */
+export function watchOutputs(onOutput: (output: string) => void): () => void {
+  watchers.add(onOutput)
+  return () => {
+    watchers.delete(onOutput)
+    for (const program of running) if (existsSync(program.logFile)) onOutput(program.output())
+  }
+}
 
 /**
  * A process in a session of its own: Ctrl-C does not reach it, it gets its own share of the CPU, and its children are
@@ -73,6 +84,7 @@ export class Program {
       child.once('close', code => {
         running.delete(this)
         closeSync(log)
+        if (watchers.size > 0 && existsSync(this.logFile)) for (const onOutput of watchers) onOutput(this.output())
         resolve(code ?? -1)
       })
     })

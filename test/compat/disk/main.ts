@@ -3,6 +3,7 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setAsideName } from '#storage/set-aside/entry.js'
 import { check, part, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
+import { forbidRepairs } from '../../harness/false-alarms.js'
 import { toggle } from '../../harness/flags.js'
 import { freePort } from '../../harness/ports.js'
 import { describeEnd } from '../../harness/process.js'
@@ -24,6 +25,7 @@ export const suite = defineSuite({
   flags: { short: toggle('the directory changes hands only after clean stops, not after kills') },
   install: installPrograms,
   async run(parent, { flags }) {
+    forbidRepairs(parent)
     await part(parent, '', ourFiles)
     await part(parent, '', context => kafkasFiles(context, 'SIGTERM'))
     if (!flags.short) await part(parent, '', context => kafkasFiles(context, 'SIGKILL'))

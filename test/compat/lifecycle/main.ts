@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { check, type SuiteContext, step } from '../../harness/checks.js'
+import { forbidRepairs } from '../../harness/false-alarms.js'
 import { number, text, texts, toggle, UsageError } from '../../harness/flags.js'
 import { logPath } from '../../harness/folders.js'
 import { defineSuite } from '../../harness/suite.js'
@@ -43,6 +44,7 @@ acks=all and in transactions. Prints the longest pause of a writer for each step
     if (unknown !== undefined) throw new UsageError(`there is no step ${unknown}`)
     const steps = all.filter(({ key }) => only.includes(key) && !flags.skip.split(',').includes(key))
 
+    forbidRepairs(parent)
     const programs = flags.kafka ? await installPrograms() : withoutJava(earlier ?? builtOttla())
     const cluster = await MixedCluster.make(planOf(kind, flags.override), programs, placeOf(flags))
     const transcript = flags.keep ? join(flags.keep, `lifecycle-${kind}.log`) : logPath(`lifecycle-${kind}`)

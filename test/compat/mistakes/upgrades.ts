@@ -1,5 +1,6 @@
 /** Clusters of released versions get this version node by node, while applications write. */
 import assert from 'node:assert/strict'
+import { expectNoAlarm } from '../../harness/false-alarms.js'
 import { installCommit } from '../lifecycle/earlier-version.js'
 import { Operator } from './procedures/operator.js'
 import { checkStop, startCluster } from './procedures/situations.js'
@@ -37,8 +38,11 @@ export const upgradeScenarios: readonly Scenario[] = RELEASES.map(release => ({
     })
     await site.ottla('groups reset-offsets billing --topic orders --to 7 --yes')
     await replaceNodes(operator, site.script)
-    if (release !== LATEST_RELEASE) return
-    await replaceNodes(operator, released)
-    await replaceNodes(operator, site.script)
+    if (release === LATEST_RELEASE) {
+      await replaceNodes(operator, released)
+      await replaceNodes(operator, site.script)
+    }
+    await site.ottla('cluster scrub')
+    for (const node of site.nodes) expectNoAlarm(node.output)
   },
 }))

@@ -1,3 +1,4 @@
+import { forbidRepairs } from '../../harness/false-alarms.js'
 import { describeList, MATCH, text, toggle, UsageError } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { installClients } from '../cluster/checks.js'
@@ -24,6 +25,7 @@ ${describeList(scenarios.map(({ name, about }) => [name, about]))}`,
   async run(root, { flags }) {
     const chosen = choose(flags.only).map(scenario => (flags.short ? shorten(scenario) : scenario))
     const programs = await installPrograms()
+    forbidRepairs(root)
     const parent = withToolServer(root)
     for (const scenario of chosen) {
       console.log(`${scenario.name}: ${scenario.about}`)

@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { isOnlineDirectory } from '#src/metadata/directory-id.js'
 import type { PartitionImage } from '#src/metadata/image.js'
+import { ABSTAINS_NAME } from '#src/raft/repair/folder-check.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { SeededRandom } from '../../support/random.js'
 import { Violation } from '../checkers/history.js'
@@ -123,6 +124,8 @@ export class Operator {
     await this.waitUntil('all nodes run', () => nodes.every(isUp))
     for (const node of nodes.slice(0, plan.nodes)) {
       await this.waitUntil(`node ${node.id} votes`, () => truth.isVoter(node) || this.commands.addVoter(node))
+      const abstains = `${node.config.node.metadataLogDir}/${METADATA_PARTITION}/${ABSTAINS_NAME}`
+      await this.waitUntil(`node ${node.id} has caught up after damage`, () => !node.disk.exists(abstains))
     }
     await this.waitUntil('all replicas are in sync', () => {
       const partitions = [...truth.image.topics.all()].flatMap(topic => topic.partitions)

@@ -4,7 +4,7 @@ import { addSeal, expectSealed } from '#storage/integrity/seal.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { epochsOf, folder } from '../log/support.js'
 import { names } from '../support.js'
-import { filled, reopen } from './support.js'
+import { filled, type Opening, reopen } from './support.js'
 
 const lineage = { id: 'a', isNew: false, leaderEpochOf: () => 0 }
 
@@ -40,4 +40,17 @@ test('a changed digit in a checkpoint of log start offsets or leader epochs is n
     change(disk, `${folder}/leader-epoch-checkpoint`, '\n0 ', '\n4 ')
   })
   assert.deepEqual([log.logStartOffset, epochsOf(log), report.notes.length], [2, '0@2', 1])
+})
+
+test('without its seal, a log start offset counts only as far as the integrity record confirms it', async () => {
+  const startOf = async (opening: Opening) => {
+    const made = await filled()
+    made.log.advanceStart(2)
+    const edit = (disk: SimDisk): void => {
+      for (const name of names(disk, '/data')) if (name.endsWith('.crc')) disk.remove(`/data/${name}`)
+      disk.writeFile('/data/log-start-offset-checkpoint', Buffer.from('0\n1\nevents 0 9\n'))
+    }
+    return (await reopen(made, edit, opening)).log.logStartOffset
+  }
+  assert.deepEqual([await startOf({}), await startOf({ id: 'b', isNew: true })], [2, 9])
 })

@@ -1,0 +1,30 @@
+/** Checks that nodes start no repair in a suite that damages no file. */
+import assert from 'node:assert/strict'
+import { check, type SuiteContext } from './checks.js'
+import { watchOutputs } from './program.js'
+
+const ALARM = /^.*(found damage in|repaired a replica|the replicas differ|no replica has these records).*$/gm
+const SHOWN_MAX = 5
+
+/** Throws if this output of nodes has an alarm. */
+export function expectNoAlarm(output: string): void {
+  assert.deepEqual(output.match(ALARM)?.slice(0, SHOWN_MAX) ?? [], [], 'a node has found damage')
+}
+
+/** Adds a check to the end of a part. It reads the output of all programs that end after this call. */
+export function forbidRepairs(context: SuiteContext): void {
+  const alarms: string[] = []
+  let count = 0
+  const stop = watchOutputs(output => {
+    count++
+    alarms.push(...(output.match(ALARM) ?? []))
+  })
+  context.defer(() => {
+    stop()
+    return check(context, 'no node starts a repair', () => {
+      assert.ok(count > 0, 'no program has run')
+      expectNoAlarm(alarms.join('\n'))
+      return `in the output of ${count} processes`
+    })
+  })
+}
