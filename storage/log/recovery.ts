@@ -323,14 +323,14 @@ export class LogRecovery {
     const epochMax = environment.lineage?.leaderEpochOf(folder.topicId, partition) ?? Infinity
     // The epoch file is synced before the recovery point passes a batch, so it has the epochs of all earlier ones.
     const isListed = last >= checkpointedRecoveryPoint || this.#knownEpochs.some(([known]) => known >= epoch)
-    const isUnheardOf = epoch > epochMax || (!isListed && integrity.isComplete && this.#knownEpochs.length > 0)
+    const isUnheardOf = epoch > epochMax || (!isListed && !integrity.isForeign && this.#knownEpochs.length > 0)
     const isEpochWrong = hasNext ? nextEpoch < epoch && nextEpoch >= epochs.latestEpoch : isUnheardOf
     if (epoch > epochs.latestEpoch && isEpochWrong && integrity.isEnabled)
       return `a batch has the leader epoch ${epoch}`
     if (first === logEndOffset) return null
 
     const nextFirst = hasNext ? baseOffsetAt(next, 0) : Infinity
-    const isExplained = !integrity.isComplete || first <= integrity.contiguousFrom
+    const isExplained = integrity.isForeign || first <= integrity.contiguousFrom
     const isPlausible = hasNext
       ? nextFirst > last || nextFirst < logEndOffset
       : isExplained || last < checkpointedRecoveryPoint

@@ -221,8 +221,10 @@ export class FileState {
 
   #writeTo(file: File, pieces: readonly Piece[], writer: GroupWriter | null): Promise<void> {
     const { threads, now, isFast } = this.#context
-    // Another program has cut a segment or an index. Leave a hole for the repair, as an open descriptor would.
-    if (file.size < pieces[0]!.position && SEGMENT_FILE.test(file.path)) {
+    // Another program has cut a segment or an index, or replaced an index. The repair finds the hole or the entries.
+    const isRepairable =
+      file.size < pieces[0]!.position || (file.size > pieces[0]!.position && file.path.endsWith('index'))
+    if (isRepairable && SEGMENT_FILE.test(file.path)) {
       return threads.truncate(file, pieces[0]!.position).then(() => this.#writeTo(file, pieces, null))
     }
     // Refuse to append if the file has an unexpected size: the bytes would land at the wrong position.

@@ -378,6 +378,11 @@ export class LogWatcher {
     // Compaction removes records from batches.
     this.#append(nodeId, place, file, bytes, !this.isCompacted(place.partition))
     file.synced = file.size
+    // A repair may put the records of deleted segments into an earlier one.
+    const lastOffset = file.batches.at(-1)?.lastOffset ?? -1
+    for (const { baseOffset, loss } of log.inOrder()) {
+      if (loss === 'deleted' && baseOffset > file.baseOffset && baseOffset <= lastOffset) log.files.delete(baseOffset)
+    }
   }
 
   #held(nodeId: number, { partition, isFuture }: FolderPlace): Map<string, NodeLog> {

@@ -177,3 +177,19 @@ test('an append to a segment that another program has cut leaves a hole', async 
   await io.whenWritten('/data/a')
   assert.deepEqual([system.readFile(path).toString(), failures], ['o\0\0two', []])
 })
+
+test('an index that another program has replaced by a longer one is cut, but such a segment is left alone', async () => {
+  const resultOf = async (suffix: string) => {
+    const system = new SimDisk('posix')
+    const { io, failures } = queueOn(system)
+    const path = `/data/a/00000000000000000000${suffix}`
+    io.disk.makeDirectory('/data/a')
+    io.disk.writeFile(path, Buffer.from('one'))
+    await io.whenWritten('/data/a')
+    system.corrupt(path, Buffer.from('longer'))
+    io.disk.open(path).append([Buffer.from('two')])
+    await io.whenWritten('/data/a').catch(() => {})
+    return `${system.readFile(path)} ${failures.length}`
+  }
+  assert.deepEqual([await resultOf('.timeindex'), await resultOf('.log')], ['lontwo 0', 'longer 1'])
+})
