@@ -576,7 +576,8 @@ export class Segment implements IndexOwner {
     } catch (error) {
       // A removed segment needs no sync. Neither does a lost file, which its repair replaces.
       if (this.isRemoved || (this.needsRewrite && isMissing(error))) return
-      throw error
+      if (!isMissing(error) || !this.#environment.isDamage(error)) throw error
+      return this.#environment.suspect(this.pathOf(logSuffix))
     }
     // Do not record the sync if the segment was truncated meanwhile: the synced bytes may have been replaced.
     if (truncations !== this.#truncations) return

@@ -27,6 +27,8 @@ export interface LogFile {
   readonly path: string
   /** A fault has deleted the file or changed its size. The other fields describe what the node has written. */
   loss: 'deleted' | 'resized' | null
+  /** No process has the deleted file open any more. */
+  isGone?: boolean
   readonly baseOffset: number
   size: number
   /** Number of synced bytes. */
@@ -72,6 +74,7 @@ export class NodeLog {
 
   /** Drops the batches at the end whose bytes a fault has removed. */
   forgetLostTail(contentOf: (file: LogFile) => Buffer): void {
+    for (const file of this.files.values()) file.isGone = file.loss === 'deleted'
     for (const file of this.inOrder().reverse()) {
       if (file.loss === null) return
       if (file.loss === 'deleted') {
@@ -532,6 +535,11 @@ export class LogWatcher {
       const isPruned = this.#tieredTopics.has(splitPartition(place.partition)[0]) && isRetention
       if (isPruned && earlier.every(({ loss }) => loss === 'deleted'))
         for (const { baseOffset } of earlier) log?.files.delete(baseOffset)
+      // Neither does it when recovery cuts the log before such a segment.
+      for (const file of isRetention ? [] : (log?.inOrder().reverse() ?? [])) {
+        if (file.loss !== 'deleted' || file.isGone !== true) break
+        log?.files.delete(file.baseOffset)
+      }
       const start = log?.inOrder()[0]?.baseOffset ?? 0
       if (start > place.baseOffset && !place.isFuture) this.events.pruned?.(nodeId, place.partition, start)
       return
