@@ -47,6 +47,7 @@ export interface LoadSummary {
 export async function loadShard<Rec extends ShardRecord>(load: ShardLoad<Rec>): Promise<LoadSummary> {
   const summary = { records: 0, unknown: 0 }
   let offset = load.log.startOffset
+  if (load.log.mayStartEarlier === true) throw new Error(`the segments before offset ${offset} may be missing`)
   while (offset < load.log.endOffset && !load.isAbandoned()) {
     const chunk = await load.log.read(offset, load.bytesMax)
     const next = await replayChunk(load, chunk, offset, summary)

@@ -198,6 +198,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     // An empty partition has nothing to replay, so it can become active at once.
     if (
       this.#log.startOffset === this.#log.endOffset &&
+      this.#log.mayStartEarlier !== true &&
       isCompressionLoaded(this.#kind.compression) &&
       this.#isPrepared()
     ) {

@@ -29,7 +29,7 @@ export function locateAvailable(share: SharePartition, config: DeliveryConfig, b
   const { log } = share.partition
   const bound = share.readBound(config)
   const location = readLocation()
-  if (inFlight.fetchOffset < log.logStartOffset) inFlight.startAt(log.logStartOffset)
+  skipDeleted(share)
   while (canAcquire(inFlight, config)) {
     const { fetchOffset } = inFlight
     if (fetchOffset < log.localStartOffset) break
@@ -38,6 +38,11 @@ export function locateAvailable(share: SharePartition, config: DeliveryConfig, b
     skipGap(inFlight, { firstOffset: fetchOffset, lastOffset: location.firstBatchOffset - 1 })
   }
   return null
+}
+
+function skipDeleted({ inFlight, partition: { log } }: SharePartition): void {
+  const isDeleted = inFlight!.fetchOffset < log.logStartOffset && !log.state.integrity.mayStartEarlier
+  if (isDeleted) inFlight!.startAt(log.logStartOffset)
 }
 
 /** Whether the first available record is only in the remote storage. */
@@ -53,7 +58,7 @@ export function isRemote(share: SharePartition): boolean {
 export function loadAvailable(share: SharePartition, config: DeliveryConfig): RemoteLoad | null {
   const { partition } = share
   const inFlight = share.inFlight!
-  if (inFlight.fetchOffset < partition.log.logStartOffset) inFlight.startAt(partition.log.logStartOffset)
+  skipDeleted(share)
   const { fetchOffset } = inFlight
   const boundOffset = share.readBound(config)
   if (fetchOffset >= boundOffset || !canAcquire(inFlight, config) || !isRemote(share)) return null

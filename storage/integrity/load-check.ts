@@ -57,6 +57,7 @@ export function applyRecord(state: LogState, content: RecordContent): void {
     if (isOutdated === undefined && size === segment.size) continue
     segment.damage = wholeDamage(segment, toOffset, isOutdated === true ? 'outdated' : 'unexamined', reason)
   }
+  if (state.integrity.isStale && !state.integrity.isDoubted) state.integrity.doubtStart(0)
   // If the last segment is listed, the later ones are lost. It will get appends, so it must leave the list first.
   const { baseOffset } = state.active
   state.integrity.hasLostTail = (content.segments.at(-1)?.[0] ?? -1) >= baseOffset

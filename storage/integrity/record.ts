@@ -72,6 +72,21 @@ export class IntegrityRecord {
     return doubtedStart === this.#log.localStartOffset && doubtedStart > this.#log.highestRemoteOffset + 1
   }
 
+  /** Whether a repair may lower the log start offset again. Nobody may act on that offset meanwhile. */
+  get mayStartEarlier(): boolean {
+    return this.isStartDoubted && !this.#log.isTiered
+  }
+
+  /**
+   * Whether the cleaner has visited segments that this record does not know to be compacted. The record is then an old
+   * copy, and so may be any of the compacted segments.
+   */
+  get isStale(): boolean {
+    const { segments, cleanedOffset } = this.#log
+    const last = segments.slice(0, -1).findLast(({ baseOffset }) => baseOffset < cleanedOffset)
+    return last !== undefined && last.baseOffset >= this.compactedBelow
+  }
+
   doubtStart(offset: number): void {
     this.noteChange()
     this.doubtedStart = offset

@@ -143,7 +143,7 @@ function* findLogEnd(
     try {
       state.logEndOffset = state.active.readNextOffset()
       // A clean shutdown leaves the log end offset as recovery point, so one of the two is damaged if they differ.
-      const isConfirmed = [0, state.logEndOffset].includes(options.recoveryPoint) || state.integrity.isForeign
+      const isConfirmed = state.logEndOffset === options.recoveryPoint || state.integrity.isForeign
       if (!isConfirmed || state.active.damage.length > 0) from = state.active.baseOffset
     } catch (error) {
       if ((error as { code?: unknown }).code !== undefined) throw error

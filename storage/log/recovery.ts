@@ -91,6 +91,8 @@ export class LogRecovery {
       segment.markUnsynced()
       const gap = index > first ? this.#gapBefore(segment) : null
       if (gap === null && index > first) previousEnd = state.logEndOffset
+      // A repair rebuilds nothing beyond a snapshot that is right, so carry no producer state out of a damaged segment.
+      if ((state.segments[index - 1]?.damage.length ?? 0) > 0) this.#producers = null
       if (gap === null && this.#skipsKnownDamage(segment)) continue
       const damage = gap ?? (yield* this.#scan(segment, index === first))
       if (damage !== null) {
@@ -128,7 +130,6 @@ export class LogRecovery {
     if (segment === state.active) segment.damage = NO_DAMAGE
     if (segment.damage.length === 0) return false
     this.#skipTo(state.endOffsetOf(segment))
-    this.#producers = null
     return true
   }
 

@@ -34,6 +34,9 @@ export function createShardLog(partition: Partition, wallTime: () => number): Sh
     get startOffset() {
       return partition.log.logStartOffset
     },
+    get mayStartEarlier() {
+      return partition.log.state.integrity.mayStartEarlier
+    },
     get endOffset() {
       return partition.log.logEndOffset
     },

@@ -49,15 +49,15 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
   const bound = readBound(partition, parameters)
   if (asked.lastFetchedEpoch !== -1) compareHistories(asked, partition)
   const isDiverging = asked.divergingEpoch !== -1
-  const isStartDoubted = log.state.integrity.isStartDoubted && !log.isTiered
-  if (isStartDoubted && fetchOffset < logStartOffset) throw apiError('KAFKA_STORAGE_ERROR')
+  const { mayStartEarlier } = log.state.integrity
+  if (mayStartEarlier && fetchOffset < logStartOffset) throw apiError('KAFKA_STORAGE_ERROR')
   if (fetchOffset < logStartOffset || (fetchOffset > log.logEndOffset && !isDiverging)) {
     throw apiError('OFFSET_OUT_OF_RANGE', `offset ${fetchOffset} is not in ${partition.name}`)
   }
   asked.highWatermark = highWatermark
   asked.lastStableOffset = lastStableOffset
   // Followers delete their records below this offset.
-  asked.logStartOffset = isStartDoubted && parameters.replicaId >= 0 ? 0 : logStartOffset
+  asked.logStartOffset = mayStartEarlier && parameters.replicaId >= 0 ? 0 : logStartOffset
   asked.boundOffset = bound
   asked.activeBaseOffset = log.activeBaseOffset
   if (isDiverging) return false

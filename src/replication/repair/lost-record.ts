@@ -10,7 +10,8 @@ import type { SourceParts } from './sources.js'
 
 /**
  * A log that has lost its integrity record may have lost segments too. The offsets before its start, if a replica in
- * sync has them, and those between its segments are marked for repair. The doubt stays until other replicas can tell.
+ * sync has them, and those between its segments are marked for repair. So are all compacted segments if the record is stale.
+ * The doubt stays until other replicas can tell.
  */
 export async function settleDoubt(parts: SourceParts, partition: Partition, nowMs: number): Promise<void> {
   const { log } = partition
@@ -22,7 +23,13 @@ export async function settleDoubt(parts: SourceParts, partition: Partition, nowM
 
   // Compaction leaves gaps too. A replica that has its record then supplies no batches for them.
   const hasWitness = answers.some(answer => answer?.kind === 'intact')
-  if (gaps.length > 0 && !hasWitness && answers.includes(null)) return
+  if ((gaps.length > 0 || integrity.isStale) && !hasWitness && answers.includes(null)) return
+  if (integrity.isStale) {
+    const { segments, cleanedOffset } = log.state
+    const cleaned = segments.slice(0, -1).filter(({ baseOffset }) => baseOffset < cleanedOffset)
+    integrity.compactedBelow = log.state.endOffsetOf(cleaned.at(-1)!)
+    if (hasWitness) log.markOutdated(cleaned, 'older files have replaced those of a compacted log', nowMs)
+  }
   for (const [segment, fromOffset] of hasWitness ? gaps : []) {
     if (segment.isRemoved || segment.damage.length > 0) continue
     const range = {

@@ -22,7 +22,7 @@ export class RetentionChecker {
     const node = nodes[nodeId - 1]!
     const log = node.logOf(...splitPartition(name))
     // Nobody acts on a doubted start. It is judged once it is settled, and all replicas must be equal in the end.
-    const start = log === undefined || log.state.integrity.isStartDoubted ? 0 : log.logStartOffset
+    const start = log === undefined || log.state.integrity.mayStartEarlier ? 0 : log.logStartOffset
     const from = Math.max(this.#starts.get(name) ?? 0, known.requestedEnd)
     if (start <= from) return
 

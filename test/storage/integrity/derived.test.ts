@@ -8,7 +8,7 @@ import { encodeSnapshot } from '#storage/producers/snapshot.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf, inTransaction } from '../log/support.js'
 import { append, batchOf, marker, put, startMs } from '../support.js'
-import { corrupt, damageOf, examineAll, flip, open, overwrite, reopen, suspectsOf } from './support.js'
+import { corrupt, damageOf, examineAll, flip, open, overwrite, recover, reopen, suspectsOf } from './support.js'
 
 /** Segments of two offsets. Producer 1 writes at 0 and aborts at 5; producer 2 writes at 2 and stays open. */
 async function transactions() {
@@ -141,4 +141,18 @@ test('an upload fails if its transaction index is emptied, or if an index change
   await assert.rejects(log.state.segments[2]!.aborted.readAll(), { name: 'DamageError' })
   await assert.rejects(copy.confirm(), corrupt)
   await assert.rejects(log.copyOf(4), corrupt)
+})
+
+test('recovery takes the transactions after a damaged segment from its snapshot', async () => {
+  const made = open()
+  const { log } = made
+  for (const sequence of [0, 1, 2]) {
+    if (sequence === 2) log.roll(startMs)
+    append(log, batchOf(inTransaction(1, sequence)))
+    marker(log, sequence === 2 ? 'ABORT' : 'COMMIT', 1)
+  }
+  const { size } = log.state.segments[0]!
+  const again = await recover(made, disk => flip(disk, fileOf(0, '.log'), size - 2), { wasKilled: true })
+  const aborted = again.log.abortedTransactions(4, 6).map(({ firstOffset }) => firstOffset)
+  assert.deepEqual([damageOf(again.log), aborted], [['unexamined 3-4'], [4]])
 })

@@ -235,9 +235,10 @@ test('a doubted start gets no checkpoint, and an upload up to it ends the doubt'
   assert.deepEqual(seen, ['true false', 'false true'])
 })
 
-test('a damaged record is no reason to believe a last batch whose base offset has grown', async () => {
+test('a damaged record and a lost checkpoint are no reason to believe a last batch whose base offset has grown', async () => {
   const edit = (disk: SimDisk) => {
     flip(disk, recordPath, 30)
+    disk.remove('/data/recovery-point-offset-checkpoint')
     flip(disk, fileOf(12, '.log'), 3 * BATCH_BYTES + 7, 32)
   }
   const endOf = async (opening: Opening) => (await reopen(await filled(), edit, opening)).log.logEndOffset

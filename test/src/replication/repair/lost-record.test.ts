@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { ALL, DamagedCluster } from './support.js'
 
 const RECORD = '/a/t-0/integrity-checkpoint'
@@ -30,6 +31,12 @@ test('a leader tells no follower and no consumer a start that is in doubt', asyn
     [isDoubted(c, 1), await c.fetchError(1, 3), await c.fetchError(1, 4)],
     [true, ErrorCode.KAFKA_STORAGE_ERROR, 0],
   )
+  const errorAt = async (timestamp: number) => {
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, timestamp }] }]
+    return (await c.cluster.ask(1, [ListOffsets, 5], { replicaId: -1, topics })).topics[0]!.partitions[0]!.errorCode
+  }
+  const unavailable = ErrorCode.OFFSET_NOT_AVAILABLE
+  assert.deepEqual([await errorAt(-2), await errorAt(0), await errorAt(-1)], [unavailable, unavailable, 0])
   await c.cluster.finish(c.node(2).start())
   await c.whenRepaired(1)
   assert.deepEqual([c.values(1), c.values(2)], [ALL, ALL])
@@ -111,4 +118,21 @@ test('a replica whose log ends before the doubted start is no reason to wait', a
   await c.cluster.finish(c.node(2).start())
   await c.cluster.until(() => c.cluster.state('t') === '1: 1,2')
   assert.deepEqual([isDoubted(c, 1), c.values(2)], [false, ALL.slice(8)])
+})
+
+test('a record that is older than the last compaction has the compacted segments replaced, if another replica exists', async t => {
+  for (const replicas of [[1, 2], [1]]) {
+    const c = await DamagedCluster.start(
+      t,
+      { 'cleanup.policy': 'compact' },
+      { 'log.cleaner.enable': 'false' },
+      replicas,
+    )
+    c.partition(1).directory.checkpointCleanerOffset(c.log(1), 6)
+    await c.restart(1, () => {})
+    await c.cluster.clock.advance(1000)
+    const { isDoubted, compactedBelow } = c.log(1).state.integrity
+    const repairs = replicas.length > 1 ? ['0-7 from 2'] : []
+    assert.deepEqual([c.repairs(1), c.values(1), isDoubted, compactedBelow], [repairs, ALL, false, 8])
+  }
 })
