@@ -1,5 +1,6 @@
 import { isOnlineDirectory } from '../metadata/directory-id.js'
 import type { MetadataImage } from '../metadata/image.js'
+import { findLineageId } from '../metadata/registration/integrity-feature.js'
 
 /** What a partition leader needs to know about other brokers. */
 export interface BrokerView {
@@ -9,11 +10,14 @@ export interface BrokerView {
   isActive(brokerId: number): boolean
   /** Whether the given log directory is online on that broker, according to the metadata. */
   hasDirectory(brokerId: number, directoryId: string): boolean
+  /** False for Kafka and older versions. */
+  keepsIntegrityRecords?(brokerId: number): boolean
 }
 
 /** Creates a view that reads the latest metadata at each call. `image` returns null before the first metadata. */
 export function createBrokerView(image: () => MetadataImage | null): BrokerView {
   return {
+    keepsIntegrityRecords: brokerId => findLineageId(image()?.cluster.broker(brokerId)) !== null,
     liveEpochOf: brokerId => {
       const broker = image()?.cluster.broker(brokerId)
       return broker === undefined || broker.fenced ? -1 : broker.epoch

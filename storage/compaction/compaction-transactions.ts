@@ -15,6 +15,8 @@ interface OngoingAborted {
 export class CompactionTransactions {
   /** Called for an aborted transaction whose marker stays, because the new segment must index it. */
   onMarkerKept: (transaction: AbortedTransaction) => void = () => {}
+  /** Called for the marker of an aborted transaction whose batches were taken for committed, as no index lists it. */
+  onUnindexed: (offset: number) => void = () => {}
   /** Aborted transactions that the scan has not reached yet, sorted by their first offset. */
   #ahead: AbortedTransaction[] = []
   readonly #aborted = new Map<number, OngoingAborted>()
@@ -57,6 +59,8 @@ export class CompactionTransactions {
     if (marker.type !== 'ABORT') return false
     const aborted = this.#aborted.get(producerId)
     this.#aborted.delete(producerId)
+    if (aborted === undefined && this.#committed.delete(producerId))
+      this.onUnindexed(batch.baseOffset(buffer, position))
     if (aborted?.hasBatches !== true) return true
     this.onMarkerKept(aborted.transaction)
     return false

@@ -4,6 +4,8 @@ import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js'
 import { recordTooLarge } from '#protocol/records/scanner.js'
 import { isDiskError } from '../disk.js'
+import { txnIndexSuffix } from '../file-names.js'
+import { DamageError } from '../integrity/damage.js'
 import { digestBatch } from '../integrity/digest.js'
 import type { LogState } from '../log/log-state.js'
 import type { AbortedTransaction } from '../log/log-types.js'
@@ -156,6 +158,11 @@ class Compaction {
     const { firstDirtyOffset, firstUncleanableOffset } = this.#plan
     const { map } = this.#options
     const transactions = new CompactionTransactions()
+    transactions.onUnindexed = offset => {
+      const path = this.#state.segments[this.#state.segmentIndexOf(offset)]!.pathOf(txnIndexSuffix)
+      if (offset < firstDirtyOffset || !this.#state.environment.isRepaired(path)) return
+      throw new DamageError(path, `lacks the abort at offset ${offset}`)
+    }
     const dirty = this.#segmentsFrom(firstDirtyOffset).filter(segment => segment.baseOffset < firstUncleanableOffset)
     transactions.add(await this.#abortedIn(firstDirtyOffset, firstUncleanableOffset))
     for (const [index, segment] of dirty.entries()) {

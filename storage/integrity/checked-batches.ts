@@ -7,14 +7,22 @@ import type { ReadResult } from '../log/log-types.js'
 import { readRecordsUnblocked } from '../log/unblocked-read.js'
 import { baseOffsetAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 
+/** The offset at which a read began, and the offset from which the log that was read has no gaps. */
+export interface KnownGaps {
+  readonly fromOffset: number
+  readonly gapsBelow: number
+}
+
+const ANY_GAPS: KnownGaps = { fromOffset: 0, gapsBelow: Infinity }
+
 /**
  * Checks batches that were read from a log, and returns the size of those that can be used. It stops at a batch that is
  * incomplete or has a later epoch than `epochMax`. Throws LogError CORRUPT_MESSAGE if a batch is damaged.
  *
  * A damaged base offset looks like a gap, until the next batch goes backwards. So a batch after a gap is left for the
- * next read if its successor is not here. The log itself checks the first batch of each read in that way.
+ * next read if its successor is not here. The last batch of a log has none, so `gaps` must explain each gap too.
  */
-export function checkBatches(records: Buffer, epochMax = Infinity): number {
+export function checkBatches(records: Buffer, epochMax = Infinity, gaps = ANY_GAPS): number {
   let at = 0
   let nextOffset = -1
   let lastEpoch = -1
@@ -24,6 +32,8 @@ export function checkBatches(records: Buffer, epochMax = Infinity): number {
     if (epoch > epochMax) break
     if (!isIntactAt(records, at)) throw damaged(first, 'its checksum does not match')
     if (first < nextOffset) throw damaged(first, `the batch before it ends at offset ${nextOffset - 1}`)
+    if (first > Math.max(nextOffset, gaps.fromOffset, gaps.gapsBelow))
+      throw damaged(first, 'the log has no gap before it')
 
     const following = records.length - at - size
     if (at > 0 && first > nextOffset && following < LOG_OVERHEAD_BYTES) break
@@ -61,7 +71,7 @@ export function readChecked(
   const check = (found: ReadResult | null): ReadResult | null => {
     try {
       if (found === null) return null
-      const size = checkBatches(found.buffer)
+      const size = checkBatches(found.buffer, Infinity, { fromOffset: offset, gapsBelow: log.state.integrity.gapsEnd })
       if (size === 0) throw damaged(offset, 'it is incomplete')
       return { ...found, buffer: found.buffer.subarray(0, size) }
     } catch (error) {

@@ -3,6 +3,7 @@ import { indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } f
 import type { PartitionLog } from '../log/log.js'
 import { baseOffsetAt, lastOffsetAt } from '../segment/any-batch.js'
 import type { Segment } from '../segment/segment.js'
+import { AbortCheck } from './abort-check.js'
 import type { BatchScan } from './batch-scan.js'
 import type { Damage } from './damage.js'
 import { addDigest, digestBatch } from './digest.js'
@@ -42,7 +43,8 @@ export async function examineSegment(
   if (isInPlace && reading.isClosed) segment.closeIdleFiles()
   const indexes = await IndexCheck.read(reading)
   const scan = await reading.scan(0, reading.size, segment.baseOffset)
-  const ranges = await digestRanges(scan, indexes)
+  const aborts = new AbortCheck(reading)
+  const ranges = await digestRanges(scan, [indexes, aborts])
   const digest = ranges.reduce((sum, range) => addDigest(sum, range.digest), 0)
 
   const damage = findDamage(reading, scan, digest, files.logBytes)
@@ -50,7 +52,7 @@ export async function examineSegment(
     if (segment.size === 0 && segment === log.state.active) segment.recreateFiles()
     else damage.push(...reading.wholeDamage('file', describeFile(reading, files.logBytes)))
   }
-  if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes, onRebuilt)))
+  if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes, aborts, onRebuilt)))
   if (damage.length > 0) {
     log.markDamaged(segment, damage)
     return []
@@ -99,7 +101,7 @@ async function measureFiles(reading: SegmentReading): Promise<Files> {
   return files
 }
 
-async function digestRanges(scan: BatchScan, indexes: IndexCheck): Promise<DigestedRange[]> {
+async function digestRanges(scan: BatchScan, checks: readonly (IndexCheck | AbortCheck)[]): Promise<DigestedRange[]> {
   const ranges: DigestedRange[] = []
   let rangeEnd = 0
   await scan.run(batch => {
@@ -112,7 +114,7 @@ async function digestRanges(scan: BatchScan, indexes: IndexCheck): Promise<Diges
     range.toOffset = lastOffsetAt(buffer, at) + 1
     range.offsetCount += range.toOffset - baseOffsetAt(buffer, at)
     range.digest = digestBatch(range.digest, buffer, at)
-    indexes.add(batch)
+    for (const check of checks) check.add(batch)
     return true
   })
   return ranges
@@ -151,6 +153,7 @@ async function checkDerived(
   reading: SegmentReading,
   files: Files,
   indexes: IndexCheck,
+  aborts: AbortCheck,
   onRebuilt?: (reason: string) => void,
 ): Promise<readonly Damage[]> {
   const { segment } = reading
@@ -161,7 +164,7 @@ async function checkDerived(
   if (wrong !== null && isOurs) onRebuilt?.(`${offsetName(segment.baseOffset)}${wrong} is damaged or missing`)
 
   const isIntact = !files.missing.includes(txnIndexSuffix) && (await isAbortedIntact(reading))
-  if (isIntact && segment.damage.length === 0) return []
+  if (isIntact && segment.damage.length === 0 && (await aborts.isComplete()) === true) return []
   const reason = segment.damage[0]?.reason ?? `${offsetName(segment.baseOffset)}${txnIndexSuffix} is damaged or missing`
   return reading.wholeDamage('derived', reason)
 }

@@ -44,6 +44,7 @@ export function alignSegments(
 /** Marks the closed segments that differ from the record, or whose repair the previous process has not finished. */
 export function applyRecord(state: LogState, content: RecordContent): void {
   state.integrity.adopt(content)
+  state.abortedCheckpoint.isStored = content.hasAborted === true
   const listed = new Map(content.segments.map(entry => [entry[0], entry]))
   const damaged = new Map(content.damaged.map(entry => [entry[0], entry]))
   for (const [index, segment] of state.segments.slice(0, -1).entries()) {
@@ -52,6 +53,8 @@ export function applyRecord(state: LogState, content: RecordContent): void {
     const [, size = segment.size, maxTimestamp = null, digest = null] = listed.get(baseOffset) ?? []
     if (listed.has(baseOffset)) segment.recorded = { size, maxTimestamp, digest }
     else state.integrity.noteChange()
+    // The record lists each synced segment, unless the record is an old copy. The segment may then be one too.
+    if (!listed.has(baseOffset) && toOffset <= state.recoveryPoint) state.environment.suspect(segment.pathOf(logSuffix))
 
     const [, isOutdated, reason = describeSize(segment, size)] = damaged.get(baseOffset) ?? []
     if (isOutdated === undefined && size === segment.size) continue

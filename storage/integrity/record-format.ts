@@ -24,6 +24,8 @@ export interface RecordContent {
   readonly compactedBelow: number
   readonly gapsBelow: number
   readonly doubtedStart: number
+  /** Whether the log has the file `txnindex-checkpoint`, which may be lost together with the indexes that it lists. */
+  readonly hasAborted?: boolean
   /** The closed segments that are synced, ascending. */
   readonly segments: readonly [baseOffset: number, size: number, maxTimestamp: number | null, digest: number | null][]
   /** The segments whose repair is not complete. */

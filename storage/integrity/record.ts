@@ -97,6 +97,11 @@ export class IntegrityRecord {
     return Math.max(this.gapsBelow, this.compactedBelow)
   }
 
+  /** No batch that begins after this offset follows a gap. */
+  get gapsEnd(): number {
+    return this.isEnabled ? Math.max(this.contiguousFrom, this.#log.cleanedOffset) : Infinity
+  }
+
   /** Takes over the content of the file. */
   adopt(content: RecordContent): void {
     this.copyFacts(content)
@@ -226,7 +231,7 @@ export class IntegrityRecord {
   }
 
   #content(syncedEnd: number): RecordContent {
-    const { segments, environment, topic, partition } = this.#log
+    const { segments, environment, topic, partition, abortedCheckpoint } = this.#log
     const { firstOffset, deletedBelow, purgedBelow, compactedBelow, gapsBelow, doubtedStart } = this
     const isHeld = (offset: number): boolean =>
       offset < firstOffset || (offset >= this.#held.from && offset < this.#held.to)
@@ -241,6 +246,7 @@ export class IntegrityRecord {
       compactedBelow,
       gapsBelow,
       doubtedStart,
+      ...(abortedCheckpoint.isStored && { hasAborted: true }),
       segments: segments.filter(isListed).map(segment => {
         const { size, maxTimestamp, digest } = segment.record()
         return [segment.baseOffset, size, maxTimestamp, digest]
@@ -256,6 +262,7 @@ function isTrivial(content: RecordContent): boolean {
   return (
     content.segments.length + content.damaged.length + content.firstOffset === 0 &&
     content.doubtedStart < 0 &&
+    content.hasAborted !== true &&
     FACTS.every(fact => content[fact] === 0)
   )
 }

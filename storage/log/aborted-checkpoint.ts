@@ -16,6 +16,8 @@ export class AbortedCheckpoint {
   #isOutdated = false
   /** Whether the log has had a transaction index since it was opened. */
   hasAborted = false
+  /** Whether the file exists, or must exist. */
+  isStored = false
   readonly #log: LogState
 
   constructor(log: LogState) {
@@ -28,10 +30,13 @@ export class AbortedCheckpoint {
     this.hasAborted = true
   }
 
-  /** Returns the digests by base offset. A missing file lists none. Returns null if the file is malformed. */
+  /** Returns the digests by base offset. Returns null if the file is malformed, or is missing although `isStored`. */
   read(): ReadonlyMap<number, AbortedDigest> | null {
     try {
-      return readAbortedCheckpoint(this.#log.environment.disk, this.#log.pathOf(abortedCheckpointName))
+      const digests = readAbortedCheckpoint(this.#log.environment.disk, this.#log.pathOf(abortedCheckpointName))
+      if (digests.size === 0 && this.isStored) return null
+      this.#setStored(digests.size > 0)
+      return digests
     } catch (error) {
       if ((error as { code?: unknown }).code !== undefined) throw error
       return null
@@ -54,5 +59,11 @@ export class AbortedCheckpoint {
     if (indexed.length === 0) environment.disk.remove(path)
     else environment.disk.writeFile(path, content)
     this.#isOutdated = false
+    this.#setStored(indexed.length > 0)
+  }
+
+  #setStored(isStored: boolean): void {
+    if (isStored !== this.isStored) this.#log.integrity.noteChange()
+    this.isStored = isStored
   }
 }

@@ -23,7 +23,8 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
   const fetchOffset = log.logEndOffset
   let needsSync = false
   if (records !== null && records.length > 0) {
-    const end = checkBatches(records, leaderEpoch)
+    const gapsBelow = deletionNotes?.gapsEnd ?? (partition.isLeaderAccounting ? 0 : Infinity)
+    const end = checkBatches(records, leaderEpoch, { fromOffset: fetchOffset, gapsBelow })
     const options = { leaderEpoch, nowMs, origin: 'replication' } as const
     if (end > 0) {
       startWithinBatch(partition, records, data.logStartOffset, nowMs)

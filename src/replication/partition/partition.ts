@@ -97,6 +97,8 @@ export class Partition {
   isPassedOver = false
   /** True while this replica has damaged records that no other replica has intact. Its repair sets it. */
   isBeyondRepair = false
+  /** Whether the running repair only catches up with compaction, which is no sign of a bad disk. */
+  hasMissedTombstones = false
   /** While a follower copies compacted records: how far its leader had compacted when it began. See `checkPurged`. */
   copiedCleanedBelow = 0
 
@@ -312,6 +314,11 @@ export class Partition {
   }
 
   /* ---- The log of a follower ---- */
+
+  /** Whether the leader accounts for each gap in its log. */
+  get isLeaderAccounting(): boolean {
+    return this.#host.brokers.keepsIntegrityRecords?.(this.leaderId) ?? false
+  }
 
   /**
    * Adopts the leader's high watermark and log start offset, capped at this log's end offset. `fetchOffset` is the

@@ -193,7 +193,8 @@ export class ClusterClock {
     const effect = this.#isConfirmed ? 'this node uses their time' : 'nothing expires by time on this node'
     if (!hasAnswers) logger.warn({}, `no other broker confirms the clock of this node: ${effect}`)
     else {
-      const text = `the clock of this node disagrees with the other brokers: ${effect}`
+      const stamping = this.#isConfirmed ? '' : ', so it stamps records with the latest of the clocks'
+      const text = `the clock of this node disagrees with the other brokers${stamping}: ${effect}`
       logger.error({ skewMs: Math.round(this.skewMs) }, text)
     }
   }

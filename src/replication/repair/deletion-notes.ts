@@ -1,6 +1,6 @@
 /**
  * A private tagged field of a partition in a Fetch response, in which a leader accounts for what it has deleted. It is
- * sent only to a follower that is behind the log start offset, or behind a tombstone or marker that compaction has
+ * sent only to a follower that is behind the log start offset, a gap, or a tombstone or marker that compaction has
  * removed. Kafka's followers ignore it.
  */
 
@@ -11,7 +11,7 @@ import type { Partition } from '../partition/partition.js'
 import { cleanedBelow } from './answers.js'
 
 export const DELETION_NOTES_TAG = 30_000
-const VALUE_BYTES = 24
+const VALUE_BYTES = 32
 /** The size of the field with its tag and length. */
 export const DELETION_NOTES_BYTES = 4 + VALUE_BYTES
 
@@ -20,6 +20,7 @@ export interface DeletionNotes {
   readonly deletedBelow: number
   readonly purgedBelow: number
   readonly cleanedBelow: number
+  readonly gapsEnd: number
 }
 
 export function deletionNotesFor(
@@ -28,9 +29,10 @@ export function deletionNotesFor(
   followerStart: number,
 ): DeletionNotes | null {
   const { integrity, logStartOffset } = partition.log.state
-  if (!integrity.isEnabled || (followerStart >= logStartOffset && fetchOffset >= integrity.purgedBelow)) return null
-  const { deletedBelow, purgedBelow } = integrity
-  return { deletedBelow, purgedBelow, cleanedBelow: cleanedBelow(partition) }
+  if (!integrity.isEnabled) return null
+  const { deletedBelow, purgedBelow, gapsEnd } = integrity
+  if (followerStart >= logStartOffset && fetchOffset >= Math.max(purgedBelow, gapsEnd)) return null
+  return { deletedBelow, purgedBelow, cleanedBelow: cleanedBelow(partition), gapsEnd }
 }
 
 export function writeDeletionNotes(target: Buffer, at: number, notes: DeletionNotes): number {
@@ -39,11 +41,17 @@ export function writeDeletionNotes(target: Buffer, at: number, notes: DeletionNo
   writeInt64(target, at + 1, notes.deletedBelow)
   writeInt64(target, at + 9, notes.purgedBelow)
   writeInt64(target, at + 17, notes.cleanedBelow)
+  writeInt64(target, at + 25, notes.gapsEnd)
   return at + 1 + VALUE_BYTES
 }
 
 export function readDeletionNotes(reader: Reader, size: number): DeletionNotes {
-  const notes = { deletedBelow: reader.int64(), purgedBelow: reader.int64(), cleanedBelow: reader.int64() }
+  const notes = {
+    deletedBelow: reader.int64(),
+    purgedBelow: reader.int64(),
+    cleanedBelow: reader.int64(),
+    gapsEnd: reader.int64(),
+  }
   if (size > VALUE_BYTES) reader.take(size - VALUE_BYTES)
   return notes
 }
@@ -69,6 +77,7 @@ export function checkPurged(
   const isOutdated = hasOlder && notes.purgedBelow > partition.copiedCleanedBelow
   if (isOutdated) {
     const reason = `the leader has removed tombstones or markers below offset ${notes.purgedBelow} that this replica missed`
+    partition.hasMissedTombstones = state.damagedSegments.length === 0 || partition.hasMissedTombstones
     log.markOutdated([...state.segments], reason, nowMs)
   }
   const isFirst = isOutdated || !hasOlder

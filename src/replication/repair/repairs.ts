@@ -168,7 +168,7 @@ export class Repairs {
     this.#onChange(partition)
     // A copy in another directory may have got the damage before it was found, so that move starts again.
     const target = partition.future?.directory
-    if (report === null || target === undefined) return
+    if (repair.foundAt === Infinity || target === undefined) return
     ignoreLogError(() => {
       this.#replicas.futures.cancel(partition)
       this.#replicas.futures.move(partition, target)

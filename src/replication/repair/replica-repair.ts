@@ -140,10 +140,9 @@ export class ReplicaRepair {
     if (this.foundAt !== Infinity) return
     this.foundAt = this.#parts.now()
     this.#report.reason = reason
-    this.#parts.logger.warn(
-      { partition: partition.name, ranges: formatRanges(ranges), reason },
-      'found damage in a replica',
-    )
+    const fields = { partition: partition.name, ranges: formatRanges(ranges), reason }
+    if (partition.hasMissedTombstones) this.#parts.logger.info(fields, 'replacing the older segments of a replica')
+    else this.#parts.logger.warn(fields, 'found damage in a replica')
     onFound()
   }
 
@@ -187,10 +186,12 @@ export class ReplicaRepair {
     this.#parts.logger.error(fields, `no replica has these records intact. ${remedy}`)
   }
 
-  /** Logs the end of the repair. Returns null if the suspicion was wrong. */
+  /** Logs the end of the repair. Returns null if nothing was damaged. */
   finish(): RepairReport | null {
+    const { hasMissedTombstones } = this.partition
     this.partition.isBeyondRepair = false
-    if (this.foundAt === Infinity) return null
+    this.partition.hasMissedTombstones = false
+    if (this.foundAt === Infinity || (hasMissedTombstones && this.#report.givenUp.length === 0)) return null
     const { reason, ranges, sources, givenUp } = this.#report
     const fields = { partition: this.partition.name, ranges: formatRanges(ranges), reason, sources }
     const tookMs = Math.round(this.#parts.now() - this.foundAt)

@@ -41,8 +41,8 @@ export class Scrubber {
   /** What could not be checked or decided since they began. */
   readonly doubts = new Set<string>()
   readonly #parts: ScrubberParts
-  /** The replicas that an operator waits for. */
-  readonly #waiting = new Set<Partition>()
+  /** The replicas that an operator waits for, each with the segment that was active then. */
+  readonly #waiting = new Map<Partition, number>()
   readonly #passEndedAt = new Map<LogDirectory, Millis>()
   readonly #timers = new Set<Timer>()
   /** The time up to which the bytes that were read have used up the rate limit. */
@@ -77,9 +77,9 @@ export class Scrubber {
     if (!isRunning) this.requested = { isRunning: true, checkedBytes: 0, totalBytes: 0 }
     if (!isRunning) this.doubts.clear()
     for (const partition of this.#parts.replicas.onlinePartitions()) {
-      if ((topic ?? partition.topic.name) !== partition.topic.name || this.#waiting.has(partition)) continue
-      this.#waiting.add(partition)
-      this.requested.totalBytes += partition.log.size
+      if ((topic ?? partition.topic.name) !== partition.topic.name) continue
+      if (!this.#waiting.has(partition)) this.requested.totalBytes += partition.log.size
+      this.#waiting.set(partition, partition.log.activeBaseOffset)
     }
     this.#isMetadataWanted ||= topic === null
     if (!isRunning) void this.#runRequested()
@@ -93,14 +93,15 @@ export class Scrubber {
       return yieldTurn()
     }
     while (!this.#isClosed && (this.#waiting.size > 0 || this.#isMetadataWanted)) {
-      const [partition] = this.#waiting
-      if (partition === undefined) {
+      const [next] = this.#waiting
+      if (next === undefined) {
         this.#isMetadataWanted = false
         const isChecked = await this.#guarded(async () => [await this.#parts.quorum?.scrub(yieldTurn)])
         if (isChecked === undefined) this.#doubt('could not check its metadata log')
       } else {
+        const [partition, lastOffset] = next
         this.#waiting.delete(partition)
-        await this.#scrubLog(partition, 0, pace, yieldTurn)
+        await this.#scrubLog(partition, [0, lastOffset], pace, yieldTurn)
       }
     }
     this.requested = { ...this.requested, isRunning: false, checkedBytes: this.requested.totalBytes }
@@ -136,14 +137,19 @@ export class Scrubber {
         savedAt = clock.now()
         isSaved = true
       }
-      await this.#scrubLog(partition, partition.name === from?.name ? from.offset : 0, this.#pace, beforeSegment)
+      const offset = partition.name === from?.name ? from.offset : 0
+      await this.#scrubLog(partition, [offset, partition.log.activeBaseOffset], this.#pace, beforeSegment)
     }
     if (isSaved) await this.#guarded(() => writeScrubPosition(directory, null))
   }
 
-  /** Checks the segments from `offset` on, up to the one that is active now. Never rejects. */
-  async #scrubLog(partition: Partition, offset: number, pace: Pace, before: (offset: number) => Promise<void>) {
-    const lastOffset = partition.log.activeBaseOffset
+  /** Checks the segments from the one with `offset` to the one with `lastOffset`. Never rejects. */
+  async #scrubLog(
+    partition: Partition,
+    [offset, lastOffset]: [number, number],
+    pace: Pace,
+    before: (offset: number) => Promise<void>,
+  ) {
     for (let attempts = 1; offset <= lastOffset; attempts++) {
       await before(offset)
       const { state } = partition.log

@@ -49,6 +49,7 @@ export class SpanRepair {
   #isWide = false
   /** The offset after the last batch that was taken, and what the sources so far have said about compaction. */
   #takenEnd = 0
+  #gapEnd = 0
   #cleanedBelow = Infinity
   #purgedBelow = 0
   #lastSource = -1
@@ -91,7 +92,8 @@ export class SpanRepair {
       const isComplete = await this.#collect(this.#options.isTrial ? this.#doubted : span, rewrite)
       if (isComplete !== true || this.#options.isTrial) return isComplete
       const kind = this.#findings.givenUp.length > 0 ? 'loss' : 'precaution'
-      if (kind === 'loss') this.#log.noteGap(this.#findings.givenUp.at(-1)!.toOffset)
+      const gapEnd = this.#takenEnd < span.toOffset ? span.toOffset : this.#gapEnd
+      if (gapEnd > (kind === 'loss' ? 0 : state.integrity.contiguousFrom)) this.#log.noteGap(gapEnd)
       await rewrite.finish({ kind, reason: damaged.damage[0]!.reason, timeMs: this.#options.nowMs }, this.#purgedBelow)
       return true
     } finally {
@@ -216,8 +218,10 @@ export class SpanRepair {
   }
 
   #take(piece: Piece): void {
-    const last = piece.batches.at(-1)
-    if (last !== undefined) this.#takenEnd = lastOffsetAt(last, 0) + 1
+    for (const batch of piece.batches) {
+      if (baseOffsetAt(batch, 0) > this.#takenEnd) this.#gapEnd = baseOffsetAt(batch, 0)
+      this.#takenEnd = lastOffsetAt(batch, 0) + 1
+    }
     this.#cleanedBelow = Math.min(this.#cleanedBelow, piece.cleanedBelow)
     this.#purgedBelow = Math.max(this.#purgedBelow, piece.purgedBelow)
     if (piece.nodeId === this.#parts.nodeId) return

@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { compact, planCompaction } from '#storage/compaction/compaction.js'
+import { OffsetMap } from '#storage/compaction/offset-map.js'
 import { wholeDamage } from '#storage/integrity/damage.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
 import { encodeSnapshot } from '#storage/producers/snapshot.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
-import { fileOf, inTransaction } from '../log/support.js'
-import { append, batchOf, marker, put, startMs } from '../support.js'
+import { fileOf, folder, inTransaction } from '../log/support.js'
+import { append, batchOf, marker, names, put, startMs } from '../support.js'
 import { corrupt, damageOf, examineAll, flip, open, overwrite, recover, reopen, suspectsOf } from './support.js'
 
 /** Segments of two offsets. Producer 1 writes at 0 and aborts at 5; producer 2 writes at 2 and stays open. */
@@ -155,4 +157,45 @@ test('recovery takes the transactions after a damaged segment from its snapshot'
   const again = await recover(made, disk => flip(disk, fileOf(0, '.log'), size - 2), { wasKilled: true })
   const aborted = again.log.abortedTransactions(4, 6).map(({ firstOffset }) => firstOffset)
   assert.deepEqual([damageOf(again.log), aborted], [['unexamined 3-4'], [4]])
+})
+
+test('transaction indexes that are lost together with their checkpoint are rebuilt at the start', async () => {
+  const made = await transactions()
+  const expected = viewOf(made.log)
+  const lose = (disk: SimDisk) => [fileOf(4, '.txnindex'), `${folder}/txnindex-checkpoint`].map(one => disk.remove(one))
+  assert.deepEqual(viewOf((await reopen(made, lose)).log), expected)
+})
+
+test('an examination notices an abort that no index lists, even if nothing else tells of that index', async () => {
+  const damageAfter = async (steps: string) => {
+    const made = open()
+    let sequence = 0
+    for (const step of `p|${steps}`) {
+      if (step === '|') made.log.roll(startMs)
+      else if (step === 'p') put(made.log, ['plain'])
+      else if (step === 'd') append(made.log, batchOf(inTransaction(1, sequence++)))
+      else marker(made.log, step === 'a' ? 'ABORT' : 'COMMIT', 1)
+    }
+    await made.log.sync()
+    assert.deepEqual(await examineAll(made.log), [])
+    const { log } = await reopen(made, disk => {
+      for (const name of names(disk, folder)) if (/txn|integrity/.test(name)) disk.remove(`${folder}/${name}`)
+    })
+    log.state.integrity.gapsBelow = 0
+    return (await examineAll(log)).length
+  }
+  const cases = { da: 1, 'd|a': 1, dc: 0, dca: 0, 'dc|a': 0, 'd|ca': 0, dcda: 1 }
+  for (const [steps, count] of Object.entries(cases)) assert.equal(await damageAfter(steps), count, steps)
+})
+
+test('compaction stops at an abort that no index lists, instead of keeping the aborted value', async () => {
+  const { log } = open(undefined, { config: { cleanupPolicy: { compact: true, delete: false } } })
+  put(log, ['committed'], { keys: ['k'] })
+  append(log, batchOf({ ...inTransaction(1), keys: ['k'], values: ['aborted'] }))
+  marker(log, 'ABORT', 1)
+  log.roll(startMs)
+  log.state.segments[0]!.aborted.rewrite([])
+  const plan = planCompaction(log.state, undefined, 3, startMs)!
+  const options = { nowMs: startMs, map: new OffsetMap(1 << 16, 0.9) }
+  await assert.rejects(compact(log.state, plan, options), /lacks the abort at offset 2/)
 })

@@ -19,6 +19,7 @@ import {
   recover,
   reopen,
   stored,
+  suspectsOf,
 } from './support.js'
 
 const without =
@@ -243,4 +244,11 @@ test('a damaged record and a lost checkpoint are no reason to believe a last bat
   }
   const endOf = async (opening: Opening) => (await reopen(await filled(), edit, opening)).log.logEndOffset
   assert.deepEqual([await endOf({}), await endOf({ id: 'b', isNew: true })], [15, 48])
+})
+
+test('a synced segment that the record does not list is suspected', async () => {
+  const made = await filled()
+  const old = formatRecord({ ...stored(made.disk), segments: stored(made.disk).segments.slice(0, 2) })
+  assert.deepEqual(suspectsOf(await reopen(made, disk => disk.writeFile(recordPath, old))), [8])
+  assert.deepEqual(suspectsOf(await reopen(await filled())), [])
 })

@@ -9,15 +9,20 @@ import {
   readDeletionNotes,
   writeDeletionNotes,
 } from '#src/replication/repair/deletion-notes.js'
-import { damageOf, filled } from '../../../storage/integrity/support.js'
+import { damageOf, filled, flip } from '../../../storage/integrity/support.js'
 import { rig, startMs } from '../../../storage/support.js'
 import { ALL, DamagedCluster } from './support.js'
 
-const notes = (purgedBelow: number, cleanedBelow = purgedBelow) => ({ deletedBelow: 0, purgedBelow, cleanedBelow })
+const notes = (purgedBelow: number, cleanedBelow = purgedBelow) => ({
+  deletedBelow: 0,
+  purgedBelow,
+  cleanedBelow,
+  gapsEnd: 0,
+})
 
 test('the notes survive their encoding, also with fields of a later version', () => {
   const buffer = Buffer.alloc(DELETION_NOTES_BYTES + 3)
-  const sent = { deletedBelow: 2 ** 40, purgedBelow: 2, cleanedBelow: 3 }
+  const sent = { deletedBelow: 2 ** 40, purgedBelow: 2, cleanedBelow: 3, gapsEnd: 4 }
   assert.equal(writeDeletionNotes(buffer, 0, sent), DELETION_NOTES_BYTES)
   const reader = new Reader(buffer)
   assert.deepEqual([reader.unsignedVarint(), readDeletionNotes(reader, reader.unsignedVarint() + 3)], [30_000, sent])
@@ -28,9 +33,11 @@ test('only a follower that is behind a deletion gets notes', async () => {
   const { log } = await filled()
   log.advanceStart(2)
   log.state.integrity.notePurged(9)
-  const sent = { deletedBelow: 2, purgedBelow: 9, cleanedBelow: 9 }
+  const sent = { deletedBelow: 2, purgedBelow: 9, cleanedBelow: 9, gapsEnd: 0 }
   const at = (fetchOffset: number, start: number) => deletionNotesFor({ log } as Partition, fetchOffset, start)
   assert.deepEqual([at(9, 2), at(8, 2), at(9, 1)], [null, sent, sent])
+  log.noteGap(11)
+  assert.deepEqual([at(11, 2), at(10, 2)], [null, { ...sent, gapsEnd: 11 }])
   assert.equal(deletionNotesFor({ log: rig().log } as Partition, 0, -1), null)
 })
 
@@ -64,9 +71,21 @@ test('a replica that was away while a tombstone came and went does not bring the
     }
     assert.equal(c.log(1).state.integrity.purgedBelow, 13)
   })
-  await c.whenRepaired(2)
+  await c.cluster.until(() => c.lines(2, /^replacing the older/).length > 0 && c.status(2).damagedCount === 0)
   await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3')
   assert.deepEqual(c.values(2), [...ALL.toSpliced(1, 1), 'x', 'y'])
+  assert.deepEqual([c.repairs(2), c.lines(2, /found damage/), c.partition(2).hasMissedTombstones], [[], [], false])
+})
+
+test('a follower refuses a gap that its leader does not account for, and the leader repairs its last batch', async t => {
+  const c = await DamagedCluster.start(t, { 'cleanup.policy': 'compact' })
+  await c.restart(3, async () => {
+    await c.produce('v12', 'm')
+    flip(c.node(1).disk, c.fileOf(8), 4 * c.batchBytes + 6, 4)
+  })
+  await c.whenRepaired(1)
+  await c.cluster.until(() => c.log(3).logEndOffset === 13)
+  assert.deepEqual([c.repairs(1), c.values(3), c.log(3).state.integrity.gapsBelow], [['12 from 2'], [...ALL, 'v12'], 0])
 })
 
 test('a follower sets records aside that its leader has dropped without a reason, but not after DeleteRecords', async t => {

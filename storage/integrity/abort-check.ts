@@ -1,0 +1,51 @@
+import * as batch from '#protocol/records/batch.js'
+import { readControlMarker } from '#protocol/records/control.js'
+import type { AbortedTransaction } from '../log/log-types.js'
+import type { ScannedBatch } from '../segment/header-scan.js'
+import type { SegmentReading } from './segment-reading.js'
+
+/** Checks that a segment's transaction index has an entry for each marker that aborts records. */
+export class AbortCheck {
+  /** The producers that have written records since their last marker, and those that have a marker in this segment. */
+  readonly #open = new Set<number>()
+  readonly #ended = new Set<number>()
+  /** The offsets of the ABORT markers. A producer id means that the records, if any, are in an earlier segment. */
+  readonly #markers = new Map<number, number | null>()
+  readonly #reading: SegmentReading
+
+  constructor(reading: SegmentReading) {
+    this.#reading = reading
+  }
+
+  /** Call this with each intact batch in order. */
+  add({ buffer, at }: ScannedBatch): void {
+    if (batch.magic(buffer, at) !== batch.CURRENT_MAGIC || !batch.isTransactional(buffer, at)) return
+    if (batch.recordsCount(buffer, at) === 0 || batch.baseOffset(buffer, at) < this.#reading.state.logStartOffset)
+      return
+    const producerId = batch.producerId(buffer, at)
+    if (!batch.isControl(buffer, at)) return void this.#open.add(producerId)
+    const hasRecords = this.#open.delete(producerId)
+    if (readControlMarker(buffer, at)?.type === 'ABORT' && (hasRecords || !this.#ended.has(producerId))) {
+      this.#markers.set(batch.baseOffset(buffer, at), hasRecords ? null : producerId)
+    }
+    this.#ended.add(producerId)
+  }
+
+  /** Resolves with null if a file is damaged. */
+  isComplete(): Promise<boolean | null> {
+    const { segment, state, toOffset } = this.#reading
+    return this.#reading.lookUp(() => {
+      if (this.#markers.size === 0) return true
+      const indexed: AbortedTransaction[] = []
+      segment.collectAborted(segment.baseOffset, Math.max(toOffset, state.logEndOffset) + 1, indexed)
+      const offsets = new Set(indexed.map(({ lastOffset }) => lastOffset))
+      const unindexed = [...this.#markers].flatMap(([offset, producerId]) => (offsets.has(offset) ? [] : [producerId]))
+      if (unindexed.length === 0 || unindexed.includes(null)) return unindexed.length === 0
+
+      // Compaction and retention may have removed the earlier records, and the entry with them.
+      const before = segment.baseOffset > state.integrity.gapsEnd ? state.snapshots.load(segment.baseOffset) : null
+      if (before?.endOffset !== segment.baseOffset) return true
+      return unindexed.every(producerId => (before.get(producerId!)?.transactionStart ?? -1) < state.localStartOffset)
+    })
+  }
+}
