@@ -8,12 +8,14 @@ import { readRecordsUnblocked } from '../log/unblocked-read.js'
 import { baseOffsetAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 
 /** The offset at which a read began, and the offset from which the log that was read has no gaps. */
-export interface KnownGaps {
+export interface KnownOrder {
   readonly fromOffset: number
   readonly gapsBelow: number
+  /** The leader epoch before `fromOffset`. Old versions of Kafka let epochs fall, but only below `gapsBelow`. */
+  readonly epochMin?: number
 }
 
-const ANY_GAPS: KnownGaps = { fromOffset: 0, gapsBelow: Infinity }
+const ANY_GAPS: KnownOrder = { fromOffset: 0, gapsBelow: Infinity }
 
 /**
  * Checks batches that were read from a log, and returns the size of those that can be used. It stops at a batch that is
@@ -34,6 +36,8 @@ export function checkBatches(records: Buffer, epochMax = Infinity, gaps = ANY_GA
     if (first < nextOffset) throw damaged(first, `the batch before it ends at offset ${nextOffset - 1}`)
     if (first > Math.max(nextOffset, gaps.fromOffset, gaps.gapsBelow))
       throw damaged(first, 'the log has no gap before it')
+    const isFalling = first >= gaps.gapsBelow && epoch < Math.max(lastEpoch, gaps.epochMin ?? -1)
+    if (isFalling) throw damaged(first, `its leader epoch ${epoch} is below that of the batch before it`)
 
     const following = records.length - at - size
     if (at > 0 && first > nextOffset && following < LOG_OVERHEAD_BYTES) break

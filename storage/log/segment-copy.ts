@@ -56,12 +56,7 @@ export async function copyOf(log: PartitionLog, baseOffset: number): Promise<Seg
   }
   const source = new GuardedSegment(state, segment)
   const nextOffset = next.baseOffset
-  const readIntactIndexes = async (): Promise<IndexFiles> => {
-    if (state.integrity.isEnabled) await examineSegment(log, segment)
-    if (segment.damage[0] !== undefined) throw knownDamage(segment.damage[0])
-    return readIndexFiles(source, nextOffset)
-  }
-  const files = await readIntactIndexes()
+  const files = await readIntactIndexes(log, source, nextOffset)
   const producerSnapshot = await source.snapshotAt(nextOffset)
   const epochs = (await source.lookUp(() => state.epochs.entries())).filter(([, start]) => start < nextOffset)
   const leaderEpochs = formatEpochCheckpoint(
@@ -73,7 +68,7 @@ export async function copyOf(log: PartitionLog, baseOffset: number): Promise<Seg
     ...(await source.lookUp(() => describe(segment, nextOffset))),
     indexes: { ...files, producerSnapshot, leaderEpochs },
     async confirm() {
-      if (isDeepStrictEqual(await readIntactIndexes(), files)) return
+      if (isDeepStrictEqual(await readIntactIndexes(log, source, nextOffset), files)) return
       throw new LogError(
         'CORRUPT_MESSAGE',
         `An index of segment ${baseOffset} of ${state.name} changed while it was copied`,
@@ -112,6 +107,13 @@ export async function readLocalBeginning(state: LogState): Promise<LocalBeginnin
 }
 
 type IndexFiles = Pick<SegmentIndexes, 'offsetIndex' | 'timeIndex' | 'transactionIndex'>
+
+async function readIntactIndexes(log: PartitionLog, source: GuardedSegment, nextOffset: number): Promise<IndexFiles> {
+  const { segment } = source
+  if (log.state.integrity.isEnabled) await examineSegment(log, segment)
+  if (segment.damage[0] !== undefined) throw knownDamage(segment.damage[0])
+  return readIndexFiles(source, nextOffset)
+}
 
 /** Reads the index files. Damaged indexes are rebuilt first, because uploaded indexes are never repaired. */
 async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promise<IndexFiles> {

@@ -134,7 +134,7 @@ export class AbortedIndex {
     return this.#open().size
   }
 
-  /** Reads the file off the event loop. Access `size` first, so that the file is already open. Rejects with DamageError. */
+  /** Reads the file off the event loop. Access `size` first, which opens the file. Rejects with DamageError. */
   async readAll(): Promise<Buffer> {
     const bytes = Buffer.allocUnsafeSlow(this.size)
     const length = await this.#open().readIntoAsync(bytes, 0, bytes.length, 0)

@@ -90,6 +90,8 @@ interface Outcomes {
 /** Drives a FetcherMachine: talks to one leader and applies the responses to the local follower logs. */
 export class Fetcher {
   readonly leaderId: number
+  /** The replicas that have got batches from this leader in its current epoch. */
+  readonly #appended = new WeakSet<FollowerFetchState>()
   readonly #parts: FetcherParts
   readonly #clientId: string
   readonly #machine: FetcherMachine
@@ -262,7 +264,9 @@ export class Fetcher {
     const { log } = partition
     const endOffset = log.logEndOffset
     if (isThrottled && part.records !== null) quota.record(part.records.length, clock.now())
-    if (appendFetched(partition, state.leaderEpoch, part, clock.wallTime())) {
+    const needsSync = appendFetched(partition, state.leaderEpoch, part, clock.wallTime())
+    if (log.logEndOffset !== endOffset) this.#appended.add(state)
+    if (needsSync) {
       outcomes.syncing.push(state)
       this.#continueAfter(state, log.sync())
     } else if (log.logEndOffset !== endOffset) this.#awaitWritten(state, outcomes)
@@ -277,6 +281,8 @@ export class Fetcher {
       const fields = { partition: partition.name, from: partition.log.logEndOffset, to: offset }
       logger.info(fields, `truncating to offset ${offset}: the leader's log diverges`)
     }
+    // A leader never disowns its own batches, unless the leader epoch of one was damaged when it sent that batch.
+    if (this.#appended.has(state)) this.#parts.onBadBatches?.(partition)
     const cause = truncationCause(partition, nodeId, offset, clock.wallTime())
     partition.truncateTo(offset, cause)
     // Wait until the truncated records have left the log files. The follower must not join the ISR before that.

@@ -24,7 +24,8 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
   let needsSync = false
   if (records !== null && records.length > 0) {
     const gapsBelow = deletionNotes?.gapsEnd ?? (partition.isLeaderAccounting ? 0 : Infinity)
-    const end = checkBatches(records, leaderEpoch, { fromOffset: fetchOffset, gapsBelow })
+    const epochMin = fetchOffset > Math.max(log.logStartOffset, data.logStartOffset) ? log.epochOf(fetchOffset - 1) : -1
+    const end = checkBatches(records, leaderEpoch, { fromOffset: fetchOffset, gapsBelow, epochMin })
     const options = { leaderEpoch, nowMs, origin: 'replication' } as const
     if (end > 0) {
       startWithinBatch(partition, records, data.logStartOffset, nowMs)

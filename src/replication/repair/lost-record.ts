@@ -10,8 +10,8 @@ import type { SourceParts } from './sources.js'
 
 /**
  * A log that has lost its integrity record may have lost segments too. The offsets before its start, if a replica in
- * sync has them, and those between its segments are marked for repair. So are all compacted segments if the record is stale.
- * The doubt stays until other replicas can tell.
+ * sync has them, and those between its segments are marked for repair. If the record is stale, all compacted segments
+ * are marked. The doubt stays until other replicas can tell.
  */
 export async function settleDoubt(parts: SourceParts, partition: Partition, nowMs: number): Promise<void> {
   const { log } = partition

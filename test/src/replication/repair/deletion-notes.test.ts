@@ -88,6 +88,29 @@ test('a follower refuses a gap that its leader does not account for, and the lea
   assert.deepEqual([c.repairs(1), c.values(3), c.log(3).state.integrity.gapsBelow], [['12 from 2'], [...ALL, 'v12'], 0])
 })
 
+test('a follower keeps no last batch with a damaged leader epoch, and has its leader repair it', async t => {
+  for (const [at, mask] of [
+    [12, 0x80],
+    [15, 1],
+  ] as const) {
+    const c = await DamagedCluster.start(t, {}, {}, [1, 2, 3])
+    await c.restart(1, () => {})
+    await c.cluster.until(() => c.cluster.partition('t').isr.length === 3)
+    await c.restart(2, () => {})
+    await c.cluster.until(() => c.cluster.partition('t').isr.length === 3)
+    const { leader } = c.cluster.partition('t')
+    await c.produce('v12', 'm')
+    await c.restart(2, async () => {
+      await c.produce('v13', 'n')
+      flip(c.node(leader).disk, c.fileOf(8), 5 * c.batchBytes + at, mask)
+    })
+    await c.whenRepaired(leader)
+    await c.cluster.until(() => c.log(2).logEndOffset === 14)
+    await c.scrub(1, 2, 3)
+    assert.deepEqual([c.repairs(2), c.log(2).epochEntries()], [[], c.log(leader).epochEntries()])
+  }
+})
+
 test('a follower sets records aside that its leader has dropped without a reason, but not after DeleteRecords', async t => {
   const c = await DamagedCluster.start(t, {}, { 'log.retention.check.interval.ms': '500' })
   const setAside = async () => {
