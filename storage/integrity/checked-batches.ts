@@ -13,6 +13,8 @@ export interface KnownOrder {
   readonly gapsBelow: number
   /** The leader epoch before `fromOffset`. Old versions of Kafka let epochs fall, but only below `gapsBelow`. */
   readonly epochMin?: number
+  /** The exact leader epoch of an offset, if the log is at hand; -1 if it is unknown. */
+  readonly epochOf?: (offset: number) => number
 }
 
 const ANY_GAPS: KnownOrder = { fromOffset: 0, gapsBelow: Infinity }
@@ -36,8 +38,9 @@ export function checkBatches(records: Buffer, epochMax = Infinity, gaps = ANY_GA
     if (first < nextOffset) throw damaged(first, `the batch before it ends at offset ${nextOffset - 1}`)
     if (first > Math.max(nextOffset, gaps.fromOffset, gaps.gapsBelow))
       throw damaged(first, 'the log has no gap before it')
-    const isFalling = first >= gaps.gapsBelow && epoch < Math.max(lastEpoch, gaps.epochMin ?? -1)
-    if (isFalling) throw damaged(first, `its leader epoch ${epoch} is below that of the batch before it`)
+    const known = gaps.epochOf?.(first) ?? -1
+    const isEpochWrong = known >= 0 ? epoch !== known : epoch < Math.max(lastEpoch, gaps.epochMin ?? -1)
+    if (isEpochWrong && first >= gaps.gapsBelow) throw damaged(first, `its leader epoch ${epoch} does not fit the log`)
 
     const following = records.length - at - size
     if (at > 0 && first > nextOffset && following < LOG_OVERHEAD_BYTES) break
@@ -75,7 +78,12 @@ export function readChecked(
   const check = (found: ReadResult | null): ReadResult | null => {
     try {
       if (found === null) return null
-      const size = checkBatches(found.buffer, Infinity, { fromOffset: offset, gapsBelow: log.state.integrity.gapsEnd })
+      const epochOf = (first: number): number => (log.areEpochsLoaded ? log.epochOf(first) : -1)
+      const size = checkBatches(found.buffer, Infinity, {
+        fromOffset: offset,
+        gapsBelow: log.state.integrity.gapsEnd,
+        epochOf,
+      })
       if (size === 0) throw damaged(offset, 'it is incomplete')
       return { ...found, buffer: found.buffer.subarray(0, size) }
     } catch (error) {

@@ -45,12 +45,13 @@ export async function settleDoubt(parts: SourceParts, partition: Partition, nowM
   integrity.doubtStart(-1)
 }
 
-/** Returns the closed segments that end before the next one begins, or cannot be read, each with its end offset. */
+/** Returns the closed segments that end before the next one, with their end offsets. Suspects unreadable ones. */
 async function findGaps({ state }: PartitionLog): Promise<[Segment, number][]> {
   const gaps: [Segment, number][] = []
   for (const segment of state.segments.slice(0, -1)) {
     const reading = new SegmentReading(state, segment)
-    const endOffset = (await reading.lookUp(() => segment.readNextOffset())) ?? segment.baseOffset
+    const endOffset = (await reading.lookUp(() => segment.readNextOffset())) ?? Infinity
+    if (endOffset === Infinity) state.environment.suspect(state.pathOf(reading.name))
     if (Math.max(endOffset, state.logStartOffset) < reading.toOffset) gaps.push([segment, endOffset])
     segment.closeIdleFiles()
   }

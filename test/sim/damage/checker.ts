@@ -1,3 +1,4 @@
+import { partitionLeaderEpoch } from '#protocol/records/batch.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { formatPartitionMetadata } from '#storage/directory/checkpoint.js'
 import { parentOf } from '#storage/directory/durable-directory.js'
@@ -10,6 +11,8 @@ import type { World } from '../world.js'
 import { isOffsetIndexOf, isTimeIndexOf, liveOffsets } from './file-contents.js'
 import { isIntactIn } from './scars.js'
 
+/** How many elections may happen between a fault and the next start. */
+const LATER_EPOCHS = 8
 const NONE = Buffer.alloc(0)
 /** The faults that can take unsynced records from a disk. */
 const POWER_FAULTS = ['power', 'power after a kill', 'crash during a stall', 'crash during an upload']
@@ -67,6 +70,7 @@ export class DamageChecker {
     const partition = partitionOf(path)
     const threatened = this.#threatenedBy(node, path, content ?? NONE)
     if (file === undefined && threatened.length === 0) return true
+    if (content !== null && this.#fakesDivergence(node, path, content)) return false
     const keepers = this.#keepersOf(partition).filter(other => other !== node)
     // A process goes on writing to a deleted segment, so those later records need another copy too.
     const isWritingToNothing = ({ id }: SimNode) => logs.log(id, partition)?.inOrder().at(-1)?.loss === 'deleted'
@@ -76,6 +80,22 @@ export class DamageChecker {
     return threatened.every(found => copies.some(safe => safe.has(identify(found))))
   }
 
+  /**
+   * Whether a batch of the last segment gets a leader epoch that may really have existed. If a power failure makes it
+   * the last one, nothing tells this log from one that has diverged, so the election waits for a person.
+   */
+  #fakesDivergence({ id }: SimNode, path: string, content: Buffer): boolean {
+    const { logs, truth } = this.#world
+    const partition = partitionOf(path)
+    const file = logs.log(id, partition)?.inOrder().at(-1)
+    if (!this.#hasPowerFailures || file?.path !== path || partition === METADATA_PARTITION) return false
+    const epochMax = (truth.image.topics.partition(...splitPartition(partition))?.leaderEpoch ?? 0) + LATER_EPOCHS
+    return file.batches.some(({ end, size, leaderEpoch }) => {
+      const found = end <= content.length ? partitionLeaderEpoch(content, end - size) : leaderEpoch
+      return found > leaderEpoch && found <= epochMax
+    })
+  }
+
   /** The batches that a node cannot supply with this content of a file, now or after its next start. */
   #threatenedBy({ id }: SimNode, path: string, content: Buffer): LoggedBatch[] {
     const { logs } = this.#world
@@ -83,8 +103,8 @@ export class DamageChecker {
     if (path.endsWith(partitionMetadataName)) return log?.batches() ?? []
     const file = logs.segmentAt(id, path)
     const hit = file?.batches.filter(found => !isIntactIn(content, found)) ?? []
-    const isTail = hit.length > 0 && this.#hasPowerFailures && file === log?.inOrder().at(-1)
-    return isTail ? [...log!.batchesFrom(hit[0]!.baseOffset)] : hit
+    // After a power failure, recovery may take any damage for a torn write, and set the rest of the log aside.
+    return hit.length > 0 && this.#hasPowerFailures ? [...log!.batchesFrom(hit[0]!.baseOffset)] : hit
   }
 
   get #hasPowerFailures(): boolean {
@@ -123,7 +143,9 @@ export class DamageChecker {
   /** The intact batches of a replica that no power failure can take. */
   #safeBatches(node: SimNode, partition: string): Set<string> {
     const log = this.#world.logs.log(node.id, partition)
-    const end = Math.min(this.#hasPowerFailures ? (log?.syncedEnd ?? 0) : Infinity, this.keptEnd(node.id, partition))
+    const damaged = this.isScarred(node.id, partition) ? this.#findDamagedBatch(node, partition) : undefined
+    const durableEnd = Math.min(log?.syncedEnd ?? 0, damaged?.baseOffset ?? Infinity)
+    const end = Math.min(this.#hasPowerFailures ? durableEnd : Infinity, this.keptEnd(node.id, partition))
     const intact = (log?.inOrder() ?? []).flatMap(file => {
       const bytes = this.isScarred(node.id, partition) ? contentOf(node, file) : null
       return file.batches.filter(found => found.lastOffset < end && (bytes === null || isIntactIn(bytes, found)))

@@ -52,3 +52,16 @@ test('a checked read reports its segments as suspects instead of returning damag
     assert.deepEqual(suspectsOf(made), [0, 4])
   }
 })
+
+test('a checked read refuses a last batch whose base offset or leader epoch has changed', async () => {
+  for (const [at, mask] of [
+    [6, 1],
+    [12, 0x80],
+    [15, 1],
+  ] as const) {
+    const made = await filled()
+    flip(made.disk, fileOf(12, '.log'), 3 * BATCH_BYTES + at, mask)
+    await assert.rejects(async () => readChecked(made.log, 15, 1000), corrupt)
+    assert.deepEqual(suspectsOf(made), [12])
+  }
+})
