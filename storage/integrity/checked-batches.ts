@@ -35,7 +35,6 @@ export function checkBatches(records: Buffer, epochMax = Infinity, gaps = ANY_GA
     const epoch = leaderEpochAt(records, at)
     if (epoch > epochMax) break
     if (!isIntactAt(records, at)) throw damaged(first, 'its checksum does not match')
-    if (first < nextOffset) throw damaged(first, `the batch before it ends at offset ${nextOffset - 1}`)
     if (first > Math.max(nextOffset, gaps.fromOffset, gaps.gapsBelow))
       throw damaged(first, 'the log has no gap before it')
     const known = gaps.epochOf?.(first) ?? -1

@@ -7,7 +7,7 @@ import { AbortCheck } from './abort-check.js'
 import type { BatchScan } from './batch-scan.js'
 import type { Damage } from './damage.js'
 import { addDigest, digestBatch } from './digest.js'
-import { ENTRY_BYTES, IndexCheck } from './index-check.js'
+import { IndexCheck } from './index-check.js'
 import { describeSize } from './load-check.js'
 import { type Pace, SegmentReading } from './segment-reading.js'
 
@@ -75,8 +75,8 @@ export async function examineSegment(
 interface Files {
   /** The size of the log file on the disk; -1 if it is missing. */
   readonly logBytes: number
-  /** The suffixes of the indexes that are missing, or that end within an entry. */
-  readonly missing: readonly string[]
+  /** The sizes of the indexes that must exist, by suffix; -1 for a missing one. */
+  readonly indexBytes: ReadonlyMap<string, number>
 }
 
 /** Asks the file system, because the write queue's view of the folder knows nothing of what other programs did. */
@@ -86,12 +86,9 @@ async function measureFiles(reading: SegmentReading): Promise<Files> {
   const suffixes = [indexSuffix, timeIndexSuffix]
   if (reading.segment.hasAbortedIndex && reading.segment.aborted.digest.count > 0) suffixes.push(txnIndexSuffix)
   function* measure(calls: FileCalls): FileSteps<Files> {
-    const missing: string[] = []
-    for (const suffix of suffixes) {
-      const size = (yield* done(calls.stat(prefix + suffix)))?.size
-      if (size === undefined || (reading.isClosed && size % (ENTRY_BYTES[suffix] ?? 1) > 0)) missing.push(suffix)
-    }
-    return { logBytes: (yield* done(calls.stat(prefix + logSuffix)))?.size ?? -1, missing }
+    const indexBytes = new Map<string, number>()
+    for (const suffix of suffixes) indexBytes.set(suffix, (yield* done(calls.stat(prefix + suffix)))?.size ?? -1)
+    return { logBytes: (yield* done(calls.stat(prefix + logSuffix)))?.size ?? -1, indexBytes }
   }
   const files = await environment.guardedAsync(`reading ${place.path}`, async () => {
     await environment.io.whenWritten(place.path)
@@ -157,13 +154,13 @@ async function checkDerived(
   onRebuilt?: (reason: string) => void,
 ): Promise<readonly Damage[]> {
   const { segment } = reading
-  const wrong = files.missing.find(suffix => suffix !== txnIndexSuffix) ?? indexes.findWrong()
+  const wrong = indexes.findWrong(files.indexBytes)
   if (wrong !== null) await reading.attempt(() => segment.rebuildOffLoop(wrong))
   // Older versions of Kafka write other entries, so a segment that they may have written proves no fault.
   const isOurs = segment.baseOffset >= reading.state.integrity.gapsBelow || segment.recorded?.digest != null
   if (wrong !== null && isOurs) onRebuilt?.(`${offsetName(segment.baseOffset)}${wrong} is damaged or missing`)
 
-  const isIntact = !files.missing.includes(txnIndexSuffix) && (await isAbortedIntact(reading))
+  const isIntact = files.indexBytes.get(txnIndexSuffix) !== -1 && (await isAbortedIntact(reading))
   if (isIntact && segment.damage.length === 0 && (await aborts.isComplete()) === true) return []
   const reason = segment.damage[0]?.reason ?? `${offsetName(segment.baseOffset)}${txnIndexSuffix} is damaged or missing`
   return reading.wholeDamage('derived', reason)

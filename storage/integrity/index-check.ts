@@ -6,10 +6,6 @@ import type { SegmentReading } from './segment-reading.js'
 
 const OFFSET_ENTRY_BYTES = 8
 const TIME_ENTRY_BYTES = 12
-export const ENTRY_BYTES: Record<string, number> = {
-  [indexSuffix]: OFFSET_ENTRY_BYTES,
-  [timeIndexSuffix]: TIME_ENTRY_BYTES,
-}
 
 /** Compares a segment's offset and time indexes with its batches. Each entry must describe one of them. */
 export class IndexCheck {
@@ -54,15 +50,20 @@ export class IndexCheck {
     }
   }
 
-  /** Returns the suffix of an index that is wrong, or null. Call this after the last batch. */
-  findWrong(): string | null {
+  /** Returns the suffix of an index that is wrong, or null. Call this after the last batch, with the files' sizes. */
+  findWrong(sizes: ReadonlyMap<string, number>): string | null {
     const { isClosed, segment, size, toOffset } = this.#reading
     const [offsets, times] = [this.#offsets, this.#times]
+    // An open index does not notice that another program has replaced its file.
+    const isResized = (suffix: string, entries: Buffer): boolean =>
+      isClosed ? sizes.get(suffix) !== entries.length : sizes.get(suffix) === -1
+    if (offsets === null || isResized(indexSuffix, offsets)) return indexSuffix
+    if (times === null || isResized(timeIndexSuffix, times)) return timeIndexSuffix
     // The active segment may have got batches, and entries for them, since the scan began.
     const isLater = (entries: Buffer, at: number): boolean =>
       segment.size > size && segment.baseOffset + readInt32(entries, at) >= toOffset
-    if (offsets === null || (this.#offsetAt < offsets.length && !isLater(offsets, this.#offsetAt))) return indexSuffix
-    if (times === null || (this.#timeAt < times.length && !isLater(times, this.#timeAt + 8))) return timeIndexSuffix
+    if (this.#offsetAt < offsets.length && !isLater(offsets, this.#offsetAt)) return indexSuffix
+    if (this.#timeAt < times.length && !isLater(times, this.#timeAt + 8)) return timeIndexSuffix
     const lastTimestamp = times.length === 0 ? -1 : readInt64(times, times.length - TIME_ENTRY_BYTES)
     return isClosed && lastTimestamp !== this.maxTimestamp ? timeIndexSuffix : null
   }

@@ -132,7 +132,12 @@ export class ClusterClock {
   async #compare(): Promise<void> {
     const { clock } = this.#parts
     const answers: (PeerClock | null)[] = []
-    const asking = this.#peerIds.slice(0, ASKED_MAX).map(async id => answers.push(await this.#askOffset(id)))
+    const asking = this.#peerIds.slice(0, ASKED_MAX).map(async id => {
+      const answer = await this.#askOffset(id)
+      answers.push(answer)
+      // Records are stamped meanwhile, so do not wait for a slow broker before leaving a clock that may be wrong.
+      if (!this.#isConfirmed) this.#offset = answer?.confirmed[0] ?? this.#offset
+    })
     await pauseUntil(
       clock,
       clock.now() + ANSWER_MS_MAX,

@@ -199,3 +199,32 @@ test('compaction stops at an abort that no index lists, instead of keeping the a
   const options = { nowMs: startMs, map: new OffsetMap(1 << 16, 0.9) }
   await assert.rejects(compact(log.state, plan, options), /lacks the abort at offset 2/)
 })
+
+test('a log with one segment remembers its aborts too', async () => {
+  const made = open()
+  append(made.log, batchOf(inTransaction(1)))
+  marker(made.log, 'ABORT', 1)
+  await made.log.sync()
+  const lose = (disk: SimDisk) => [fileOf(0, '.txnindex'), `${folder}/txnindex-checkpoint`].map(one => disk.remove(one))
+  assert.equal((await reopen(made, lose)).log.abortedTransactions(0, 2).length, 1)
+})
+
+test('an abort needs no entry if its records may be gone, or if no snapshot tells of them', async () => {
+  const damageAfter = async (steps: string, change: (log: PartitionLog) => unknown) => {
+    const { log } = open()
+    for (const step of steps) {
+      if (step === '|') log.roll(startMs)
+      else if (step === 'p') put(log, ['plain'])
+      else if (step === 'd') append(log, batchOf(inTransaction(1)))
+      else marker(log, 'ABORT', 1)
+    }
+    log.state.active.aborted.rewrite([])
+    change(log)
+    return (await examineAll(log)).length
+  }
+  assert.equal(await damageAfter('d|a', () => {}), 1)
+  assert.equal(await damageAfter('d|a', log => log.noteGap(1)), 0)
+  assert.equal(await damageAfter('d|a', log => log.state.snapshots.remove(() => true)), 0)
+  assert.equal(await damageAfter('dpa', log => log.advanceStart(1)), 0)
+  assert.equal(await damageAfter('pda', log => log.advanceStart(1)), 1)
+})

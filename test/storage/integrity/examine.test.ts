@@ -289,3 +289,17 @@ test('a damaged epoch in the first batch does not get into a rebuilt epoch histo
   })
   assert.deepEqual([log.latestEpoch, await examineAll(log)], [0, ['batches 0-1']])
 })
+
+test('an index that another program has replaced is rebuilt, although the open one is right', async () => {
+  for (const suffix of ['.index', '.timeindex']) {
+    const { log, disk } = await filled()
+    await examineAll(log)
+    const path = fileOf(4, suffix)
+    const content = disk.readFile(path)
+    const segment = log.state.segments[1]!
+    void [segment.offsetIndex.count, segment.timeIndex.count]
+    disk.corrupt(path, Buffer.concat([content, Buffer.alloc(24, 1)]))
+    await examineAll(log)
+    assert.equal(disk.readFile(path).includes(Buffer.alloc(8, 1)), false)
+  }
+})

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { formatRecord } from '#storage/integrity/record-format.js'
+import { checksumText } from '#storage/integrity/seal.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { basesOf, fileOf } from '../log/support.js'
@@ -251,4 +252,31 @@ test('a synced segment that the record does not list is suspected', async () => 
   const old = formatRecord({ ...stored(made.disk), segments: stored(made.disk).segments.slice(0, 2) })
   assert.deepEqual(suspectsOf(await reopen(made, disk => disk.writeFile(recordPath, old))), [8])
   assert.deepEqual(suspectsOf(await reopen(await filled())), [])
+})
+
+test('a record is stale if the cleaner has passed a segment that it does not know to be compacted', async () => {
+  const doubtOf = async (compactedBelow: number, cleanedOffset: number) => {
+    const made = await filled()
+    made.log.state.integrity.compactedBelow = compactedBelow
+    made.log.storeIntegrity()
+    made.directory.checkpointCleanerOffset(made.log, cleanedOffset)
+    return (await reopen(made)).log.state.integrity.doubtedStart
+  }
+  assert.deepEqual(
+    [await doubtOf(0, 0), await doubtOf(4, 4), await doubtOf(4, 5), await doubtOf(8, 5)],
+    [-1, -1, 0, -1],
+  )
+})
+
+test('a record of a later version is not used, and a tiered log never starts earlier than it says', async () => {
+  const made = await filled()
+  const json = JSON.stringify({ ...stored(made.disk), version: 2 })
+  const edit = (disk: SimDisk): void => {
+    disk.writeFile(recordPath, Buffer.from(`${json}\n${checksumText(Buffer.from(json))}\n`))
+    without(0)(disk)
+  }
+  const tiering = { localRetentionMs: -1, localRetentionBytes: -1, isCopyDisabled: false } as LogConfig['tiering']
+  const { log, restored } = await reopen(made, edit, { config: { tiering: tiering! } })
+  const { isStartDoubted, mayStartEarlier } = log.state.integrity
+  assert.deepEqual([restored, isStartDoubted, mayStartEarlier], [[recordPath], true, false])
 })

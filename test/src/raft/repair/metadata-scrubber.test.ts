@@ -200,3 +200,22 @@ for (const [what, byte, line] of [
     )
   })
 }
+
+test('a node lists its last 100 repairs, and counts all', async () => {
+  const { scrubber } = (await filledCluster()).leader.driver
+  for (let count = 1; count <= 101; count++) scrubber.noteRepaired(String(count))
+  assert.deepEqual([scrubber.repairCount, scrubber.repairs.length, scrubber.repairs[0]!.reason], [101, 100, '2'])
+  assert.equal(await scrubber.isIntact({ endOffset: 999_999, epoch: 1 }), false)
+})
+
+test('a periodic scrub that fails is logged and repeated, until the scrubber is closed', async () => {
+  const { leader } = await filledCluster()
+  const { scrubber } = leader.driver
+  let count = 0
+  scrubber.repeat({ initialDelayMs: 10, intervalMs: 100, bytesPerSecond: 1 }, async () => {
+    if (++count === 3) scrubber.close()
+    throw new Error(`failure ${count}`)
+  })
+  await leader.clock.advance(1000)
+  assert.deepEqual([count, countLines(leader, 'error cannot check the metadata log')], [3, 2])
+})

@@ -179,3 +179,18 @@ test('a broker that hangs delays neither a corrected clock nor the verdict', asy
     ],
   )
 })
+
+test('a broker that starts with a wrong clock takes the first confirmed time, although another broker hangs', async () => {
+  const { confirmed, after } = await begin([0, Infinity], -YEAR)
+  confirmed.add(2)
+  assert.deepEqual(await after(1), [0, -Infinity])
+})
+
+test('a closed clock asks nobody', async () => {
+  const { made, after, asked, setOwn, clock } = await begin([0, 0])
+  made.close()
+  setOwn(YEAR)
+  await after(1)
+  await after(60_000)
+  assert.deepEqual([asked, clock.timerCount], [[], 0])
+})

@@ -9,13 +9,17 @@ const same = { kind: 'intact', nextOffset: 8, digest: 1, offsetCount: 4 }
 
 /** Node 2 compares the offsets 4 to 7. It asks node 3 first. A node without an answer runs Kafka. */
 async function compare(
-  answers: Record<number, AnswerFields>,
+  answers: Record<number, AnswerFields | null>,
   offsetCount = 4,
   changes: object = {},
   state: object = {},
 ) {
   const asked: number[] = []
-  const call = async (id: number) => ANSWER_TAG.write({ ...same, offsetCount, ...answers[asked[asked.push(id) - 1]!] })
+  const call = async (id: number) => {
+    asked.push(id)
+    if (answers[id] === null) throw new Error('no answer')
+    return ANSWER_TAG.write({ ...same, offsetCount, ...answers[id] })
+  }
   const broker = (id: number) => ({ features: id in answers ? [{ name: 'ottla.integrity:a' }] : [] })
   const parts = { nodeId: 2, peers: { call }, image: () => ({ cluster: { broker } }) } as unknown as SourceParts
   const log = {
@@ -56,4 +60,10 @@ test('only committed records of in-sync replicas that no compaction has touched 
   for (const state of [{ cleanedOffset: 5 }, { integrity: { compactedBelow: 5, purgedBelow: 0 } }]) {
     assert.equal(await compare(against, 4, {}, state), 'fine ')
   }
+})
+
+test('silence of all other replicas confirms nothing', async () => {
+  assert.equal(await compare({ 1: null, 3: null }), 'unanswered 3,1')
+  assert.equal(await compare({ 1: {}, 3: null }), 'fine 3,1')
+  assert.equal(await compare({ 1: { kind: 'unavailable' }, 3: null }), 'fine 3,1')
 })

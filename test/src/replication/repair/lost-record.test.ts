@@ -136,3 +136,13 @@ test('a record that is older than the last compaction has the compacted segments
     assert.deepEqual([c.repairs(1), c.values(1), isDoubted, compactedBelow], [repairs, ALL, false, 8])
   }
 })
+
+test('a log without a record has a segment examined whose end it cannot read', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.restart(2, () => {
+    remove(c, 2, RECORD)
+    c.flip(2, 7, 8)
+  })
+  await c.whenRepaired(2)
+  assert.deepEqual([c.repairs(2), c.values(2)], [['7 from 1'], ALL])
+})

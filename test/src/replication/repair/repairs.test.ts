@@ -2,6 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { MetadataScrubber } from '#src/raft/repair/metadata-scrubber.js'
+import { ReplicaRepair } from '#src/replication/repair/replica-repair.js'
+import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { ALL, DamagedCluster } from './support.js'
 
 const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
@@ -214,4 +217,71 @@ test('a false suspicion ends although the scrubber examines its segment all the 
   c.flip(2, 1)
   await c.whenRepaired(2)
   assert.deepEqual(c.repairs(2), ['1 from 1'])
+})
+
+test('a follower complains about one partition at most every 5 s', async t => {
+  const c = await DamagedCluster.start(t)
+  const answer = t.mock.method(c.replicas(1).repairs, 'answer')
+  const counts: number[] = []
+  for (const ms of [1000, 3999, 1, 100]) {
+    c.replicas(2).repairs.complain(c.partition(2))
+    await c.cluster.clock.advance(ms)
+    counts.push(answer.mock.calls.filter(call => call.arguments[0].action === 'check').length)
+  }
+  assert.deepEqual(counts, [1, 1, 1, 2])
+})
+
+test('at most two replicas of a directory are repaired at a time', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.cluster.createTopic('u', [[1], [1], [1]])
+  const ends: (() => void)[] = []
+  const attempt = () => new Promise<boolean>(resolve => ends.push(() => resolve(true)))
+  t.mock.method(ReplicaRepair.prototype, 'attempt', attempt)
+  for (const index of [0, 1, 2]) suspectOffset(c.replicas(1).partitionOf('u', index).log, 0)
+  await c.cluster.clock.advance(100)
+  assert.equal(ends.length, 2)
+  ends[0]!()
+  await c.cluster.clock.advance(10)
+  assert.equal(ends.length, 3)
+})
+
+test('a follower that has given up fetches again after its repair', async t => {
+  const c = await DamagedCluster.start(t)
+  const { cluster } = c.replicas(2)
+  t.mock.method(cluster!.fetchers, 'hasFailed', () => true, { times: 1 })
+  const [stop, follow] = [t.mock.method(cluster!.fetchers, 'stop'), t.mock.method(cluster!, 'follow')]
+  c.flip(2, 5)
+  await c.scrub(2)
+  assert.deepEqual([stop.mock.callCount(), follow.mock.callCount()], [1, 1])
+})
+
+test('no segment is replaced while the log is compacted', async t => {
+  const c = await DamagedCluster.start(t)
+  c.log(2).state.isCompacting = true
+  c.flip(2, 5)
+  await c.scrub(2)
+  assert.deepEqual([c.repairs(2), c.status(2).damagedCount], [[], 1])
+  c.log(2).state.isCompacting = false
+  await c.whenRepaired(2)
+})
+
+test('the status has the damage of the metadata log, and the doubts of a scrub that could not check it', async t => {
+  const c = await DamagedCluster.start(t)
+  const { repairs } = c.replicas(1)
+  t.mock.getter(MetadataScrubber.prototype, 'damage', () => 'it is torn')
+  t.mock.method(MetadataScrubber.prototype, 'scrub', () => Promise.reject(new Error('unreadable')))
+  repairs.scrubber.request(null)
+  await c.cluster.until(() => !c.status(1).requested.isRunning)
+  const { damaged, doubts } = c.status(1)
+  assert.deepEqual(
+    [damaged.map(({ topic, reason }) => `${topic}: ${reason}`), doubts],
+    [['__cluster_metadata: it is torn'], ['could not check its metadata log']],
+  )
+})
+
+test('a scrub says so if no other replica answers', async t => {
+  const c = await DamagedCluster.start(t)
+  for (const id of [2, 3]) c.node(id).kill()
+  await c.scrub(1)
+  assert.deepEqual(c.status(1).doubts, ['could not compare t-0, because no other replica answered'])
 })

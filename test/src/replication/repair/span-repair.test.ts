@@ -20,6 +20,8 @@ interface Source extends AnswerFields {
   readonly damaged?: readonly number[]
   readonly epoch?: number
   readonly startOffset?: number
+  /** The answer to every question. */
+  readonly answer?: AnswerFields
 }
 
 interface Setting {
@@ -36,7 +38,8 @@ const OFFSETS = Array.from({ length: 16 }, (_, offset) => offset)
 const except = (...offsets: number[]) => OFFSETS.filter(offset => !offsets.includes(offset))
 
 function answerOf(id: number, source: Source, from: number, to: number): AnswerFields {
-  const { has = OFFSETS, damaged = [], epoch = 0, startOffset = 0, ...facts } = source
+  const { has = OFFSETS, damaged = [], epoch = 0, startOffset = 0, answer, ...facts } = source
+  if (answer !== undefined) return answer
   if (from < startOffset) return { kind: 'absent', nextOffset: startOffset }
   if (damaged.includes(from)) return { kind: 'damaged', nextOffset: from + 1 }
   const nextOffset = Math.min(to, ...damaged.filter(offset => offset > from))
@@ -203,4 +206,18 @@ test('uncommitted batches are taken if they have the epoch of our next record', 
   const prepare = (state: LogState) => state.epochs.assign(3, 6)
   assert.equal((await repair({ sources: [{ epoch: 3 }], prepare, isTrial: true })).result, 'true, missing ')
   assert.equal((await repair({ sources: [{ epoch: 2 }], prepare, isTrial: true })).result, 'false, missing 5')
+})
+
+test('offsets that another replica of a tiered log has uploaded are not reported as lost', async () => {
+  const waitsFor = async (isTiered: boolean, committedBelow: number) => {
+    const prepare = (state: LogState) => Object.defineProperty(state, 'isTiered', { value: isTiered })
+    const answer = { kind: 'absent', nextOffset: 8, committedBelow }
+    return String([...(await repair({ sources: [{ answer }], prepare })).findings.unreachable])
+  }
+  assert.deepEqual([await waitsFor(true, 6), await waitsFor(true, 5), await waitsFor(false, 6)], ['2', '', ''])
+})
+
+test('a gap at the end of a repaired segment is recorded', async () => {
+  const { result, log } = await repair({ sources: [{ has: except(7), cleanedBelow: 8 }], damaged: [7] })
+  assert.deepEqual([result, log.state.integrity.gapsBelow], ['......._........', 8])
 })

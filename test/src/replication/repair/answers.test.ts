@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Partition } from '#src/replication/partition/partition.js'
+import { answerQuestion } from '#src/replication/repair/answers.js'
+import { Examiner } from '#src/replication/repair/examiner.js'
+import type { Question } from '#src/replication/repair/peer-tag.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { BATCH_BYTES, filled } from '../../../storage/integrity/support.js'
+
+const examinerAt = (now: () => number) => new Examiner({ now, soon: setImmediate } as never)
+
+async function kindOf(log: PartitionLog | null, question: Partial<Question>, changes: object = {}) {
+  const partition = log && { log, config: log.config, isr: [1], highWatermark: 16, leaderEpoch: 3, ...changes }
+  const asked = { fromOffset: 0, toOffset: 4, leaderEpoch: 3, ...question } as Question
+  const examiner = examinerAt(() => 0)
+  return (await answerQuestion(asked, (partition ?? undefined) as Partition | undefined, 1, examiner)).kind
+}
+
+test('a replica that is missing, offline, closed or in another leader epoch is unavailable', async () => {
+  const { log, directory } = await filled()
+  assert.equal(await kindOf(log, { action: 'digest' }), 'intact')
+  assert.equal(await kindOf(log, { action: 'digest', leaderEpoch: 2 }), 'unavailable')
+  assert.equal(await kindOf(null, { action: 'read' }), 'unavailable')
+  assert.equal(await kindOf(log, { action: 'read' }, { isOffline: true }), 'unavailable')
+  await assert.rejects(kindOf(log, { action: 'read' }, { isr: null }), TypeError)
+  await directory.close(7, () => 16)
+  assert.equal(await kindOf(log, { action: 'read' }), 'unavailable')
+})
+
+test('a replica is no witness for a start beyond its end, or while it doubts its own', async () => {
+  const { log } = await filled()
+  const at = (fromOffset: number) => kindOf(log, { action: 'start', fromOffset })
+  assert.deepEqual([await at(16), await at(17)], ['intact', 'absent'])
+  log.state.integrity.doubtStart(0)
+  assert.equal(await at(16), 'damaged')
+})
+
+test('an examination vouches for a segment for one minute, and a closed examiner ends it', async () => {
+  const { log } = await filled()
+  const segment = log.state.segments[0]!
+  const counts: number[] = []
+  let now = 0
+  const examiner = examinerAt(() => now)
+  for (now of [0, 59_999, 60_000]) {
+    await examiner.examineUnlessRecent(log, segment)
+    counts.push(examiner.checkedBytes / (4 * BATCH_BYTES))
+  }
+  assert.deepEqual(counts, [1, 1, 2])
+  examiner.close()
+  await assert.rejects(examiner.examine(log, segment), { name: 'LogError' })
+})
