@@ -69,6 +69,9 @@ export class DamageChecker {
     const file = logs.segmentAt(node.id, path)
     const partition = partitionOf(path)
     const threatened = this.#threatenedBy(node, path, content ?? NONE)
+    // A wrong topic id costs a replica its later records too, so two of them could cost all copies of those.
+    const hasWrongId = (other: SimNode) => other !== node && this.keptEnd(other.id, partition) === 0
+    if (path.endsWith(partitionMetadataName) && this.#world.nodes.some(hasWrongId)) return false
     if (file === undefined && threatened.length === 0) return true
     if (content !== null && this.#fakesDivergence(node, path, content)) return false
     const keepers = this.#keepersOf(partition).filter(other => other !== node)
