@@ -64,26 +64,25 @@ export async function copyOf(log: PartitionLog, baseOffset: number): Promise<Seg
     epochs.map(([, start]) => start),
   )
   const isCold = await isColdSegment(source)
+  const read = async (position: number, target: Buffer): Promise<void> => {
+    const length = await source.run(() => segment.file.readIntoAsync(target, 0, target.length, position))
+    // If the segment was not in the page cache before the upload, evict what we have just read. Otherwise a large
+    // upload would displace the data that consumers are reading.
+    const from = position - (position % PAGE_BYTES_MAX)
+    if (isCold) segment.file.dropCached?.(from, position + length - from)
+    if (length === target.length) return
+    const text = `Segment ${baseOffset} of ${state.name} ends at byte ${position + length}`
+    throw new LogError('CORRUPT_MESSAGE', `${text}, before byte ${position + target.length}`)
+  }
+  const confirm = async (): Promise<void> => {
+    if (isDeepStrictEqual(await readIntactIndexes(log, source, nextOffset), files)) return
+    throw new LogError('CORRUPT_MESSAGE', `An index of segment ${baseOffset} of ${state.name} has changed meanwhile`)
+  }
   return {
     ...(await source.lookUp(() => describe(segment, nextOffset))),
     indexes: { ...files, producerSnapshot, leaderEpochs },
-    async confirm() {
-      if (isDeepStrictEqual(await readIntactIndexes(log, source, nextOffset), files)) return
-      throw new LogError(
-        'CORRUPT_MESSAGE',
-        `An index of segment ${baseOffset} of ${state.name} changed while it was copied`,
-      )
-    },
-    async read(position, target) {
-      const length = await source.run(() => segment.file.readIntoAsync(target, 0, target.length, position))
-      // If the segment was not in the page cache before the upload, evict what we have just read. Otherwise a large
-      // upload would displace the data that consumers are reading.
-      const from = position - (position % PAGE_BYTES_MAX)
-      if (isCold) segment.file.dropCached?.(from, position + length - from)
-      if (length === target.length) return
-      const text = `Segment ${baseOffset} of ${state.name} ends at byte ${position + length}`
-      throw new LogError('CORRUPT_MESSAGE', `${text}, before byte ${position + target.length}`)
-    },
+    read,
+    confirm,
   }
 }
 
