@@ -34,7 +34,8 @@ export async function examineSegment(
   onRebuilt?: (reason: string) => void,
 ): Promise<DigestedRange[]> {
   // No scan can clear this damage, because the batches look intact.
-  if (segment.damage[0]?.kind === 'outdated') return []
+  const isOutdated = (): boolean => segment.damage[0]?.kind === 'outdated'
+  if (isOutdated()) return []
   const reading = new SegmentReading(log.state, segment, pace)
   const files = await measureFiles(reading)
   segment.isLost = files.logBytes < 0 && reading.size > 0
@@ -53,6 +54,8 @@ export async function examineSegment(
     else damage.push(...reading.wholeDamage('file', describeFile(reading, files.logBytes)))
   }
   if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes, aborts, onRebuilt)))
+  // The segment may have been marked during the scan.
+  if (isOutdated()) return []
   if (damage.length > 0) {
     log.markDamaged(segment, damage)
     return []

@@ -303,3 +303,10 @@ test('an index that another program has replaced is rebuilt, although the open o
     assert.equal(disk.readFile(path).includes(Buffer.alloc(8, 1)), false)
   }
 })
+
+test('a segment that is marked as outdated during its examination stays so', async () => {
+  const { log } = await filled()
+  const segment = log.state.segments[1]!
+  const ranges = await examineSegment(log, segment, async () => log.markOutdated([segment], 'test', startMs))
+  assert.deepEqual([ranges, damageOf(log)], [[], ['outdated 4-8']])
+})
