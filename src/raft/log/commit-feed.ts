@@ -1,6 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import type { ReadResult } from '#storage/log/log-types.js'
 import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
+import { completeSizeAt } from '#storage/segment/any-batch.js'
 import type { CommittedBatch, LeaderAndEpoch, MetadataLogListener } from '../../metadata/metadata-log.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { decodeMetadataRecords, type OpenedSnapshot } from '../../metadata/snapshot-file.js'
@@ -172,7 +173,8 @@ export class CommitFeed {
     if (found === null) throw new Error(`${this.#log.directoryPath}: cannot read the committed offset ${next}`)
     const { buffer } = found
     const before = next
-    for (const position of batch.batchPositions(buffer)) {
+    for (let position = 0; ; position += batch.sizeInBytes(buffer, position)) {
+      if (completeSizeAt(buffer, position, buffer.length - position) === 0) break
       if (next >= this.#highWatermark || this.#own.has(next)) break
       // Damaged records must never reach the listeners, which delete partitions on their word.
       if (!isIntact(buffer, position) || checkHeader(buffer, position, next, this.#log.epochOf(next)) !== null) {
