@@ -2,7 +2,9 @@
  * A proxy for all connections. Each listener of a node has its own port in the proxy. The client id in the first
  * request identifies the sender: nodes have known ids, everybody else is a client.
  */
+
 import { createServer, connect as netConnect, type Server, type Socket } from 'node:net'
+import { resetConnection } from '../support/network/reset.js'
 
 /** A node, or all clients. */
 export type Party = number | 'clients'
@@ -161,7 +163,7 @@ class Connection {
       if (direction.timer !== null) clearTimeout(direction.timer)
       direction.timer = null
     }
-    for (const socket of [this.#near, this.#far]) if (socket !== null && !socket.destroyed) socket.resetAndDestroy()
+    for (const socket of [this.#near, this.#far]) if (socket !== null) resetConnection(socket)
   }
 
   /** Forwards the data that may be sent now. */

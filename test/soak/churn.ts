@@ -1,4 +1,5 @@
 /** Each kind of churn creates an object with a new name, uses it, and then ends it or leaves it to expire. */
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect as connectTcp } from 'node:net'
@@ -38,6 +39,7 @@ import { ResourceType } from '#src/metadata/image.js'
 import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
 import { metricsData } from '../src/telemetry/support.js'
 import { type GROUP_TYPES, joinIdle } from '../support/idle-member.js'
+import { resetConnection } from '../support/network/reset.js'
 import { eventually } from '../support/wait.js'
 import { webCall } from '../support/web-call.js'
 import { connect, partitionsOf, type Round, read, scramLogin, TOPIC, withClient, write } from './clients.js'
@@ -100,7 +102,7 @@ async function breakConnection({ nodes, random }: Round, _name: string, variant:
   if (stage === 'login') await once(socket, 'secureConnect')
   const start = stage === 'handshake' ? '1603010200010001fc' : '000010000012000000000001'
   await new Promise(resolve => socket.on('error', () => {}).write(Buffer.from(start, 'hex'), resolve))
-  if (variant % 2 === 0) tcp.resetAndDestroy()
+  if (variant % 2 === 0) resetConnection(tcp)
   else socket.destroy()
 }
 

@@ -1,10 +1,12 @@
 /** Peers on real sockets that half-close, reset, stall and vanish at seeded moments. */
+
 import { once } from 'node:events'
 import net from 'node:net'
 import type { TestContext } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import tls from 'node:tls'
 import type { SeededRandom } from '../random.js'
+import { resetConnection } from './reset.js'
 
 export const MANNERS = ['half-close', 'reset', 'stall', 'vanish'] as const
 export type Manner = (typeof MANNERS)[number]
@@ -56,7 +58,7 @@ async function misbehave(socket: net.Socket, plain: net.Socket, manner: Manner, 
   await pause(random.below(STALL_MS_MAX / 8))
   if (manner === 'half-close') socket.end()
   else if (manner === 'vanish') socket.destroy()
-  else if (manner === 'reset' && !plain.destroyed) plain.resetAndDestroy()
+  else if (manner === 'reset') resetConnection(plain)
   await pause(STALL_MS_MAX / 2 + random.below(STALL_MS_MAX / 2))
 }
 
@@ -73,7 +75,7 @@ export async function relayRudely(t: TestContext, sparedPorts: readonly number[]
     const leader = net.connect({ port, host: '127.0.0.1', allowHalfOpen: true })
     follower.on('data', chunk => leader.writable && leader.write(chunk))
     follower.on('error', () => {}).on('close', () => leader.destroy())
-    leader.on('error', () => follower.resetAndDestroy()).on('end', () => follower.end())
+    leader.on('error', () => resetConnection(follower)).on('end', () => follower.end())
     leader.on('close', () => follower.end())
     let bytesLeft = random.below(RELAYED_BYTES_MAX)
     leader.on('data', chunk => {
