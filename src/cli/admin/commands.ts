@@ -5,6 +5,7 @@ import type { Environment } from '../../config/sources.js'
 import { Status, suggestion } from '../../kafka-client/failure.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { printable } from '../../runtime/text.js'
+import { addCheck } from '../check/check-command.js'
 import { Profiles } from '../connection/profile-store.js'
 import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from '../flag-values.js'
 import { addJsonErrors, wantsJsonError } from '../json-errors.js'
@@ -107,6 +108,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   addSetAside(withOutputFlags(setAside, host), host)
   addCluster(syntax => withConnectionFlags(cluster.command(syntax), host), run, runLocally)
   cluster.hook('preSubcommand', refuseNodeOptions)
+  addCheck(program)
   addCompletion(program, host, host.env)
   addExamples(program)
   addJsonErrors(program)

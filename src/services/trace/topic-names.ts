@@ -19,6 +19,11 @@ export class TracedTopicNames {
     return this.#deleted.get(topicId)
   }
 
+  /** The number of partitions that a node knows of a topic; 0 if it does not know the topic. */
+  partitionsOf(nodeId: number, name: string): number {
+    return this.#images.get(nodeId)?.().topics.byName(name)?.partitions.length ?? 0
+  }
+
   /** Remembers a topic's id and name before the topic is deleted, so that the id can still be resolved. */
   keep(nodeId: number, name: string): void {
     const topic = this.#images.get(nodeId)?.().topics.byName(name)

@@ -1,6 +1,7 @@
 import type { Clock, Millis } from '../../runtime/ports.js'
 import { type ClientRequest, matchesHeader, passes, type RequestFilter } from './client-request.js'
 import { type MessageSide, type MessageSummary, NO_MESSAGE, summarize, WITH_CREDENTIALS } from './message-summary.js'
+import { ProducerWarnings } from './producer-warnings.js'
 import { TracedTopicNames } from './topic-names.js'
 import { traceText } from './trace-text.js'
 import type { Trace, TracedRebalance, TracedRequest } from './trace-types.js'
@@ -40,6 +41,7 @@ export class TraceLog {
   #first = 0
   #size = 0
   #dropped = 0
+  #producers = new ProducerWarnings()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -65,6 +67,16 @@ export class TraceLog {
     return entry
   }
 
+  /** Looks for mistakes in a Produce request that `addRequest` has recorded. */
+  examineProduce(entry: RequestEntry, frame: Buffer, connection: { readonly closed: boolean }): void {
+    const hasFailed = (): boolean => {
+      if (entry.fault !== null && entry.fault !== 'delay') return true
+      if (entry.response === null) return connection.closed && entry.number >= this.#first
+      return this.#load(entry.header, 'response', entry.response).errors.length > 0
+    }
+    this.#producers.onProduce(entry.header, frame, hasFailed, this.topicNames)
+  }
+
   addResponse(entry: RequestEntry, frame: Buffer): void {
     if (entry.number < this.#first) return
     entry.durationMs = Math.round((this.#clock.now() - entry.startedAt) * 10) / 10
@@ -81,6 +93,7 @@ export class TraceLog {
     this.#entries.clear()
     this.#size = 0
     this.#dropped = 0
+    this.#producers = new ProducerWarnings()
   }
 
   read(filter: RequestFilter): Trace {
@@ -91,11 +104,13 @@ export class TraceLog {
         ? { ...entry }
         : []
     })
+    const warnings = this.#producers.read(filter)
     return {
       requests: entries.filter(entry => 'api' in entry),
       rebalances: entries.filter(entry => 'reason' in entry),
       dropped: this.#dropped,
-      text: traceText(entries, this.#dropped),
+      warnings,
+      text: [traceText(entries, this.#dropped), ...warnings.map(text => `Warning: ${text}`)].join('\n'),
     }
   }
 

@@ -16,7 +16,11 @@ import type { ActiveFault, FaultList } from './fault-list.js'
 import { type FaultPlan, NEW_SESSION, planFaults } from './fault-plan.js'
 import { SessionPartitions } from './session-partitions.js'
 
+/** Sees a request before the faults do, so a fault that it adds can hit the same request. */
+export type RequestWatcher = (request: ClientRequest, frame: Buffer, connection: ServerConnection) => void
+
 export interface TapParts extends TappedNode {
+  readonly watchers: ReadonlySet<RequestWatcher>
   readonly faults: FaultList
   readonly trace: TraceLog
   /** The real clock. Delays use it, because the timeouts of clients run in real time. */
@@ -61,7 +65,9 @@ export class TappedConnection implements ResponseOutput {
   onRequest(request: ClientRequest, frame: Buffer): void {
     const { faults, trace, wallTime } = this.#parts
     const entry = trace.addRequest(request, frame, wallTime())
+    if (request.api.name === 'Produce') trace.examineProduce(entry, frame, this.#connection)
     if (this.isSilent) return
+    for (const watcher of this.#parts.watchers) watcher(request, frame, this.#connection)
     if (request.api.name === 'Fetch') this.#session.onFetch(request, frame)
     const candidates = faults.candidatesFor(request)
     const kept = candidates.some(({ rule }) => rule.delayMs > 0) ? Buffer.from(frame) : frame

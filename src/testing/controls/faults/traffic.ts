@@ -14,7 +14,7 @@ import type { Fault, FaultControls, FaultOptions, PartitionControls } from './fa
 import { NetworkCuts } from './network-cuts.js'
 import { NodeAddresses } from './node-addresses.js'
 import { checkOptions, FILTER_OPTIONS, parseRequestFilter } from './request-filter.js'
-import { type TapParts, TappedConnection } from './tapped-connection.js'
+import { type RequestWatcher, type TapParts, TappedConnection } from './tapped-connection.js'
 
 /** A cluster's faults, network cuts and trace. They hook into each node's `BrokerPorts`, and survive restarts. */
 export class Traffic implements FaultControls, PartitionControls, TraceControls {
@@ -24,6 +24,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
   readonly #addresses = new NodeAddresses()
   readonly #cuts = new NetworkCuts(this.#addresses)
   readonly #trace: TraceLog
+  readonly #watchers = new Set<RequestWatcher>()
 
   /** `clock` must run in real time. It is used for delays and durations. */
   constructor(clock: Clock) {
@@ -39,7 +40,8 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
     const tap: RequestTap = node => {
       this.#addresses.onNode(nodeId, node.image, voters)
       trace.topicNames.setImage(nodeId, node.image)
-      return tappedFrames(nodeId, { ...node, faults: this.#faults, trace, clock: this.#clock, wallTime })
+      const shared = { faults: this.#faults, watchers: this.#watchers, clock: this.#clock }
+      return tappedFrames(nodeId, { ...node, ...shared, trace, wallTime })
     }
     const onRebalance: RebalanceListener = ({ groupId, epoch, reason }) =>
       trace.addRebalance({ timestamp: wallTime(), nodeId, group: groupId, generation: epoch, reason })
@@ -49,6 +51,12 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
 
   fault(options: FaultOptions): Fault {
     return this.#faults.add(parseFaultRule(options, this.#nodeIds))
+  }
+
+  /** Shows each request of a client to `watcher`, until the returned function is called. */
+  watch(watcher: RequestWatcher): () => void {
+    this.#watchers.add(watcher)
+    return () => this.#watchers.delete(watcher)
   }
 
   partition(...sides: readonly (readonly number[])[]): void {

@@ -13,8 +13,8 @@ export function controlRoutes(controls: HttpControls): readonly Route[] {
     ...faults.routes,
     ...lifecycleRoutes(controls, () => faults.onReset()),
     controlRoute('trace', null, options => {
-      const trace = controls.trace(options)
-      return json({ requests: trace.requests, rebalances: trace.rebalances, dropped: trace.dropped })
+      const { requests, rebalances, dropped, warnings } = controls.trace(options)
+      return json({ requests, rebalances, dropped, warnings })
     }),
     controlRoute('trace/text', null, options => text(`${controls.trace(options).text}\n`)),
   ]

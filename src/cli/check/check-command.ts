@@ -1,0 +1,50 @@
+/** The flags of `ottla check`. */
+import { type Command, Option } from 'commander'
+import { addImportOptions } from '../admin/records/import-options.js'
+import { duration, integer, listed, nonEmpty, once, timeout } from '../flag-values.js'
+import type { CheckFlags } from './run-check.js'
+
+const PORT_MAX = 65_535
+
+export function addCheck(program: Command): void {
+  const text = once(nonEmpty)
+  const separator = (given: string) => nonEmpty(given).replaceAll('\\t', '\t')
+  const registry = 'serve a schema registry, at the URL in SCHEMA_REGISTRY_URL'
+  const scenarios = 'only these: commit-crash, work-crash, rebalance, sigterm, broker-restart, lost-response'
+  const command = program
+    .command('check')
+    .description('crash a consumer, and report the records that it loses or repeats (docs/testing/check.md)')
+    .usage('[options] -- <command...>')
+    .argument('<command...>', 'starts the consumer, which must connect to KAFKA_BOOTSTRAP_SERVERS')
+    .requiredOption('--topic <topic>', 'the topic that the consumer reads', text)
+    .requiredOption('--group <group>', "the consumer's group", text)
+    .option('--done <file>', 'the file to which the consumer appends the key of each finished record', text)
+    .addOption(
+      new Option('--output <topic>', 'the topic to which it writes a record with each finished key')
+        .argParser(text)
+        .conflicts('done'),
+    )
+    .option('--exactly-once', 'fail if a record is finished twice')
+    .option('--scenario <names>', scenarios, listed(nonEmpty))
+    .option('--random-seed <number>', 'repeat the order and timing of an earlier check', once(integer(0)))
+    .option('--keys <count>', "let the records share keys; the consumer then reports 'KEY OFFSET'", once(integer(1)))
+    .option('--partitions <count>', 'of the topic; default: as in the seed file, or 3', once(integer(1)))
+    .option('--timeout <duration>', 'how long to wait for a start, a commit or a record (default: 30s)', once(timeout))
+    .option('--grace <duration>', 'how long a committed record may stay unfinished (default: 3s)', once(duration))
+    .option('--json', 'print the report as JSON')
+    .optionsGroup('The temporary broker:')
+    .option('--port <number>', 'for a consumer with a fixed address; default: any', once(integer(0, PORT_MAX)))
+    .option('--seed <file>', 'create the topics, schemas and records of a seed file (docs/testing/seed.md)', text)
+    .addOption(new Option('--registry [port]', registry).preset('8081').argParser(integer(0, PORT_MAX)))
+    .optionsGroup('Input:')
+    .addOption(
+      new Option('--input <file>', 'write these records, in a format of `ottla produce`')
+        .argParser(text)
+        .conflicts('keys'),
+    )
+    .addOption(new Option('--key-separator <text>', 'each line has a key, this text, and a value').argParser(separator))
+  addImportOptions(command).action(async (words: string[], flags: CheckFlags) => {
+    const { runCheck } = await import('./run-check.js')
+    process.exitCode = await runCheck(words, flags)
+  })
+}

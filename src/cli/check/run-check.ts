@@ -1,0 +1,82 @@
+import { existsSync } from 'node:fs'
+import { Failure, Status, usage } from '../../kafka-client/failure.js'
+import type { CheckReport, CheckScenario } from '../../testing/check/check-types.js'
+import type { RecordToProduce } from '../../testing/controls/data/data-types.js'
+import { type EmbeddedBroker, startBroker } from '../../testing/start-broker.js'
+import type { ImportFlags } from '../admin/records/import-options.js'
+import { interruptible, reportFailure } from '../admin/session.js'
+import { Terminal } from '../admin/terminal.js'
+import { say } from '../output.js'
+import { readInput } from './read-input.js'
+
+export interface CheckFlags extends ImportFlags {
+  readonly topic: string
+  readonly group: string
+  readonly done?: string
+  readonly output?: string
+  readonly exactlyOnce?: boolean
+  readonly scenario?: readonly CheckScenario[]
+  readonly randomSeed?: number
+  readonly keys?: number
+  readonly partitions?: number
+  readonly timeout?: number
+  readonly grace?: number
+  readonly port?: number
+  readonly seed?: string
+  readonly registry?: number
+  readonly input?: string
+}
+
+const STATUSES: Readonly<Record<CheckReport['verdict'], number>> = { pass: 0, fail: 1, 'not shown': 3 }
+const INPUT_FLAGS = /^(format|encoding|startLine|keySeparator|delimiter|decimalMark|headerLine|\w+Columns?)$/
+
+/** Runs `ottla check`, and returns its exit status. Status 1 always means that the consumer has failed the check. */
+export async function runCheck(command: readonly string[], flags: CheckFlags): Promise<number> {
+  const terminal = new Terminal(process)
+  let status = 0
+  try {
+    await interruptible(async signal => {
+      const kafka = await start(flags)
+      try {
+        const records = flags.input === undefined ? undefined : await readInput(kafka, flags)
+        const report = await check(kafka, command, flags, { records, signal, onProgress: line => terminal.note(line) })
+        say(flags.json ? JSON.stringify(report) : `\n${report.text}`)
+        status = STATUSES[report.verdict]
+      } finally {
+        await kafka.close()
+      }
+    })
+    return status
+  } catch (error) {
+    const isInterrupted = error instanceof Failure && error.status === Status.INTERRUPTED
+    const message = (error as Error).message.replace(/^check\.(command: )?/, (_, isCommand) => (isCommand ? '' : '--'))
+    return reportFailure(terminal, isInterrupted ? error : usage(message.replace('--scenarios', '--scenario')), flags.json)
+  }
+}
+
+async function start(flags: CheckFlags): Promise<EmbeddedBroker> {
+  const { seed, port = 0, registry } = flags
+  if ((flags.done ?? flags.output) === undefined) {
+    throw usage('add --done FILE or --output TOPIC, to say when a record is finished')
+  }
+  if (flags.input === undefined && Object.keys(flags).some(name => INPUT_FLAGS.test(name))) {
+    throw usage('the flags for input formats need --input FILE')
+  }
+  if (seed !== undefined && /^\d+$/.test(seed) && !existsSync(seed)) {
+    throw usage(`--seed names a file. To repeat a check, use --random-seed ${seed}`)
+  }
+  // The check evicts dead members itself. A live one that loses its connection keeps its session, as with Kafka.
+  const options = { 'group.disconnect.timeout.ms': -1 }
+  return await startBroker({ port, options, ...(seed !== undefined && { seed }), ...(registry !== undefined && { registry }) })
+}
+
+function check(
+  kafka: EmbeddedBroker,
+  command: readonly string[],
+  flags: CheckFlags,
+  rest: { records: RecordToProduce[] | undefined; signal: AbortSignal; onProgress(line: string): void },
+): Promise<CheckReport> {
+  const { topic, group, done, output, exactlyOnce, keys, partitions, timeout, grace } = flags
+  const same = { command, topic, group, done, output, exactlyOnce, keys, partitions, timeout, grace }
+  return kafka.check({ ...same, ...rest, scenarios: flags.scenario, seed: flags.randomSeed })
+}

@@ -1,0 +1,91 @@
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { readdirSync, readFileSync } from 'node:fs'
+
+export interface TreeOptions {
+  readonly env: Readonly<Record<string, string>>
+  readonly cwd: string | undefined
+  readonly onOutput: (text: string) => void
+}
+
+const IS_WINDOWS = process.platform === 'win32'
+/** All descendants inherit this variable, so we find them even after they have left the process group. */
+const MARK = 'OTTLA_PROCESS_TREE'
+/** Collects process group ids from standard input, and kills the groups when that ends. */
+const GUARD = 'while read id; do ids="$ids -$id"; done; kill -s KILL -- $ids'
+
+/** A command with all processes that it starts. They are killed even if this process dies first. */
+export class ProcessTree {
+  /** How the command has ended, such as 'status 1'. It is set when all processes have closed their output. */
+  outcome: string | null = null
+  readonly #child: ChildProcess
+  readonly #mark: string
+  readonly #groups = new Set<number>()
+  readonly #guard: ChildProcess | null
+
+  private constructor(child: ChildProcess, mark: string) {
+    this.#child = child
+    this.#mark = mark
+    this.#guard = IS_WINDOWS ? null : spawn('sh', ['-c', GUARD], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
+    for (const emitter of [this.#guard, this.#guard?.stdin]) emitter?.on('error', () => {})
+    this.#addGroup(child.pid!)
+    child.on('close', (status, signal) => {
+      this.outcome = signal ?? `status ${status}`
+    })
+  }
+
+  /** Rejects with the system's error if the program cannot be started. */
+  static async start([program, ...args]: readonly string[], { env, cwd, onOutput }: TreeOptions): Promise<ProcessTree> {
+    const mark = randomUUID()
+    // A test runner's variable would make a Node.js program report to the runner.
+    const { NODE_TEST_CONTEXT: _, ...inherited } = process.env
+    // Standard input stays open, because some programs end when it closes.
+    const child = spawn(program!, args, { cwd, env: { ...inherited, ...env, [MARK]: mark }, detached: !IS_WINDOWS })
+    if (child.pid === undefined) throw (await once(child, 'error'))[0]
+    for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', onOutput)
+    return new ProcessTree(child, mark)
+  }
+
+  /** Finds the descendants that have process groups of their own, so that signals reach them too. Only on Linux. */
+  survey(): void {
+    if (process.platform !== 'linux') return
+    for (const id of readdirSync('/proc').filter(name => /^\d+$/.test(name))) {
+      try {
+        if (!readFileSync(`/proc/${id}/environ`, 'latin1').includes(this.#mark)) continue
+        // The fields after the program's name are the state, the parent and the process group.
+        this.#addGroup(Number(readFileSync(`/proc/${id}/stat`, 'latin1').split(') ').at(-1)!.split(' ')[2]))
+      } catch {
+        // The process has ended, or belongs to another user.
+      }
+    }
+  }
+
+  /** Does nothing on Windows, which has no such signals. */
+  signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGTERM' | 'SIGKILL'): void {
+    for (const group of IS_WINDOWS ? [] : this.#groups) {
+      try {
+        process.kill(-group, name)
+      } catch {
+        this.#groups.delete(group)
+      }
+    }
+  }
+
+  kill(): void {
+    if (IS_WINDOWS && this.outcome === null) spawnSync('taskkill', ['/T', '/F', '/PID', String(this.#child.pid)])
+    this.signal('SIGKILL')
+    this.survey()
+    this.signal('SIGKILL')
+    this.#groups.clear()
+    this.#guard?.kill('SIGKILL')
+    for (const stream of this.#child.stdio) stream?.destroy()
+  }
+
+  #addGroup(id: number): void {
+    // Signals to the groups 0 and 1 would reach our own group, or every process.
+    if (this.#groups.has(id) || !(id > 1)) return
+    this.#groups.add(id)
+    this.#guard?.stdin?.write(`${id}\n`)
+  }
+}

@@ -1,0 +1,91 @@
+import { randomInt } from 'node:crypto'
+import { resolve } from 'node:path'
+import { murmur2 } from '../../base/hashes.js'
+import { sortedBy, unique } from '../../base/lists.js'
+import { Place, suggestion } from '../../base/place.js'
+import { parseDuration } from '../../runtime/duration.js'
+import type { Millis } from '../../runtime/ports.js'
+import { parseTopicName } from '../controls/data/topic-input.js'
+import type { CheckOptions, CheckScenario } from './check-types.js'
+
+export const SCENARIO_NAMES: readonly CheckScenario[] = [
+  'commit-crash',
+  'work-crash',
+  'rebalance',
+  'sigterm',
+  'broker-restart',
+  'lost-response',
+]
+const FIELDS = [
+  ...['command', 'topic', 'group', 'done', 'output', 'finished', 'records', 'keys', 'partitions', 'scenarios'],
+  ...['seed', 'exactlyOnce', 'timeout', 'grace', 'env', 'cwd', 'onProgress', 'signal'],
+]
+export const PARTITIONS_MAX = 100
+
+/** The validated options of a check. */
+export interface CheckPlan extends CheckOptions {
+  /** The scenarios in the order in which they run. */
+  readonly scenarios: readonly CheckScenario[]
+  readonly seed: number
+  readonly timeoutMs: Millis
+  readonly graceMs: Millis
+}
+
+/** Throws TypeError if an option is invalid. */
+export function planOf(options: CheckOptions): CheckPlan {
+  const place = new Place(['check'])
+  place.fields(options, FIELDS)
+  const { command, topic, done, output, finished, records, keys, cwd } = options
+  const words = place.at('command').list(command)
+  if (!words[0] || words.some(word => typeof word !== 'string')) {
+    throw place.at('command').error("expected a program and its arguments, such as ['node', 'consumer.js']")
+  }
+  parseTopicName(topic, place.at('topic'))
+  place.at('group').text(options.group)
+  place.at('keys').integer(keys, 1)
+  place.at('partitions').integer(options.partitions, 1, PARTITIONS_MAX)
+  place.at('exactlyOnce').flag(options.exactlyOnce)
+  place.at('env').entries(options.env ?? {}, "{ LOG_LEVEL: 'info' }")
+  for (const name of ['done', 'cwd'] as const) if (options[name] !== undefined) place.at(name).text(options[name])
+  for (const name of ['finished', 'onProgress'] as const) {
+    if (typeof (options[name] ?? planOf) !== 'function') throw place.at(name).error('expected a function')
+  }
+
+  if ([done, output, finished].filter(source => source !== undefined).length !== 1) {
+    throw place.error('set exactly one of done, output and finished, to say when a record is finished')
+  }
+  if (output !== undefined && parseTopicName(output, place.at('output')) === topic) {
+    throw place.at('output').error('expected another topic than the one that the consumer reads')
+  }
+  if (records !== undefined && keys !== undefined) throw place.at('keys').error('applies only to generated records')
+  if (records !== undefined && typeof records !== 'function' && place.at('records').list(records).length === 0) {
+    throw place.at('records').error('expected at least one record')
+  }
+
+  const seed = place.at('seed').integer(options.seed, 0) ?? randomInt(1_000_000)
+  return {
+    ...options,
+    done: done && resolve(cwd ?? '.', done),
+    seed,
+    scenarios: orderOf(options.scenarios, seed, place.at('scenarios')),
+    timeoutMs: parseDuration(options.timeout ?? '30s', 'timeout'),
+    graceMs: parseDuration(options.grace ?? '3s', 'grace'),
+  }
+}
+
+/** Returns a number from 0 to 1 that depends only on the seed and the name of the decision. */
+export function chance(seed: number, decision: string): number {
+  return (murmur2(Buffer.from(`${seed} ${decision}`)) >>> 0) / 2 ** 32
+}
+
+/** Shuffles the scenarios. 'commit-crash' stays first, because it finds most losses. */
+function orderOf(given: unknown, seed: number, place: Place): CheckScenario[] {
+  const usual = SCENARIO_NAMES.filter(name => name !== 'sigterm' || process.platform !== 'win32')
+  const names = unique(place.list(given ?? usual)) as CheckScenario[]
+  if (names.length === 0) throw place.error('expected at least one scenario')
+  for (const name of names) {
+    if (usual.includes(name)) continue
+    throw place.error(`allowed are ${usual.join(', ')}${suggestion(String(name), usual)}`)
+  }
+  return sortedBy(names, name => (name === 'commit-crash' ? -1 : chance(seed, name)))
+}

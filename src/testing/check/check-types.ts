@@ -1,0 +1,97 @@
+import type { RecordToProduce } from '../controls/data/data-types.js'
+
+export type CheckScenario = 'commit-crash' | 'work-crash' | 'rebalance' | 'sigterm' | 'broker-restart' | 'lost-response'
+
+/** The consumer to check. Set exactly one of `done`, `output` and `finished`. */
+export interface CheckOptions {
+  /** The program and its arguments. It gets KAFKA_BOOTSTRAP_SERVERS in its environment. No shell is used. */
+  readonly command: readonly string[]
+  /** The topic that the consumer reads. The check writes records to it, and creates it if necessary. */
+  readonly topic: string
+  readonly group: string
+
+  /** A file to which the consumer appends the key of each finished record, as a line. Older lines are ignored. */
+  readonly done?: string | undefined
+  /** A topic to which the consumer writes a record with the key of each finished record. */
+  readonly output?: string | undefined
+  /** Returns the keys of all finished records, oldest first. A key appears twice if it was finished twice. */
+  readonly finished?: (() => Iterable<string | number> | Promise<Iterable<string | number>>) | undefined
+
+  /** The records to write: a list, which is reused with new keys, or a function that returns the record at an index. */
+  readonly records?: readonly RecordToProduce[] | ((index: number) => RecordToProduce) | undefined
+  /** Lets the generated records share this many keys, to check their order. The consumer then reports 'KEY OFFSET'. */
+  readonly keys?: number | undefined
+  /** The number of partitions of `topic`. Default: as the topic has, or 3 for a new one. */
+  readonly partitions?: number | undefined
+  /** The scenarios to run. Default: all. */
+  readonly scenarios?: readonly CheckScenario[] | undefined
+  /** Chooses the order of the scenarios and the moments of the crashes. Default: a random number. */
+  readonly seed?: number | undefined
+  /** Fails the check if a record is finished twice. */
+  readonly exactlyOnce?: boolean | undefined
+  /** How long to wait for a start, a commit or the next record: milliseconds, or text such as '1min'. Default: 30 s. */
+  readonly timeout?: number | string | undefined
+  /** How long an idle consumer may take to finish a record that it has already committed. Default: 3 s. */
+  readonly grace?: number | string | undefined
+  /** Variables that are added to the environment of the command. */
+  readonly env?: Readonly<Record<string, string>> | undefined
+  /** The working directory of the command. A relative `done` is in this directory too. */
+  readonly cwd?: string | undefined
+  /** Called with a line of text for each step. */
+  readonly onProgress?: ((line: string) => void) | undefined
+  /** An AbortSignal that kills the command and rejects the call. */
+  readonly signal?: { readonly aborted: boolean; readonly reason?: unknown } | undefined
+}
+
+/** 'not shown' means that a scenario did not happen, so the check proves nothing about it. */
+export type CheckVerdict = 'pass' | 'fail' | 'not shown'
+
+export interface CheckFinding {
+  readonly kind: 'lost' | 'repeated' | 'out of order' | 'stalled'
+  readonly scenario: CheckScenario
+  readonly key: string
+  readonly partition: number
+  readonly offset: number
+  /** What happened to the record, with the commit that caused it. */
+  readonly cause: string
+}
+
+export interface CheckedScenario {
+  readonly name: CheckScenario
+  readonly verdict: CheckVerdict
+  /** What the check did, or why it could not. */
+  readonly note: string
+}
+
+/** The result of `check`. All fields can be written as JSON. */
+export interface CheckReport {
+  readonly verdict: CheckVerdict
+  readonly seed: number
+  readonly scenarios: readonly CheckedScenario[]
+  /** The number of records that were written, and the number of findings of each kind. */
+  readonly counts: Readonly<Record<'written' | CheckFinding['kind'], number>>
+  /** The first 1,000 findings of each kind. */
+  readonly findings: readonly CheckFinding[]
+  /** The client library, if the broker has recognized it. */
+  readonly client: string | null
+  /** What to change in the consumer. */
+  readonly advice: readonly string[]
+  readonly warnings: readonly string[]
+  /** The last output of the command. */
+  readonly output: string
+  readonly durationMs: number
+  /** The report for people. The format may change. */
+  readonly text: string
+}
+
+export interface CheckControls {
+  /**
+   * Runs a consumer, crashes it at the worst moments, and reports the records that it loses or repeats. It also
+   * restarts the broker. The call does not reject if the consumer fails the check, so assert the verdict.
+   *
+   * @example
+   * const report = await kafka.check({ command: ['node', 'app.js'], topic: 'orders', group: 'app', done: 'done.txt' })
+   * assert.equal(report.verdict, 'pass', report.text)
+   */
+  check(options: CheckOptions): Promise<CheckReport>
+}

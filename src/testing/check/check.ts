@@ -1,0 +1,175 @@
+import { RefusedError } from '../../base/errors.js'
+import { shown } from '../../base/place.js'
+import { now } from '../../runtime/node/real-time.js'
+import { counted } from '../../runtime/text.js'
+import { type CheckPlan, planOf } from './check-plan.js'
+import { type CheckTarget, NotShown } from './check-target.js'
+import type { CheckOptions, CheckReport, CheckScenario } from './check-types.js'
+import type { Entry } from './ledger.js'
+import { type Outcome, reportOf } from './report.js'
+import { Missed, SCENARIOS, warmUp, workAwhile } from './scenarios.js'
+import { Interrupted, Trial } from './trial.js'
+
+const PARTITIONS = 3
+/** The check ends when all records are finished, and the consumer has reported no repeat for this time. */
+const QUIET_MS = 500
+
+const checking = new WeakSet<CheckTarget['inside']>()
+
+/** Runs a check. Rejects with TypeError if an option is invalid, or if the command cannot be started. */
+export async function check(target: CheckTarget, options: CheckOptions): Promise<CheckReport> {
+  const plan = planOf(options)
+  if (checking.has(target.inside)) throw new RefusedError('check: another check is running on this broker')
+  checking.add(target.inside)
+  try {
+    await createTopics(plan, target)
+    const check = new Check(new Trial(plan, target))
+    const unwatch = target.inside.watch(check.trial.onRequest)
+    return await check.run().finally(unwatch)
+  } finally {
+    checking.delete(target.inside)
+  }
+}
+
+async function createTopics({ topic, partitions, output }: CheckPlan, { kafka, inside }: CheckTarget): Promise<void> {
+  await kafka.createTopics({ [topic]: partitions ?? inside.topic(topic)?.partitions ?? PARTITIONS })
+  if (output !== undefined) await kafka.createTopics([output])
+}
+
+/** Runs the scenarios one after the other, and decides which records are lost. It stops at the first loss or stall. */
+class Check {
+  readonly trial: Trial
+  readonly #outcomes = new Map<CheckScenario, Outcome>()
+  /** What the consumer had reported before the check began. */
+  #oldLines: ReadonlySet<string> = new Set()
+  #isWarm = false
+
+  constructor(trial: Trial) {
+    this.trial = trial
+  }
+
+  async run(): Promise<CheckReport> {
+    const { trial } = this
+    const { plan, ledger } = trial
+    const startedAt = now()
+    plan.onProgress?.(`Checking with seed ${plan.seed}.`)
+    try {
+      this.#oldLines = new Set(await trial.finished.next())
+      for (const [index, name] of plan.scenarios.entries()) {
+        plan.onProgress?.(`[${index + 1}/${plan.scenarios.length}] ${name}`)
+        ledger.scenario = name
+        await this.#runScenario(name, index === plan.scenarios.length - 1)
+        if (ledger.counts.lost + ledger.counts.stalled > 0) break
+      }
+    } catch (error) {
+      if (!(error instanceof NotShown)) throw error
+      this.#outcomes.set(ledger.scenario, { hasHappened: false, note: error.message })
+    } finally {
+      await trial.close()
+    }
+    return reportOf(trial, this.#outcomes, now() - startedAt)
+  }
+
+  /** Runs a scenario. If a crash at an early commit interrupts it and loses nothing, the scenario starts again. */
+  async #runScenario(name: CheckScenario, isLast: boolean): Promise<void> {
+    const { trial } = this
+    const { ledger } = trial
+    let next = (): Promise<boolean> => this.#attempt(name, isLast)
+    for (;;) {
+      try {
+        if ((await next()) || ledger.counts.lost + ledger.counts.stalled > 0) return
+        next = () => this.#attempt(name, isLast)
+      } catch (error) {
+        if (!(error instanceof Interrupted)) throw error
+        const earlier = this.#outcomes.get(name)
+        const note = error.isStall && earlier?.hasHappened ? `${earlier.note}; then ${error.message}` : error.message
+        this.#outcomes.set(name, { hasHappened: true, note })
+        if (error.isStall) return await this.#judge(error.message)
+        next = () => this.#afterEarlyCommit()
+      }
+    }
+  }
+
+  async #attempt(name: CheckScenario, isLast: boolean): Promise<true> {
+    const { trial } = this
+    trial.isTrapSet = trial.plan.scenarios.includes('commit-crash')
+    trial.isFeeding = this.#isWarm
+    if (!this.#isWarm) {
+      this.#isWarm = true
+      await warmUp(trial)
+    }
+    await workAwhile(trial)
+    try {
+      this.#outcomes.set(name, { hasHappened: true, note: await SCENARIOS[name](trial) })
+    } catch (error) {
+      if (!(error instanceof Missed)) throw error
+      this.#outcomes.set(name, { hasHappened: false, note: error.message })
+    } finally {
+      trial.strike = () => null
+      trial.isSupervising = true
+    }
+    await trial.recover()
+    if (isLast || trial.ledger.hasSkipped) await this.#settle()
+    return true
+  }
+
+  async #afterEarlyCommit(): Promise<false> {
+    this.trial.isFeeding = true
+    await this.trial.restart('a crash during a commit')
+    await this.trial.recover()
+    await this.#settle()
+    return false
+  }
+
+  /** Stops writing, and waits until each record is finished, lost or stalled. */
+  async #settle(): Promise<void> {
+    const { trial } = this
+    const { ledger, plan } = trial
+    trial.isFeeding = false
+    const graceMs = Math.max(plan.graceMs, 3 * ledger.fastestMs)
+    const isSettled = async (): Promise<boolean> => {
+      const quietMs = now() - trial.reportedAt
+      if (ledger.open.size === 0) return quietMs > QUIET_MS
+      return quietMs > graceMs && (await this.#undeliverable()).length === ledger.open.size
+    }
+    for (let count = -1; count < ledger.finishedCount; ) {
+      count = ledger.finishedCount
+      if (await trial.until('the last records', isSettled, plan.timeoutMs + graceMs)) break
+    }
+    await this.#judge(`no progress for ${plan.timeoutMs / 1000} s`)
+  }
+
+  /** Lists the unfinished records that the group will not get again. We ask the broker, as it may refuse a commit. */
+  async #undeliverable(): Promise<Entry[]> {
+    const { ledger, plan, target } = this.trial
+    const offsets = (await target.kafka.offsets(plan.group, { timeout: '30s' })).filter(each => each.topic === plan.topic)
+    const committed = new Map(offsets.map(({ partition, offset }) => [partition, offset ?? 0]))
+    return [...ledger.open].filter(entry => entry.passed?.isSkipped || entry.offset < (committed.get(entry.partition) ?? 0))
+  }
+
+  /** Reports each unfinished record as lost or stalled. Throws NotShown if the setup of the check may be the cause. */
+  async #judge(stall: string): Promise<void> {
+    const { ledger, finished } = this.trial
+    const open = [...ledger.open]
+    if (open.length === 0) return
+    if (ledger.finishedCount === 0) {
+      const found = ledger.strangeLine === null ? 'nothing new' : `'${shown(ledger.strangeLine)}'`
+      const expected = `expected keys such as '${shown(open[0]!.key)}' in ${finished.name}, and found ${found}`
+      throw new NotShown(`no record was finished: ${expected}`)
+    }
+    if (open.every(({ key }) => this.#oldLines.has(key))) {
+      const records = counted(open.length, 'unfinished record')
+      throw new NotShown(`${finished.name} had the keys of the ${records} before the check began. Empty it`)
+    }
+    if (open.every(({ isCopy }) => isCopy) && !ledger.hasFinishedCopy) {
+      throw new NotShown("the input was reused with new keys, but none was finished. Report each record's Kafka key")
+    }
+
+    const lost = new Set(await this.#undeliverable())
+    for (const entry of open) {
+      const cause = entry.passed?.cause ?? 'the group moved past it, although no commit covered it'
+      if (lost.has(entry)) ledger.report('lost', entry, cause, entry.passed?.scenario)
+      else ledger.report('stalled', entry, `it was neither finished nor committed: ${stall}`)
+    }
+  }
+}

@@ -1,0 +1,119 @@
+/** Reads the requests of the consumer, and finds the commits among them. */
+import type { ServerConnection } from '../../server/connection.js'
+import { type ApiBody, type ClientRequest, readRequestBody } from '../../services/trace/client-request.js'
+
+/** The offsets [from, to) of a partition that a commit marks as consumed. */
+export interface CommittedRange {
+  readonly partition: number
+  readonly from: number
+  readonly to: number
+  /** Describes the commit for a report, such as 'OffsetCommit of offset 21'. */
+  readonly text: string
+}
+
+/** A request that matters to a check. */
+export interface SeenRequest {
+  readonly isFetch: boolean
+  readonly isProduce: boolean
+  /** What the request commits for the topic and group. It is empty for other requests. */
+  readonly ranges: readonly CommittedRange[]
+  /** The partitions that the client fetches for the first time since `forgetFetches`, with their offsets. */
+  readonly starts: readonly (readonly [partition: number, offset: number])[]
+}
+
+const ACKNOWLEDGEMENTS: Readonly<Record<number, string>> = { 1: 'accepted', 3: 'rejected' }
+const NAMES_MAX = 100
+
+export class ClientWatch {
+  /** The names by which the client library can be recognized: client ids, software names and assignors. */
+  readonly signs = new Set<string>()
+  /** The groups and topics that clients use, to explain a wrong name. */
+  readonly groups = new Set<string>()
+  readonly topics = new Set<string>()
+  readonly fetched = new Set<number>()
+  /** The connections on which the group was named. */
+  readonly connections = new Set<ServerConnection>()
+  /** The latest connection of each transactional id. */
+  readonly producers = new Map<string, ServerConnection>()
+  hasMembers = false
+  hasProduced = false
+  isShareGroup = false
+  readonly #group: string
+  readonly #topic: { readonly name: string; readonly id: string }
+  /** The offsets in open transactions. They are committed only when the transaction is. */
+  readonly #pending = new Map<string, CommittedRange[]>()
+
+  constructor(group: string, topic: { readonly name: string; readonly id: string }) {
+    this.#group = group
+    this.#topic = topic
+  }
+
+  read(request: ClientRequest, frame: Buffer, connection: ServerConnection): SeenRequest {
+    const api = request.api.name
+    const body = readRequestBody(request, frame) ?? {}
+    const assignors = api === 'JoinGroup' ? (body.protocols ?? []).map(({ name }: ApiBody) => name) : []
+    for (const sign of [request.clientId, body.clientSoftwareName, ...assignors]) remember(this.signs, sign)
+    remember(this.groups, body.groupId)
+    const isOwn = body.groupId === this.#group
+    if (isOwn) this.connections.add(connection)
+    if (body.transactionalId) this.producers.set(body.transactionalId, connection)
+    this.hasMembers ||= isOwn && /^JoinGroup|GroupHeartbeat$/.test(api)
+    this.isShareGroup ||= isOwn && api.startsWith('Share')
+    this.hasProduced ||= api === 'Produce'
+
+    const isFetch = api === 'Fetch' || api === 'ShareFetch'
+    const starts: [number, number][] = []
+    for (const topic of api === 'Fetch' ? (body.topics ?? []) : []) remember(this.topics, topic.topic)
+    for (const { partition, partitionIndex, fetchOffset = 0 } of isFetch ? this.#partitionsOf(body) : []) {
+      if (!this.fetched.has(partition ?? partitionIndex)) starts.push([partition ?? partitionIndex, fetchOffset])
+      this.fetched.add(partition ?? partitionIndex)
+    }
+    return { isFetch, isProduce: api === 'Produce', starts, ranges: this.#rangesOf(api, body, isOwn) }
+  }
+
+  #rangesOf(api: string, body: ApiBody, isOwn: boolean): CommittedRange[] {
+    const { transactionalId } = body
+    const pending = this.#pending.get(transactionalId) ?? []
+    if (api === 'EndTxn' || api === 'InitProducerId') {
+      this.#pending.delete(transactionalId)
+      return body.committed ? pending : []
+    }
+    if (!isOwn) return []
+    if (api === 'ShareFetch' || api === 'ShareAcknowledge') return this.#partitionsOf(body).flatMap(acknowledged)
+    if (api !== 'OffsetCommit' && api !== 'TxnOffsetCommit') return []
+
+    const ranges = this.#partitionsOf(body).map(({ partitionIndex, committedOffset }) => ({
+      partition: partitionIndex,
+      from: 0,
+      to: committedOffset,
+      text: `${api} of offset ${committedOffset}`,
+    }))
+    if (api === 'OffsetCommit') return ranges
+    const kept = pending.filter(old => !ranges.some(({ partition }) => partition === old.partition))
+    this.#pending.set(transactionalId, [...kept, ...ranges])
+    return []
+  }
+
+  #partitionsOf(body: ApiBody): ApiBody[] {
+    const { name, id } = this.#topic
+    const topics: ApiBody[] = body.topics ?? []
+    return topics.filter(each => (each.name || each.topic) === name || each.topicId === id).flatMap(each => each.partitions)
+  }
+}
+
+/** Lists what a member of a share group accepts or rejects. A released record is delivered again, so it is no commit. */
+function acknowledged({ partitionIndex: partition, acknowledgementBatches }: ApiBody): CommittedRange[] {
+  return acknowledgementBatches.flatMap(({ firstOffset, lastOffset, acknowledgeTypes: types }: ApiBody) =>
+    types.flatMap((type: number, index: number) => {
+      const from = firstOffset + index
+      const to = types.length === 1 ? lastOffset + 1 : from + 1
+      const offsets = to === from + 1 ? `offset ${from}` : `offsets ${from} to ${to - 1}`
+      const text = `the acknowledgement of ${offsets} as ${ACKNOWLEDGEMENTS[type]}`
+      return type in ACKNOWLEDGEMENTS ? [{ partition, from, to, text }] : []
+    }),
+  )
+}
+
+function remember(names: Set<string>, name: unknown): void {
+  if (typeof name === 'string' && name !== '' && names.size < NAMES_MAX) names.add(name)
+}

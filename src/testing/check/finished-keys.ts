@@ -1,0 +1,86 @@
+/** The three ways in which a consumer says that it has finished a record: a file, a topic, and a function. */
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { addCount } from '../../base/lists.js'
+import type { CheckPlan } from './check-plan.js'
+import type { CheckTarget } from './check-target.js'
+
+/** A *line* is the key of a finished record, or its key, a space and its offset. */
+export interface FinishedKeys {
+  /** Where the lines come from, for messages. */
+  readonly name: string
+  /** Returns the lines that were added since the previous call. */
+  next(): Promise<string[]>
+  /** Returns the lines that `next` would return if the open transactions were committed. */
+  pending?(): Promise<string[]>
+}
+
+const READ_BYTES_MAX = 64 * 1024 * 1024
+
+export function finishedKeysOf({ done, output, finished }: CheckPlan, target: CheckTarget): FinishedKeys {
+  if (done !== undefined) return fromFile(done)
+  return output === undefined ? fromFunction(finished!) : fromTopic(output, target)
+}
+
+function fromFile(path: string): FinishedKeys {
+  let position = 0
+  let inode = 0
+  const next = async (): Promise<string[]> => {
+    let file: number
+    try {
+      file = openSync(path, 'r')
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+      position = 0
+      return []
+    }
+    try {
+      const stats = fstatSync(file)
+      if (!stats.isFile()) throw new TypeError(`check.done: ${path} is not a regular file`)
+      // The consumer may empty the file when it starts. One that replaces the file usually keeps the old lines.
+      if (stats.size < position || (stats.ino !== inode && stats.size === 0)) position = 0
+      inode = stats.ino
+      const bytes = Buffer.alloc(Math.min(stats.size - position, READ_BYTES_MAX))
+      const length = bytes.subarray(0, readSync(file, bytes, 0, bytes.length, position)).lastIndexOf(0x0a) + 1
+      position += length
+      return bytes.toString('utf8', 0, length).split('\n').flatMap(line => line.trim() || [])
+    } finally {
+      closeSync(file)
+    }
+  }
+  return { name: path, next }
+}
+
+function fromTopic(topic: string, { kafka, inside }: CheckTarget): FinishedKeys {
+  const positions = new Map<number, number>()
+  const read = async (uncommitted: boolean): Promise<string[]> => {
+    const found = []
+    for (let partition = 0; partition < (inside.topic(topic)?.partitions ?? 0); partition++) {
+      const range = { partition, fromOffset: positions.get(partition) ?? 0, uncommitted }
+      found.push(await kafka.records(topic, { ...range, format: 'text', metadata: true, timeout: '30s' }))
+    }
+    // Advance only now, because a failed read must not drop the records of the other partitions.
+    return found.flat().map(({ key, headers, partition, offset }) => {
+      if (!uncommitted) positions.set(partition, offset + 1)
+      return headers?.offset ? `${key} ${headers.offset}` : `${key}`
+    })
+  }
+  return { name: `the topic ${topic}`, next: () => read(false), pending: () => read(true) }
+}
+
+function fromFunction(finished: NonNullable<CheckPlan['finished']>): FinishedKeys {
+  const reported = new Map<string, number>()
+  const next = async (): Promise<string[]> => {
+    const keys = await finished()
+    if (typeof keys !== 'object' || typeof keys?.[Symbol.iterator] !== 'function') {
+      throw new TypeError('check.finished: expected a function that returns a list of keys')
+    }
+    const counts = new Map<string, number>()
+    return Array.from(keys, String).filter(line => {
+      addCount(counts, line, 1)
+      if (counts.get(line)! <= (reported.get(line) ?? 0)) return false
+      addCount(reported, line, 1)
+      return true
+    })
+  }
+  return { name: 'the result of finished()', next }
+}

@@ -1,0 +1,81 @@
+import { existsSync } from 'node:fs'
+import { shown } from '../../base/place.js'
+import { poll } from '../../base/retry.js'
+import { ProcessTree } from '../../runtime/node/process-tree.js'
+import type { CheckPlan } from './check-plan.js'
+import { type CheckTarget, NotShown } from './check-target.js'
+import type { ClientWatch } from './client-watch.js'
+
+const OUTPUT_LENGTH_MAX = 8192
+const DISCONNECT_MS_MAX = 10_000
+
+/** The running instances of the consumer. */
+export class Instances {
+  running: ProcessTree[] = []
+  /** The latest output of all instances. */
+  output = ''
+  readonly #plan: CheckPlan
+  readonly #target: CheckTarget
+  readonly #watch: ClientWatch
+
+  constructor(plan: CheckPlan, target: CheckTarget, watch: ClientWatch) {
+    this.#plan = plan
+    this.#target = target
+    this.#watch = watch
+  }
+
+  async launch(): Promise<void> {
+    const { command, cwd } = this.#plan
+    const { bootstrapServers, registryUrl } = this.#target.kafka
+    const env = {
+      KAFKA_BOOTSTRAP_SERVERS: bootstrapServers,
+      ...(registryUrl !== null && { SCHEMA_REGISTRY_URL: registryUrl }),
+      OTTLA_CHECK_INSTANCE: String(this.running.length + 1),
+      ...this.#plan.env,
+    }
+    const onOutput = (text: string): void => {
+      this.output = (this.output + text).slice(-OUTPUT_LENGTH_MAX)
+    }
+    if (cwd !== undefined && !existsSync(cwd)) throw new TypeError(`check.cwd: ${shown(cwd)} does not exist`)
+    try {
+      this.running.push(await ProcessTree.start(command, { env, cwd, onOutput }))
+    } catch (error) {
+      const hint = /\s/.test(command[0]!) ? '. No shell is used: pass the program and each argument separately' : ''
+      const reason = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'no such program' : (error as Error).message
+      throw new TypeError(`check.command: cannot start ${shown(command[0]!)}: ${shown(reason)}${hint}`)
+    }
+  }
+
+  signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGTERM'): void {
+    for (const tree of this.running) tree.signal(name)
+  }
+
+  kill(trees = this.running): void {
+    for (const tree of trees) tree.kill()
+    this.running = this.running.filter(tree => !trees.includes(tree))
+  }
+
+  /**
+   * Does at once what Kafka does when the timeouts of dead instances expire: it removes their members from the group,
+   * and aborts their transactions. If an instance still runs, it is evicted too, and joins again.
+   */
+  async expire(): Promise<void> {
+    const { connections, producers } = this.#watch
+    const isClosed = () => [...connections].every(({ closed }) => closed)
+    if (this.running.length === 0) {
+      if (!(await poll(DISCONNECT_MS_MAX, 5, isClosed))) {
+        throw new NotShown(
+          'a member of the group is still connected after the command was killed. Stop other consumers of the ' +
+            'group, and run the consumer itself, not a container or service that outlives the command',
+        )
+      }
+      connections.clear()
+    }
+    for (const [transactionalId, { closed }] of producers) {
+      if (!closed && this.running.length > 0) continue
+      producers.delete(transactionalId)
+      await this.#target.inside.fence(transactionalId)
+    }
+    await this.#target.kafka.evict(this.#plan.group, { timeout: '30s' })
+  }
+}

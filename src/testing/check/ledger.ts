@@ -1,0 +1,134 @@
+import { entryOf } from '../../base/lists.js'
+import { shown } from '../../base/place.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { RecordPosition } from '../controls/data/data-types.js'
+import { NotShown } from './check-target.js'
+import type { CheckFinding, CheckScenario } from './check-types.js'
+import type { CommittedRange } from './client-watch.js'
+
+/** A record that the check has written. */
+export interface Entry extends RecordPosition {
+  readonly key: string
+  readonly isCopy: boolean
+  readonly writtenAt: Millis
+  /** Set once the consumer has moved past the record without finishing it. Kafka will not deliver it again. */
+  passed?: { readonly scenario: CheckScenario; readonly cause: string; readonly isSkipped: boolean }
+}
+
+const FINDINGS_MAX = 1000
+
+/** Compares what the consumer has finished with what was written and committed, and collects the findings. */
+export class Ledger {
+  readonly counts = { written: 0, lost: 0, repeated: 0, 'out of order': 0, stalled: 0 }
+  readonly findings: CheckFinding[] = []
+  /** The kinds of findings of each scenario, including the findings that are not listed. */
+  readonly kinds = new Map<CheckScenario, Set<CheckFinding['kind']>>()
+  /** The unfinished records, oldest first. */
+  readonly open = new Set<Entry>()
+  /** The partitions that have records, but no commit yet. */
+  readonly uncommitted = new Set<number>()
+  scenario: CheckScenario
+  finishedCount = 0
+  finishedSinceCommit = 0
+  /** The shortest time from writing a record to seeing it finished. */
+  fastestMs = Infinity
+  hasFinishedCopy = false
+  hasSkipped = false
+  /** The first line that names no record of this check. */
+  strangeLine: string | null = null
+  /** Describes the first record that was finished before an older one of its partition, with another key. */
+  overtaking: string | null = null
+  readonly #byKey = new Map<string, Entry[]>()
+  readonly #repeated = new Set<Entry>()
+  readonly #commits = new Map<number, string>()
+  #fault: { readonly text: string; readonly commits: ReadonlyMap<number, string> } | null = null
+
+  constructor(scenario: CheckScenario) {
+    this.scenario = scenario
+  }
+
+  /** The unfinished records that the consumer has yet to get or to work on. */
+  get backlog(): Entry[] {
+    return [...this.open].filter(entry => entry.passed === undefined)
+  }
+
+  add(entry: Entry): void {
+    entryOf(this.#byKey, entry.key, () => []).push(entry)
+    this.open.add(entry)
+    if (!this.#commits.has(entry.partition)) this.uncommitted.add(entry.partition)
+    this.counts.written++
+  }
+
+  /** Remembers what the check has just done, as the cause of later repeats. */
+  onFault(text: string): void {
+    this.#fault = { text, commits: new Map(this.#commits) }
+  }
+
+  /** Returns the record that a line names. Throws NotShown if several records have its key. */
+  entryOf(line: string): Entry | undefined {
+    const entries = this.#byKey.get(line)
+    if (entries === undefined) {
+      const [, key = '', offset] = /^(.*\S)\s+(\d+)$/.exec(line) ?? []
+      return this.#byKey.get(key)?.findLast(entry => entry.offset === Number(offset))
+    }
+    if (entries.length === 1) return entries[0]
+    throw new NotShown(
+      `several records have the key ${shown(line)}, so the consumer must report their offsets too: ` +
+        "as a line 'KEY OFFSET', or in the header 'offset' of its output",
+    )
+  }
+
+  /** Records that the consumer has reported a line. */
+  finish(line: string, nowMs: Millis): void {
+    const entry = this.entryOf(line)
+    if (entry === undefined) this.strangeLine ??= line
+    else if (this.open.delete(entry)) this.#onFirstFinish(entry, nowMs)
+    else if (!this.#repeated.has(entry)) {
+      this.#repeated.add(entry)
+      const commit = this.#fault?.commits.get(entry.partition)
+      const after = `after ${this.#fault?.text}; the last commit before that was ${commit ?? 'none'}`
+      this.report('repeated', entry, `it was finished again ${this.#fault === null ? 'without any fault' : after}`)
+    }
+  }
+
+  #onFirstFinish(entry: Entry, nowMs: Millis): void {
+    this.finishedCount++
+    this.finishedSinceCommit++
+    this.fastestMs = Math.min(this.fastestMs, nowMs - entry.writtenAt)
+    this.hasFinishedCopy ||= entry.isCopy
+    const older = this.backlog.filter(other => other.partition === entry.partition && other.offset < entry.offset)
+    const twin = older.find(({ key }) => key === entry.key)
+    if (twin !== undefined) this.report('out of order', entry, `it was finished before offset ${twin.offset}`)
+    else if (older.length > 0 && this.#byKey.size === this.counts.written) {
+      this.overtaking ??= `offset ${entry.offset} of partition ${entry.partition} before offset ${older[0]!.offset}`
+    }
+  }
+
+  /** Applies a commit. Returns the records that it covers although they are unfinished. */
+  commit(ranges: readonly CommittedRange[]): Entry[] {
+    this.finishedSinceCommit = 0
+    return ranges.flatMap(({ partition, from, to, text }) => {
+      this.#commits.set(partition, text)
+      this.uncommitted.delete(partition)
+      return this.#pass(partition, from, to, `${text} arrived before the record was finished`, false)
+    })
+  }
+
+  /** Applies the first fetch of a restarted consumer, which should begin at or before the oldest unfinished record. */
+  resume(partition: number, offset: number): void {
+    const commit = this.#commits.get(partition) ?? 'none'
+    const cause = `the restarted consumer began at offset ${offset}; its last commit was ${commit}`
+    this.hasSkipped = this.#pass(partition, 0, offset, cause, true).length > 0 || this.hasSkipped
+  }
+
+  #pass(partition: number, from: number, to: number, cause: string, isSkipped: boolean): Entry[] {
+    const entries = this.backlog.filter(each => each.partition === partition && each.offset >= from && each.offset < to)
+    for (const entry of entries) entry.passed = { scenario: this.scenario, cause, isSkipped }
+    return entries
+  }
+
+  report(kind: CheckFinding['kind'], { key, partition, offset }: Entry, cause: string, scenario = this.scenario): void {
+    entryOf(this.kinds, scenario, () => new Set()).add(kind)
+    if (++this.counts[kind] <= FINDINGS_MAX) this.findings.push({ kind, scenario, key, partition, offset, cause })
+  }
+}

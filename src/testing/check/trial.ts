@@ -1,0 +1,260 @@
+import { listed, shown } from '../../base/place.js'
+import { now, pause, startTimer } from '../../runtime/node/real-time.js'
+import type { Millis } from '../../runtime/ports.js'
+import { counted } from '../../runtime/text.js'
+import type { Fault } from '../controls/faults/fault-types.js'
+import type { RequestWatcher } from '../controls/faults/tapped-connection.js'
+import type { CheckPlan } from './check-plan.js'
+import { type CheckTarget, NotShown } from './check-target.js'
+import { ClientWatch, type SeenRequest } from './client-watch.js'
+import { type FinishedKeys, finishedKeysOf } from './finished-keys.js'
+import { Instances } from './instances.js'
+import { Ledger } from './ledger.js'
+import { type WorkRecord, workloadOf } from './workload.js'
+
+const TICK_MS = 10
+/** The backlog is about a second of work, within these limits. It is filled at most once per `FEED_MS`. */
+const BACKLOG = { min: 8, max: 60 }
+const FEED_MS = 100
+const RECORDS_MAX = 1_000_000
+/** A frozen consumer continues after this time, because `finished()` may be waiting for a lock that it holds. */
+const FROZEN_MS_MAX = 2000
+/** A consumer with a durable queue of its own may commit early without a loss. It is crashed only this often. */
+const EARLY_CRASHES_MAX = 2
+/** A consumer has stalled if it exits this often without finishing a record. */
+const EXITS_MAX = 3
+
+/** Ends a scenario early, because the consumer was killed at a commit that ran ahead of its work, or has stalled. */
+export class Interrupted extends Error {
+  readonly isStall: boolean
+
+  constructor(message: string, isStall: boolean) {
+    super(message)
+    this.isStall = isStall
+  }
+}
+
+/** What a scenario does to a request. 'crash' lets the broker process it, and 'crash before' does not. */
+export type Blow = 'crash' | 'crash before' | 'lose response' | null
+
+/** Keeps the consumer running and busy, and gives the scenarios their means: waiting, crashing and recovering. */
+export class Trial {
+  readonly plan: CheckPlan
+  readonly target: CheckTarget
+  readonly watch: ClientWatch
+  readonly ledger: Ledger
+  readonly instances: Instances
+  readonly finished: FinishedKeys
+  readonly warnings = new Set<string>()
+  /** The time spent waiting, by what was awaited. */
+  readonly waits = new Map<string, Millis>()
+  /** Called for each request, before the broker processes it. */
+  strike: (request: SeenRequest) => Blow = () => null
+  isFeeding = false
+  isSupervising = true
+  /** Whether a commit that runs ahead of the work crashes the consumer. */
+  isTrapSet = false
+  /** The number of commits that arrived while the consumer had work. */
+  busyCommits = 0
+  /** When the consumer last reported a line. */
+  reportedAt = 0
+  /** When the first record was written. */
+  startedAt = 0
+  readonly #recordAt: (index: number) => WorkRecord
+  readonly #faults: Fault[] = []
+  /** The tail of the queue of tasks that use the ledger. They run one at a time. */
+  #queue: Promise<unknown> = Promise.resolve()
+  #failure: unknown = null
+  #freezes = 0
+  #earlyCrashes = 0
+  #isRestarted = false
+  #exits = { count: 0, finishedCount: 0 }
+  #fedAt = 0
+  /** When each record of the last second was finished. */
+  #finishTimes: Millis[] = []
+
+  constructor(plan: CheckPlan, target: CheckTarget) {
+    this.plan = plan
+    this.target = target
+    this.watch = new ClientWatch(plan.group, { name: plan.topic, id: target.inside.topic(plan.topic)!.id })
+    this.ledger = new Ledger(plan.scenarios[0]!)
+    this.instances = new Instances(plan, target, this.watch)
+    this.finished = finishedKeysOf(plan, target)
+    this.#recordAt = workloadOf(plan)
+  }
+
+  /** Keeps the consumer busy until `isDone` returns true. Resolves with false if that takes longer than `timeoutMs`. */
+  async until(what: string, isDone: () => boolean | Promise<boolean>, timeoutMs = this.plan.timeoutMs) {
+    const startedAt = now()
+    try {
+      for (;;) {
+        await this.#inTurn(() => this.#tick())
+        if (await isDone()) return true
+        if (now() - startedAt >= timeoutMs) return false
+        await pause(TICK_MS)
+      }
+    } finally {
+      this.waits.set(what, (this.waits.get(what) ?? 0) + now() - startedAt)
+    }
+  }
+
+  /** Kills all instances, and starts a new one. */
+  async restart(cause: string): Promise<void> {
+    this.instances.kill()
+    this.strike = () => null
+    this.removeFaults()
+    await this.#inTurn(() => this.#replace(cause))
+  }
+
+  /** Waits until the consumer has finished its backlog and a new record. Throws Interrupted if it stalls. */
+  async recover(): Promise<void> {
+    const { ledger } = this
+    const { finishedCount } = ledger
+    let awaited = ledger.backlog
+    while (awaited.length > 0 || ledger.finishedCount === finishedCount) {
+      const [count, before] = [awaited.length, ledger.finishedCount]
+      const hasProgressed = await this.until('the consumer to catch up', () => {
+        awaited = awaited.filter(entry => ledger.open.has(entry) && entry.passed === undefined)
+        return count === 0 ? ledger.finishedCount > before : awaited.length < count
+      })
+      if (!hasProgressed) throw new Interrupted(`no progress for ${this.plan.timeoutMs / 1000} s`, true)
+    }
+  }
+
+  removeFaults(): void {
+    for (const fault of this.#faults.splice(0)) fault.remove()
+  }
+
+  /** Kills the consumer, and waits until nothing uses the broker or the user's function any more. */
+  async close(): Promise<void> {
+    this.instances.kill()
+    this.removeFaults()
+    await this.#queue
+  }
+
+  readonly onRequest: RequestWatcher = (request, frame, connection) => {
+    const seen = this.watch.read(request, frame, connection)
+    const isAlive = this.instances.running.length > 0
+    const blow = isAlive ? this.strike(seen) : null
+    // Freeze the consumer first. Its next record may be finished a millisecond later, and would hide an early commit.
+    const mustFreeze = isAlive && (seen.ranges.length > 0 || blow === 'crash' || blow === 'crash before')
+    const thaw = mustFreeze ? this.#freeze() : null
+    if (blow === 'crash' || blow === 'crash before') this.instances.kill()
+    if (blow === 'crash before' || blow === 'lose response') {
+      const effect = blow === 'crash before' ? { noResponse: true } : { loseResponse: true }
+      this.#faults.push(this.target.kafka.fault({ api: request.api.name, nodeId: request.nodeId, times: 1, ...effect }))
+    }
+    if (seen.ranges.length === 0 && seen.starts.length === 0) return
+    const applied = blow === 'crash before' ? { ...seen, ranges: [] } : seen
+    this.#inTurn(() => this.#examine(applied, isAlive).finally(thaw)).catch(error => {
+      this.#failure ??= error
+    })
+  }
+
+  /** Stops the processes of the consumer. The returned function lets them continue. */
+  #freeze(): () => void {
+    if (this.#freezes++ === 0) this.instances.signal('SIGSTOP')
+    let isFrozen = true
+    const thaw = (): void => {
+      cancel()
+      if (isFrozen && --this.#freezes === 0) this.instances.signal('SIGCONT')
+      isFrozen = false
+    }
+    const cancel = startTimer(FROZEN_MS_MAX, thaw)
+    return thaw
+  }
+
+  /** Compares a request with what is finished. Kills the consumer and throws if its commit runs ahead. */
+  async #examine({ ranges, starts }: SeenRequest, wasAlive: boolean): Promise<void> {
+    const { ledger } = this
+    if (starts.length > 0) for (const tree of this.instances.running) tree.survey()
+    let pending: string[]
+    try {
+      await this.#collect()
+      pending = (await this.finished.pending?.()) ?? []
+    } catch (error) {
+      // The output topic cannot be read while the broker restarts. A later commit covers the same records.
+      if (this.plan.output !== undefined && !(error instanceof NotShown)) return
+      throw error
+    }
+    for (const [partition, offset] of this.#isRestarted ? starts : []) ledger.resume(partition, offset)
+    if (ranges.length === 0) return
+
+    if (ledger.backlog.length > 0) this.busyCommits++
+    const inTransactions = new Set(pending.map(line => ledger.entryOf(line)))
+    const early = ledger.commit(ranges).filter(entry => !inTransactions.has(entry))
+    if (early.length === 0 || !wasAlive || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
+    this.#earlyCrashes++
+    this.isTrapSet = false
+    this.instances.kill()
+    throw new Interrupted(`killed at a commit that covered ${counted(early.length, 'unfinished record')}`, false)
+  }
+
+  #inTurn<T>(task: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(task)
+    this.#queue = result.catch(() => {})
+    return result
+  }
+
+  async #tick(): Promise<void> {
+    const { signal } = this.plan
+    if (signal?.aborted) throw signal.reason ?? new Error('check: aborted')
+    const failure = this.#failure
+    this.#failure = null
+    if (failure !== null) throw failure
+    await this.#collect()
+    if (this.isSupervising) await this.#supervise()
+    if (this.isFeeding && now() - this.#fedAt >= FEED_MS) await this.#feed()
+  }
+
+  async #collect(): Promise<void> {
+    for (const line of await this.finished.next()) {
+      const before = this.ledger.finishedCount
+      this.reportedAt = now()
+      this.ledger.finish(line, this.reportedAt)
+      if (this.ledger.finishedCount > before) this.#finishTimes.push(this.reportedAt)
+    }
+  }
+
+  async #feed(): Promise<void> {
+    const { ledger, plan } = this
+    const writtenAt = now()
+    this.#finishTimes = this.#finishTimes.filter(time => time > writtenAt - 1000)
+    const wanted = Math.min(Math.max(this.#finishTimes.length, BACKLOG.min), BACKLOG.max)
+    const length = wanted - ledger.backlog.length
+    if (length < wanted / 2) return
+    if (ledger.counts.written >= RECORDS_MAX) throw new NotShown(`the check has written ${RECORDS_MAX} records`)
+    this.#fedAt = writtenAt
+    const work = Array.from({ length }, (_, index) => this.#recordAt(ledger.counts.written + index))
+    const positions = await this.target.kafka.produce(plan.topic, work.map(({ record }) => record))
+    for (const [index, { key, isCopy }] of work.entries()) ledger.add({ key, isCopy, writtenAt, ...positions[index]! })
+  }
+
+  /** Restarts a consumer that has exited by itself, as systemd or Kubernetes would. */
+  async #supervise(): Promise<void> {
+    const { instances, ledger, watch } = this
+    const ended = instances.running.find(({ outcome }) => outcome !== null)
+    if (ended === undefined) return
+    instances.kill([ended])
+    const exit = `the command ended with ${ended.outcome}`
+    if (ledger.counts.written === 0) {
+      const others = watch.topics.size > 0 ? `. It has fetched ${listed([...watch.topics])}` : ''
+      throw new NotShown(`${exit} before it began to consume ${shown(this.plan.topic)}${others}`)
+    }
+    const count = ledger.finishedCount === this.#exits.finishedCount ? this.#exits.count + 1 : 1
+    this.#exits = { count, finishedCount: ledger.finishedCount }
+    if (count > EXITS_MAX) throw new Interrupted(`${exit}, ${count} times in a row`, true)
+    if (instances.running.length > 0) return await instances.expire()
+    this.warnings.add(`In ${ledger.scenario}, ${exit}. The check restarted it; in production, a supervisor must.`)
+    await this.#replace('the consumer had exited')
+  }
+
+  async #replace(cause: string): Promise<void> {
+    await this.instances.expire()
+    await this.#collect()
+    this.ledger.onFault(cause)
+    this.watch.fetched.clear()
+    this.#isRestarted = true
+    await this.instances.launch()
+  }
+}

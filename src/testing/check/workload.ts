@@ -1,0 +1,82 @@
+/** The records that a check writes. It needs as many as the consumer can finish, so the supply has no end. */
+import { isUtf8 } from 'node:buffer'
+import { randomBytes } from 'node:crypto'
+import { murmur2 } from '../../base/hashes.js'
+import { kindOf, Place } from '../../base/place.js'
+import type { RecordContent, RecordToProduce } from '../controls/data/data-types.js'
+import type { CheckPlan } from './check-plan.js'
+
+export interface WorkRecord {
+  readonly key: string
+  readonly record: RecordToProduce
+  /** True if the record is one of the user's list with a new key. */
+  readonly isCopy: boolean
+}
+
+const NUMBER = /^[1-9]\d*$|^0$/
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
+
+/** Returns a function that makes the record at an index. Throws TypeError for a key that cannot be a line of text. */
+export function workloadOf({ records, keys = Infinity }: CheckPlan): (index: number) => WorkRecord {
+  // The keys differ from those of earlier checks, which a consumer that removes duplicates may remember.
+  const prefix = randomBytes(3).toString('hex')
+  const keyed = (given: RecordToProduce, index: number): WorkRecord => {
+    const place = new Place(['check', 'records', index])
+    if (kindOf(given) !== 'Object') throw place.error('expected an object with key and value')
+    // The record gets the current time, because retention could delete a record with an old timestamp.
+    const record = { ...given, key: given.key ?? `${prefix}-${index}`, timestamp: undefined }
+    const key = textOf(record.key)
+    if (key === null || !/^\S(.*\S)?$/.test(key)) {
+      throw place.at('key').error('expected a number, or one line of text without spaces at its ends')
+    }
+    return { key, record, isCopy: false }
+  }
+  if (typeof records === 'function') return index => keyed(records(index), index)
+  if (records === undefined) {
+    return index => {
+      const key = `${prefix}-${index % keys}`
+      return keyed({ key, value: JSON.stringify({ id: key, index }) }, index)
+    }
+  }
+  const originals = records.map(keyed)
+  const step = originals.reduce((max, { key }) => (NUMBER.test(key) && BigInt(key) > max ? BigInt(key) : max), 0n) + 1n
+  return index => {
+    const original = originals[index % originals.length]!
+    const round = Math.floor(index / originals.length)
+    return round === 0 ? original : copyOf(original, newKey(original.key, round, step))
+  }
+}
+
+/** Derives a key that has the same form, because the consumer may parse it. */
+function newKey(key: string, round: number, step: bigint): string {
+  if (NUMBER.test(key)) return String(BigInt(key) + BigInt(round) * step)
+  if (!UUID.test(key)) return `${key}~${round}`
+  const start = (murmur2(Buffer.from(key)) + round) >>> 0
+  return start.toString(16).padStart(8, '0') + key.slice(8)
+}
+
+/** Gives a record a new key. Fields of its value that equal the key change too, because they are usually its id. */
+function copyOf({ key: old, record }: WorkRecord, key: string): WorkRecord {
+  const replace = (content: unknown): unknown => {
+    if (typeof content === 'string') return content === old ? key : content
+    if (typeof content === 'number') return String(content) === old ? Number(key) : content
+    if (typeof content === 'bigint') return String(content) === old ? BigInt(key) : content
+    if (kindOf(content) !== 'Object') return content
+    return Object.fromEntries(Object.entries(content as object).map(([name, field]) => [name, replace(field)]))
+  }
+  // JSON text is changed as text, so that large numbers keep their digits.
+  const replaceInJson = (json: string): string =>
+    json.replace(/("(?:[^"\\]|\\.)*"|[\d.eE+-]+)(\s*:)?/g, (token, content: string, colon?: string) => {
+      if (colon !== undefined) return token
+      return content === old && NUMBER.test(old) ? key : content === JSON.stringify(old) ? JSON.stringify(key) : token
+    })
+  const text = typeof record.value === 'number' ? null : textOf(record.value)
+  const value = (text?.trimStart().startsWith('{') ? replaceInJson(text) : replace(text ?? record.value)) as RecordContent
+  return { key, record: { ...record, key: typeof record.key === 'number' ? Number(key) : key, value }, isCopy: true }
+}
+
+function textOf(content: RecordContent): string | null {
+  if (!ArrayBuffer.isView(content)) return typeof content === 'object' ? null : String(content)
+  const bytes = Buffer.from(content as Uint8Array)
+  return isUtf8(bytes) ? bytes.toString() : null
+}
