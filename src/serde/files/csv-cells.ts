@@ -4,11 +4,13 @@ import { keepsDigits } from '../formats/exact-values.js'
 import { type FieldType, FormatError } from '../formats/format.js'
 import { JsonNumber } from '../formats/json-text.js'
 import { type DecimalMark, numberWith, parseNumber, provenMark, refuseRounded } from './csv-numbers.js'
+import type { Cell } from './csv-splitter.js'
+import { arrayJson, bytesReader } from './database-cells.js'
 import type { Note } from './entries.js'
 import { isJson } from './json-parts.js'
 
 /** Converts a cell to JSON, or returns undefined to omit the field. Throws FormatError. */
-export type CellReader = (cell: string) => string | undefined
+export type CellReader = (cell: Cell) => string | undefined
 
 /** Longer integers stay text, because many consumers read JSON numbers as doubles and would round them. */
 const DIGITS_MAX = 15
@@ -16,8 +18,8 @@ const DIGITS_MAX = 15
 const FLOAT_LENGTH_MAX = 40
 const SIMPLE_INTEGER = /^-?(0|[1-9]\d{0,14})$/
 const BOOLEAN = /^(true|false)$/i
-const TRUE = /^(true|yes|1|wahr|vrai)$/i
-const FALSE = /^(false|no|0|falsch|faux)$/i
+const TRUE = /^(true|t|yes|1|wahr|vrai)$/i
+const FALSE = /^(false|f|no|0|falsch|faux)$/i
 const NAN = /^[+-]?nan$/i
 const INFINITY = /^[+-]?inf(inity)?$/i
 /** How programs and people write a missing value. Such cells are never converted; they only affect the notes. */
@@ -57,6 +59,7 @@ function explainText(sample: readonly string[]): string | undefined {
   const values = sample.filter(cell => !MISSING.test(cell))
   const areMost = (test: (cell: string) => boolean) => values.filter(test).length >= Math.max(1, values.length / 2)
   if (areMost(cell => BOOLEAN.test(cell))) return `${shown(sample.find(cell => !BOOLEAN.test(cell))!)} is no boolean`
+  if (new Set(values).size === 2 && values.every(cell => /^[tf]$/.test(cell))) return 't and f may be letters'
   // Codes such as 007 are meant as text, so they need no note.
   const odd = areMost(looksNumeric) ? sample.find(cell => !/^0\d+$/.test(cell) && !areNumbers([cell])) : undefined
   if (odd === undefined) return undefined
@@ -64,8 +67,16 @@ function explainText(sample: readonly string[]): string | undefined {
   return `${shown(odd)} ${isLong ? `has more than ${DIGITS_MAX} digits` : 'is no plain number'}`
 }
 
-/** Creates the reader of a column whose type is inferred from `sample`. Cells of another type stay text. */
-export function untypedReader(sample: readonly string[], mark: DecimalMark | undefined, note: Note): CellReader {
+/**
+ * Creates the reader of a column whose type is inferred from `sample`. Cells of another type stay text. In a column of
+ * text, a null cell becomes empty text, unless `hasNulls`.
+ */
+export function untypedReader(
+  sample: readonly string[],
+  mark: DecimalMark | undefined,
+  hasNulls: boolean,
+  note: Note,
+): CellReader {
   const hasNumbers = areNumbers(sample)
   const hasBooleans = sample.length > 0 && sample.every(cell => BOOLEAN.test(cell))
   let isNoted = false
@@ -75,7 +86,16 @@ export function untypedReader(sample: readonly string[], mark: DecimalMark | und
   }
   const reason = hasNumbers || hasBooleans ? undefined : explainText(sample)
   if (reason !== undefined) noteOnce(`is read as text, because ${reason}; a schema or --text-columns sets its type`)
+  const emptyForms = new Set<Cell>()
   return given => {
+    if (!given) {
+      if (hasNumbers || hasBooleans) return 'null'
+      if (hasNulls) return JSON.stringify(given)
+      if (emptyForms.size < 2 && emptyForms.add(given).size === 2) {
+        note('has "" and empty cells, and both become empty text. If empty cells are null, add --null-cells unquoted')
+      }
+      return '""'
+    }
     if (hasNumbers && SIMPLE_INTEGER.test(given)) return given
     const cell = given.trim()
     refuseRounded(cell)
@@ -93,18 +113,27 @@ export function untypedReader(sample: readonly string[], mark: DecimalMark | und
 }
 
 /** Creates a cell reader for a column typed by the schema. Invalid cells stay text, so the encoder reports them. */
-export function typedReader({ kind, isNullable }: FieldType, mark: DecimalMark | undefined): CellReader {
+export function typedReader(type: FieldType, mark: DecimalMark | undefined, sample: readonly string[]): CellReader {
+  const { kind, isNullable, items } = type
+  const readBytes = kind === 'bytes' ? bytesReader(sample) : undefined
+  const readItem = items && typedReader(items, '.', [])
   return given => {
+    if (given === null) return isNullable ? 'null' : kind === 'text' ? '""' : undefined
     const cell = given.trim()
-    if (kind === 'text' && given !== '') {
+    if (kind === 'text') {
       refuseRounded(cell)
       return JSON.stringify(given)
     }
-    if (cell === '') return isNullable ? 'null' : kind === 'text' ? '""' : undefined
-    if (kind === 'structure' && /^[[{]/.test(cell) && isJson(cell)) return cell
+    if (given === '' && (kind === 'bytes' || kind === 'text-union')) return '""'
+    if (cell === '') return isNullable ? 'null' : undefined
+
+    const isStructure = kind === 'structure' || kind === 'bytes' || kind === 'text-union'
+    const converted = readBytes?.(given) ?? (readItem && arrayJson(cell, readItem))
+    if (converted !== undefined) return converted
+    if (isStructure && /^[[{]/.test(cell) && isJson(cell)) return cell
     if (kind === 'boolean') return TRUE.test(cell) ? 'true' : FALSE.test(cell) ? 'false' : JSON.stringify(cell)
     if (kind !== 'float') refuseRounded(cell)
-    if (kind === 'structure') return JSON.stringify(given)
+    if (isStructure) return JSON.stringify(given)
     if (kind === 'symbol') return JSON.stringify(cell)
     if (kind === 'float' && NAN.test(cell)) return '"NaN"'
     if (kind === 'float' && INFINITY.test(cell)) return cell[0] === '-' ? '"-Infinity"' : '"Infinity"'

@@ -1,20 +1,25 @@
 /** Converts CSV rows to records. Columns are either value fields (`amount`) or record paths (`key`, `value.amount`). */
-import { listed, shown, suggestion } from '../../base/place.js'
+import { listed, shown } from '../../base/place.js'
 import { parseFieldPath } from '../fields.js'
 import { type FieldType, FormatError, type ParsedSchema, unlessInvalid } from '../formats/format.js'
 import type { Part } from '../types.js'
 import { escapeCell, unescapeCell } from './cells.js'
 import { areNumbers, type CellReader, typedReader, untypedReader } from './csv-cells.js'
 import { type DecimalMark, provenMark, refuseRounded } from './csv-numbers.js'
+import type { Cell } from './csv-splitter.js'
 import type { Note } from './entries.js'
 import { isJson, joinObject } from './json-parts.js'
-import { inField, type PartInput, parseTime, type RecordInput } from './record-input.js'
+import { describeMissing, inField, type PartInput, parseColumnTime, type RecordInput } from './record-input.js'
 
 export interface ColumnOptions {
   readonly keyColumn?: string | undefined
   readonly timestampColumn?: string | undefined
   readonly textColumns?: readonly string[] | undefined
   readonly decimalMark?: DecimalMark | undefined
+  /** Whether the dots in all titles separate nested fields, or in none. By default, each title is judged alone. */
+  readonly columnDots?: 'nested' | 'literal' | undefined
+  /** Which empty cells are null. If this is set, it also applies to text columns without a schema. */
+  readonly nullCells?: 'unquoted' | 'empty' | undefined
   readonly schemaOf: (part: Part) => { readonly schema: ParsedSchema | null; readonly message: string | undefined }
   readonly note: Note
 }
@@ -24,7 +29,7 @@ export interface Table {
   /** The column names from the header. An unnamed column has the empty string. */
   readonly names: readonly string[]
   /** The first data rows, as a sample. */
-  readonly rows: readonly (readonly string[])[]
+  readonly rows: readonly (readonly Cell[])[]
 }
 
 interface Column {
@@ -46,21 +51,30 @@ interface Branch {
   readonly isNullable: boolean
 }
 
-/** The smallest accepted timestamp (March 1973). Smaller numbers are probably seconds or spreadsheet days. */
-const TIMESTAMP_MIN = 1e11
+/** Matches a dot between digits, beside a space or in brackets. It is punctuation, as in `PM2.5` and `Avg. price`. */
+const PUNCTUATION = /\d\.\d|\s\.|\.\s|[([][^()[\]]*\./
 const NUMERIC: readonly unknown[] = ['integer', 'decimal', 'float']
 
+/** Throws FormatError if there is an option for columns. Call it for an export, whose records are complete. */
+export function refuseColumnOptions(options: ColumnOptions): void {
+  const { keyColumn, timestampColumn, textColumns, decimalMark, columnDots, nullCells } = options
+  if ((keyColumn ?? timestampColumn ?? textColumns ?? decimalMark ?? columnDots ?? nullCells) === undefined) return
+  throw new FormatError('the input is an export of whole records, so the options for columns do not apply')
+}
+
 /** Creates a row-to-record converter. An invalid header, or later an invalid row, throws FormatError. */
-export function rowReader(table: Table, options: ColumnOptions): (cells: readonly string[]) => RecordInput {
+export function rowReader(table: Table, options: ColumnOptions): (cells: readonly Cell[]) => RecordInput {
   const { keyColumn, timestampColumn, textColumns = [] } = options
   const { names } = table
   for (const name of [keyColumn, timestampColumn, ...textColumns]) {
     if (name === undefined || names.includes(name)) continue
-    throw new FormatError(`there is no column ${shown(name)}${suggestion(name, names) || `, only ${listed(names)}`}`)
+    const index = `column 1 has no name; if it is the index of pandas, use to_csv(index_label="${shown(name)}")`
+    throw new FormatError(describeMissing('column', name, names) + (names[0] === '' ? ` (${index})` : ''))
   }
-  const paths = recordPaths(names)
+  const isLiteral = options.columnDots === 'literal' && names.some(name => name.includes('.'))
+  const paths = isLiteral ? undefined : recordPaths(names)
   if (paths !== undefined) options.note('the columns are read as parts of the record, such as its key and its value')
-  const plain = (cells: readonly string[]) => (paths === undefined ? cells : cells.map(unprotected))
+  const plain = (cells: readonly Cell[]) => (paths === undefined ? cells : cells.map(unprotected))
   const columns = typed(paths ?? valuePaths(names, options), options)
   const rows = table.rows.map(plain)
   const sampleOf = ({ index }: Column) => rows.map(cells => cells[index]?.trim() ?? '').filter(cell => cell !== '')
@@ -68,19 +82,23 @@ export function rowReader(table: Table, options: ColumnOptions): (cells: readonl
   const mark =
     options.decimalMark ?? (paths === undefined ? inferDecimalMark(table, fields, sampleOf, textColumns) : '.')
   const readerOf = (column: Column): CellReader => {
-    if (textColumns.includes(column.name)) return cell => JSON.stringify(cell)
-    if (column.type !== undefined) return typedReader(column.type, mark)
-    const read = untypedReader(sampleOf(column), mark, text => options.note(`the column ${shown(column.name)} ${text}`))
-    return paths === undefined ? read : cell => (/^[[{]/.test(cell) && isJson(cell) ? cell : read(cell))
+    const { name, type } = column
+    const hasNulls = options.nullCells !== undefined
+    const missing = hasNulls && type?.isNullable !== false ? null : ''
+    if (textColumns.includes(name)) return cell => JSON.stringify(cell ?? missing)
+    if (type !== undefined) return typedReader(type, mark, sampleOf(column))
+    const note: Note = text => options.note(`the column ${shown(name)} ${text}`)
+    const read = untypedReader(sampleOf(column), mark, hasNulls, note)
+    return paths === undefined ? read : cell => (cell && /^[[{]/.test(cell) && isJson(cell) ? cell : read(cell))
   }
   const whole = (root: string, name?: string) =>
     name === undefined ? columns.find(one => one.root === root && one.steps.length === 0)?.index : names.indexOf(name)
   const partReader = (part: Part, index: number | undefined) => {
     const own = fields.filter(({ root }) => root === part)
     // A column with the whole key or value takes precedence over the columns of its fields.
-    if (index !== undefined || own.length === 0) return (cells: readonly string[]) => wholePart(names, cells, index)
+    if (index !== undefined || own.length === 0) return (cells: readonly Cell[]) => wholePart(names, cells, index)
     const tree = buildTree(own, readerOf, steps => typeAt(options, part, steps)?.isNullable === true)
-    return (cells: readonly string[]): PartInput => ({ kind: 'json', text: buildJson(tree, cells) })
+    return (cells: readonly Cell[]): PartInput => ({ kind: 'json', text: buildJson(tree, cells) })
   }
   const [key, value] = [partReader('key', whole('key', keyColumn)), partReader('value', whole('value'))]
   const [time, partition] = [whole('timestamp', timestampColumn), whole('partition')]
@@ -95,9 +113,9 @@ export function rowReader(table: Table, options: ColumnOptions): (cells: readonl
       key: key(cells),
       value: value(cells),
       headers: headers
-        .filter(({ index }) => cells[index])
+        .filter(({ index }) => cells[index] !== null)
         .map(({ index, steps }) => ({ key: steps[0]!, value: Buffer.from(cells[index]!) })),
-      timestamp: number(time, cellTimestamp),
+      timestamp: number(time, parseColumnTime),
       partition: number(partition, cellPartition),
     }
   }
@@ -124,14 +142,28 @@ function recordPaths(names: readonly string[]): Column[] | undefined {
 
 function valuePaths(names: readonly string[], options: ColumnOptions): Column[] {
   const { schema } = options.schemaOf('value')
-  return names.flatMap((name, index) => {
-    const isDotted = !name.split('.').includes('') && typeAt(options, 'value', [name]) === undefined
-    const steps = isDotted ? name.split('.') : [name]
+  const columns = names.flatMap((name, index) => {
+    const steps = isNested(name, options) ? name.split('.') : [name]
     const isChosen = name === options.keyColumn || name === options.timestampColumn
     // The key and timestamp columns are also copied into the value, unless the value's schema lacks that field.
     const isLeftOut = isChosen && schema !== null && typeAt(options, 'value', steps) === undefined
     return name === '' || isLeftOut ? [] : [{ index, name, root: 'value', steps }]
   })
+  const guessed = columns.filter(({ steps }) => steps.length > 1 && typeAt(options, 'value', steps) === undefined)
+  if (guessed.length > 0 && options.columnDots === undefined) {
+    const titles = listed(guessed.map(({ name }) => name))
+    options.note(`the dots in ${titles} make nested fields. For one field per column, add --column-dots literal`)
+  }
+  return columns
+}
+
+/** Whether a title is the path of a nested field. The option decides, then the schema, then the look of the title. */
+function isNested(name: string, options: ColumnOptions): boolean {
+  const steps = name.split('.')
+  if (options.columnDots === 'literal' || steps.includes('')) return false
+  if (options.columnDots === 'nested') return true
+  if (typeAt(options, 'value', [name]) !== undefined) return false
+  return typeAt(options, 'value', steps) !== undefined || !PUNCTUATION.test(name)
 }
 
 function typed(columns: readonly Column[], options: ColumnOptions): Column[] {
@@ -193,40 +225,34 @@ function buildTree(
   return root
 }
 
-function buildJson(branch: Branch, cells: readonly string[]): string {
+function buildJson(branch: Branch, cells: readonly Cell[]): string {
   if (branch.isNullable && isEmpty(branch, cells)) return 'null'
   const members: [string, string][] = []
   for (const [name, member] of branch.members) {
     const json =
       'column' in member
-        ? inField(member.column.name, () => member.read(cells[member.column.index]!))
+        ? inField(member.column.name, () => member.read(cells[member.column.index] ?? null))
         : buildJson(member, cells)
     if (json !== undefined) members.push([name, json])
   }
   return joinObject(members)
 }
 
-function isEmpty(node: Branch | Leaf, cells: readonly string[]): boolean {
-  if ('column' in node) return cells[node.column.index] === ''
+function isEmpty(node: Branch | Leaf, cells: readonly Cell[]): boolean {
+  if ('column' in node) return cells[node.column.index] === null
   return [...node.members.values()].every(member => isEmpty(member, cells))
 }
 
-function wholePart(names: readonly string[], cells: readonly string[], index: number | undefined): PartInput {
-  if (index === undefined || cells[index] === '') return null
+function wholePart(names: readonly string[], cells: readonly Cell[], index: number | undefined): PartInput {
+  if (index === undefined || cells[index] === null) return null
   inField(names[index]!, () => refuseRounded(cells[index]!))
   return { kind: 'text', text: cells[index]! }
 }
 
 /** Reverses `escapeCell`. A cell that `escapeCell` could not have produced is returned unchanged. */
-function unprotected(cell: string): string {
-  const text = /^['"]/.test(cell) ? unlessInvalid(() => unescapeCell(cell)) : undefined
+function unprotected(cell: Cell): Cell {
+  const text = cell && /^['"]/.test(cell) ? unlessInvalid(() => unescapeCell(cell)) : undefined
   return typeof text === 'string' && escapeCell(text) === cell ? text : cell
-}
-
-function cellTimestamp(cell: string): number {
-  const ms = parseTime(cell)
-  if (ms >= TIMESTAMP_MIN || !/^\d+$/.test(cell)) return ms
-  throw new FormatError(`${cell} is too small for milliseconds since 1970; write a time such as 2025-01-31T12:00:00Z`)
 }
 
 function cellPartition(cell: string): number {

@@ -1,9 +1,9 @@
 /** Reads CSV input with a header row: either an Ottla export or an arbitrary table. */
 import { listed, shown } from '../../base/place.js'
 import { FormatError } from '../formats/format.js'
-import { type ColumnOptions, rowReader } from './csv-columns.js'
-import { type CsvLayout, detectLayout, isBlank, type LayoutOptions } from './csv-layout.js'
-import { type CsvRow, CsvSplitter, splitCells } from './csv-splitter.js'
+import { type ColumnOptions, refuseColumnOptions, rowReader } from './csv-columns.js'
+import { type CsvLayout, detectLayout, isBlank, type LayoutOptions, quotesEmptyText } from './csv-layout.js'
+import { type Cell, type CsvRow, CsvSplitter, splitCells } from './csv-splitter.js'
 import { RECORD_COLUMNS } from './csv-writer.js'
 import { utf8Text } from './encodings.js'
 import {
@@ -19,13 +19,17 @@ import {
 import { isExportedCsv, parseExportedRow } from './exported-csv.js'
 import { inField, type RecordInput } from './record-input.js'
 
-export interface CsvOptions extends LayoutOptions, ColumnOptions {}
+export interface CsvOptions extends LayoutOptions, ColumnOptions {
+  /** Whether the user has chosen the format. If so, no other format is suggested. */
+  readonly isChosen?: boolean
+}
 
 /** The delimiter, the header and the types of the columns are chosen from this much of the input. */
 const SAMPLE_BYTES = 256 * 1024
 const EXPORT_HEADER = Buffer.from(`${RECORD_COLUMNS}\n`)
 const NOT_A_NAME = /^[+-]?\d[\d.,:/ TZ+-]*$/
 const TOTAL = /^((grand |sub)?totals?|sum|summe|gesamt):?$/i
+const JSON_START = /^\s*(\[\s*)?\{\s*"/
 const OTHER_HEADER = 'If the header is on another line, add --header-line'
 
 /** Reads CSV input as entries. Throws FormatError if the header is invalid. */
@@ -40,7 +44,7 @@ export async function* csvEntries(input: Chunks, options: CsvOptions): Entries {
       head.add(chunk)
       if (!isExport && head.length <= SAMPLE_BYTES) continue
       bytes = head.take()
-      reader = new CsvReader(detectLayout(bytes.subarray(0, SAMPLE_BYTES), false, options), options)
+      reader = new CsvReader(layoutOf(bytes.subarray(0, SAMPLE_BYTES), false, options), options)
     }
     yield reader.entriesOf(reader.splitter.push(bytes))
     if (reader.splitter.pending.length > ENTRY_BYTES_MAX) {
@@ -49,12 +53,19 @@ export async function* csvEntries(input: Chunks, options: CsvOptions): Entries {
   }
   if (reader === undefined) {
     const bytes = head.take()
-    const layout = detectLayout(bytes, true, options)
+    const layout = layoutOf(bytes, true, options)
     if (layout.header === undefined && options.headerLine === undefined) return
     reader = new CsvReader(layout, options)
     yield reader.entriesOf(reader.splitter.push(bytes))
   }
   yield reader.entriesOf(reader.splitter.end())
+}
+
+function layoutOf(sample: Buffer, isWhole: boolean, options: CsvOptions): CsvLayout {
+  if (!options.isChosen && JSON_START.test(sample.toString('latin1', 0, 256))) {
+    throw new FormatError('the input seems to be JSON, but is read as CSV; add --format json or --format csv')
+  }
+  return detectLayout(sample, isWhole, options)
 }
 
 class CsvReader {
@@ -64,12 +75,16 @@ class CsvReader {
   readonly #names: readonly string[]
   /** Whether a space follows each delimiter, as in "a, b". */
   readonly #isSpaced: boolean
-  readonly #recordOf: (cells: readonly string[]) => RecordInput
+  readonly #recordOf: (cells: readonly Cell[]) => RecordInput
   readonly #note: Note
   readonly #isExport: boolean
+  /** Whether `""` is empty text. Otherwise it is a missing value, like an empty cell without quotes. */
+  readonly #hasEmptyText: boolean
+  /** Whether a row of nothing but nulls is a record. Spreadsheets write such rows as padding, and databases as data. */
+  readonly #keepsNullRows: boolean
   #hasTotals = false
 
-  constructor({ delimiter, titles, header, rows }: CsvLayout, options: CsvOptions) {
+  constructor({ delimiter, titles, header, rows, hasQuotedEmpty }: CsvLayout, options: CsvOptions) {
     if (header === undefined || header.line !== (options.headerLine ?? header.line)) {
       const place = options.headerLine === undefined ? '' : ` on line ${options.headerLine}`
       throw new FormatError(`the first 256 KiB of the input have no header${place}`)
@@ -78,21 +93,26 @@ class CsvReader {
     this.#delimiter = delimiter
     this.#note = options.note
     this.#headerLine = header.line
-    const filled = header.cells.slice(1).filter(cell => cell !== '')
-    this.#isSpaced = filled.length > 0 && filled.every(cell => cell[0] === ' ')
+    const filled = header.cells.slice(1).filter(cell => cell)
+    this.#isSpaced = filled.length > 0 && filled.every(cell => cell![0] === ' ')
     const names = inField(`line ${header.line}`, () => readNames(this.#cellsOf(header), options))
     this.#names = names
     if (titles.length > 0) options.note(`line ${header.line} is read as the header, and the text above it is skipped`)
     const smallNames = names.map(name => name.toLowerCase())
     this.#isExport = isExportedCsv(smallNames)
+    const [{ nullCells }, width] = [options, names.length]
+    this.#keepsNullRows = nullCells === 'unquoted'
+    this.#hasEmptyText = nullCells ? this.#keepsNullRows : !this.#isExport && quotesEmptyText(header, rows, width)
     if (this.#isExport) {
-      if ((options.keyColumn ?? options.timestampColumn ?? options.textColumns ?? options.decimalMark) !== undefined) {
-        throw new FormatError('the input is an export of whole records, so the options for columns do not apply')
-      }
+      refuseColumnOptions(options)
       const added = names.filter((name, at) => name !== '' && !RECORD_COLUMNS.includes(smallNames[at]!))
       if (added.length > 0) options.note(`these columns are no part of an export, and are ignored: ${listed(added)}`)
       this.#recordOf = cells => parseExportedRow(smallNames, cells)
     } else {
+      const mayMatter = width === 1 || options.schemaOf('value').schema !== null
+      if (mayMatter && !nullCells && !this.#hasEmptyText && hasQuotedEmpty) {
+        options.note('"" is read as a missing value. If it is empty text, add --null-cells unquoted')
+      }
       const sample = rows.map(({ cells }) => this.#trimmed(cells)).filter(cells => !this.#isHeader(cells))
       this.#recordOf = rowReader({ delimiter, names, rows: sample }, options)
     }
@@ -105,52 +125,54 @@ class CsvReader {
   }
 
   #isBlank({ bytes }: CsvRow): boolean {
+    if (this.#keepsNullRows) return bytes.length === 0 && this.#names.length > 1
     // Fast path: a row with an ASCII letter or digit is not blank.
     if (bytes.some(byte => (byte >= 0x30 && byte <= 0x39) || (byte >= 0x41 && byte <= 0x7a))) return false
     const cells = splitCells(bytes.toString(), this.#delimiter)
-    return typeof cells !== 'string' && isBlank(cells)
+    if (typeof cells === 'string' || !isBlank(cells)) return false
+    return !this.#hasEmptyText || cells.length < this.#names.length || !cells.includes('')
   }
 
-  #isHeader(cells: readonly string[]): boolean {
-    return this.#names.length > 1 && this.#names.every((name, at) => cells[at]?.trim() === name)
+  #isHeader(cells: readonly Cell[]): boolean {
+    return this.#names.length > 1 && this.#names.every((name, at) => (cells[at] ?? '').trim() === name)
   }
 
   #read(row: CsvRow): RecordInput {
     const names = this.#names
     const cells = this.#cellsOf(row)
     if (this.#isHeader(cells)) throw new FormatError('the header appears again')
-    if (cells.length < names.length || cells.some((cell, at) => at >= names.length && cell.trim() !== '')) {
+    if (cells.length < names.length || cells.some((cell, at) => at >= names.length && cell?.trim())) {
       const own = cells.length === 1 ? '1 cell' : `${cells.length} cells`
       const counts = `the row has ${own}, but the header on line ${this.#headerLine} has ${names.length}`
       const isWide = cells.length > names.length
       throw new FormatError(isWide ? `${counts}. A cell with the delimiter needs quotes. ${OTHER_HEADER}` : counts)
     }
-    const unnamed = names.findIndex((name, at) => name === '' && cells[at]!.trim() !== '')
+    const unnamed = names.findIndex((name, at) => name === '' && cells[at]?.trim())
     // Allow an unnamed first column in an export, because pandas and R add one for the row numbers.
     if (unnamed >= 0 && !(this.#isExport && unnamed === 0)) {
       const advice = unnamed === 0 ? '. If it has the row numbers of pandas, save the file with index=False' : ''
       throw new FormatError(`column ${unnamed + 1} has no name in the header on line ${this.#headerLine}${advice}`)
     }
-    if (!this.#hasTotals && TOTAL.test(cells[0]!) && cells.includes('')) {
+    if (!this.#hasTotals && TOTAL.test(cells[0] ?? '') && cells.some(cell => !cell)) {
       this.#hasTotals = true
       this.#note(`line ${row.line} looks like a row of totals, but is read as a record too`)
     }
-    return this.#recordOf(cells)
+    return this.#recordOf(this.#hasEmptyText ? cells : cells.map(cell => cell || null))
   }
 
-  #cellsOf({ bytes }: CsvRow): readonly string[] {
+  #cellsOf({ bytes }: CsvRow): readonly Cell[] {
     const cells = splitCells(utf8Text(bytes), this.#delimiter)
     if (typeof cells === 'string') throw new FormatError(cells)
     return this.#trimmed(cells)
   }
 
-  #trimmed(cells: readonly string[]): readonly string[] {
-    return this.#isSpaced ? cells.map(cell => cell.replace(/^ +/, '')) : cells
+  #trimmed(cells: readonly Cell[]): readonly Cell[] {
+    return this.#isSpaced ? cells.map(cell => cell && (cell.replace(/^ +/, '') || null)) : cells
   }
 }
 
-function readNames(cells: readonly string[], { headerLine }: CsvOptions): string[] {
-  const names = cells.map(cell => cell.trim())
+function readNames(cells: readonly Cell[], { headerLine }: CsvOptions): string[] {
+  const names = cells.map(cell => cell?.trim() ?? '')
   while (names.at(-1) === '') names.pop()
   const seen = new Set<string>()
   for (const name of names.filter(name => name !== '')) {

@@ -1,7 +1,7 @@
 /** Finds the delimiter and the header of a CSV file from its beginning. */
 import { groupBy } from '../../base/lists.js'
 import { FormatError } from '../formats/format.js'
-import { type CsvRow, CsvSplitter, splitCells } from './csv-splitter.js'
+import { type Cell, type CsvRow, CsvSplitter, splitCells } from './csv-splitter.js'
 
 const DELIMITERS = [',', ';', '\t', '|']
 /** Matches a first line such as `sep=;`, with which Excel declares the delimiter. */
@@ -14,7 +14,7 @@ export interface LayoutOptions {
 
 export interface SampleRow extends CsvRow {
   /** The cells of the row, or an empty list if its quotes are invalid. */
-  readonly cells: readonly string[]
+  readonly cells: readonly Cell[]
 }
 
 export interface CsvLayout {
@@ -24,6 +24,8 @@ export interface CsvLayout {
   /** The header row, or undefined if the file is blank. */
   readonly header: SampleRow | undefined
   readonly rows: readonly SampleRow[]
+  /** Whether a cell below the header is `""`, even if its row is otherwise blank. */
+  readonly hasQuotedEmpty: boolean
 }
 
 /** Detects the layout from a sample, which is the entire input if `isWhole`. Throws FormatError. */
@@ -32,14 +34,16 @@ export function detectLayout(sample: Buffer, isWhole: boolean, options: LayoutOp
   const firstLine = options.headerLine ?? (named === undefined ? 1 : 2)
   const layoutWith = (delimiter: string): CsvLayout => {
     const splitter = new CsvSplitter(delimiter)
-    const rows = [...splitter.push(sample), ...(isWhole ? splitter.end() : [])]
+    const all = [...splitter.push(sample), ...(isWhole ? splitter.end() : [])]
       .filter(({ line }) => line >= firstLine)
-      .flatMap(row => {
+      .map(row => {
         const cells = splitCells(row.bytes.toString(), delimiter)
-        return typeof cells === 'string' ? [{ ...row, cells: [] }] : isBlank(cells) ? [] : [{ ...row, cells }]
+        return { ...row, cells: typeof cells === 'string' ? [] : cells }
       })
+    const rows = all.filter(({ cells }) => cells.length === 0 || !isBlank(cells))
     const at = options.headerLine === undefined ? headerIndex(rows) : 0
-    return { delimiter, titles: rows.slice(0, at), header: rows[at], rows: rows.slice(at + 1) }
+    const hasQuotedEmpty = all.some(({ line, cells }) => line > (rows[at]?.line ?? 0) && cells.includes(''))
+    return { delimiter, titles: rows.slice(0, at), header: rows[at], rows: rows.slice(at + 1), hasQuotedEmpty }
   }
   const given = options.delimiter ?? named
   if (given !== undefined) return layoutWith(given)
@@ -52,13 +56,23 @@ export function detectLayout(sample: Buffer, isWhole: boolean, options: LayoutOp
 }
 
 /** Whether all cells are blank. The Ctrl-Z at the end of a DOS file counts as blank. */
-export function isBlank(cells: readonly string[]): boolean {
-  return cells.every(cell => cell.trim() === '' || cell === '\x1a')
+export function isBlank(cells: readonly Cell[]): boolean {
+  return cells.every(cell => !cell?.trim() || cell === '\x1a')
+}
+
+/**
+ * Whether `""` is empty text. PostgreSQL and DuckDB mean that, and write NULL without quotes. But Python's CSV writer
+ * also writes a missing value as `""`: if it quotes all text, and in a table with one column.
+ */
+export function quotesEmptyText(header: SampleRow, rows: readonly SampleRow[], width: number): boolean {
+  const hasUnquotedText = ({ bytes }: SampleRow) => /[\p{L}\d]/u.test(bytes.toString().replace(/"[^"]*"/g, ''))
+  const hasNull = rows.some(({ cells }) => cells.slice(0, width).includes(null))
+  return width > 1 && (hasNull || (hasUnquotedText(header) && rows.some(hasUnquotedText)))
 }
 
 /** Finds the header row, skipping comments and titles. A title is a single-cell row above a wider table. */
 function headerIndex(rows: readonly SampleRow[]): number {
-  const isWide = ({ cells }: SampleRow) => cells.filter(cell => cell.trim() !== '').length > 1
+  const isWide = ({ cells }: SampleRow) => cells.filter(cell => cell?.trim()).length > 1
   const isComment = ({ cells }: SampleRow) =>
     /^# +\S/.test(cells[0] ?? '') && cells.length !== rows.at(-1)!.cells.length
   const at = rows.findIndex(row => !isComment(row) && isWide(row))

@@ -12,6 +12,9 @@ export interface CsvRow {
   readonly lastLine: number
 }
 
+/** The text of a cell. An empty cell without quotes is null, which databases write for NULL. */
+export type Cell = string | null
+
 /** The parser's state within a cell. 'closed' follows a closing quote, which may still turn out to start `""`. */
 type State = 'start' | 'plain' | 'quoted' | 'closed'
 
@@ -67,9 +70,9 @@ export class CsvSplitter {
 }
 
 /** Splits a row into cells, or returns an error message. Spaces around a quoted cell are dropped. */
-export function splitCells(row: string, delimiter: string): string[] | string {
-  if (!row.includes('"')) return row.split(delimiter)
-  const cells: string[] = []
+export function splitCells(row: string, delimiter: string): Cell[] | string {
+  if (!row.includes('"')) return row.split(delimiter).map(cell => cell || null)
+  const cells: Cell[] = []
   const afterSpaces = (from: number) => {
     let at = from
     while (row[at] === ' ' && delimiter !== ' ') at++
@@ -88,7 +91,7 @@ export function splitCells(row: string, delimiter: string): string[] | string {
       }
     } else {
       const end = row.indexOf(delimiter, at)
-      cells.push(row.slice(at, end < 0 ? row.length : end))
+      cells.push(row.slice(at, end < 0 ? row.length : end) || null)
       at = end < 0 ? row.length : end
     }
   }

@@ -1,6 +1,7 @@
 /** Reads the rows that csv-writer.ts wrote with its default columns. */
 import { FormatError } from '../formats/format.js'
 import { unescapeCell } from './cells.js'
+import type { Cell } from './csv-splitter.js'
 import { RECORD_COLUMNS } from './csv-writer.js'
 import { isJson, splitObject } from './json-parts.js'
 import { buildRecord } from './json-record.js'
@@ -16,7 +17,7 @@ export function isExportedCsv(names: readonly string[]): boolean {
 }
 
 /** Parses one row of an export. Throws FormatError if it is invalid. */
-export function parseExportedRow(names: readonly string[], cells: readonly string[]): RecordInput {
+export function parseExportedRow(names: readonly string[], cells: readonly Cell[]): RecordInput {
   const texts = new Map(
     RECORD_COLUMNS.map(name => [name, inField(name, () => unescapeCell(cells[names.indexOf(name)] ?? ''))]),
   )

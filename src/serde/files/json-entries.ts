@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import { DocumentError } from '../../base/document.js'
 import { compact } from '../../base/json-scanner.js'
 import { FormatError, unlessInvalid } from '../formats/format.js'
+import { type ColumnOptions, refuseColumnOptions } from './csv-columns.js'
 import { utf8Text } from './encodings.js'
 import {
   brokenEntry,
@@ -13,18 +14,18 @@ import {
   type Note,
   TOO_LARGE,
 } from './entries.js'
+import { recordWithColumns } from './json-columns.js'
 import { checkJson, isJson, splitObject } from './json-parts.js'
 import { isExportedRecord, parseRecord } from './json-record.js'
 import { type JsonPiece, JsonSplitter } from './json-splitter.js'
 import { doubtAboutValue, isOfRpk } from './other-dumps.js'
 import type { RecordInput } from './record-input.js'
 
-export interface JsonOptions {
+export interface JsonOptions extends ColumnOptions {
   /** With 'jsonl', a top-level array is one record. Otherwise each item is a record. */
   readonly format: 'json' | 'jsonl' | 'records'
   /** The encoding, if the user has named one. */
   readonly encoding?: string | undefined
-  readonly note: Note
 }
 
 const NO_HEADERS: RecordInput['headers'] = []
@@ -41,7 +42,8 @@ export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries
   }
   const entryOf = (piece: JsonPiece): InputEntry => {
     hasRecords ??= isExport(piece, options.note)
-    const read = hasRecords ? () => readRecord(piece, options.encoding, noteOnce) : () => valueIn(piece)
+    if (hasRecords) refuseColumnOptions(options)
+    const read = hasRecords ? () => readRecord(piece, options.encoding, noteOnce) : () => valueIn(piece, options)
     return { line: piece.line, lastLine: piece.lastLine, read }
   }
   for await (const chunk of input) {
@@ -74,11 +76,13 @@ function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefin
   return false
 }
 
-function valueIn(piece: JsonPiece): RecordInput {
+function valueIn(piece: JsonPiece, options: JsonOptions): RecordInput {
   const text = checked(utf8Text(piece.bytes), piece)
   // Keep a single-line, top-level value unchanged. Strip the white space from multi-line values and list items.
   const isLine = piece.line === piece.lastLine && !piece.isInList
-  return { key: null, value: { kind: 'json', text: isLine ? text : compact(text) }, headers: NO_HEADERS }
+  const value = isLine ? text : compact(text)
+  if ((options.keyColumn ?? options.timestampColumn) !== undefined) return recordWithColumns(value, options)
+  return { key: null, value: { kind: 'json', text: value }, headers: NO_HEADERS }
 }
 
 function readRecord(piece: JsonPiece, encoding: string | undefined, note: Note): RecordInput {

@@ -1,4 +1,5 @@
 /** A record read from a file, before its key and value are encoded. */
+import { listed, shown, suggestion } from '../../base/place.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { FormatError } from '../formats/format.js'
 import type { ContentInput, RecordBytes } from '../types.js'
@@ -40,6 +41,16 @@ export function inField<T>(name: string, work: () => T): T {
   }
 }
 
+/** Says that the input lacks a column or field that the user has named, and lists those that it has. */
+export function describeMissing(what: 'column' | 'field', name: string, names: readonly string[]): string {
+  const named = names.filter(other => other !== '')
+  // Any two names of one or two letters count as similar, so a suggestion would be arbitrary.
+  const hint = name.length > 2 ? suggestion(name, named) : ''
+  return `there is no ${what} ${shown(name)}${hint || (named.length === 0 ? '' : `, only ${listed(named)}`)}`
+}
+
+/** The smallest accepted timestamp (March 1973). Smaller numbers are probably seconds or spreadsheet days. */
+const TIMESTAMP_MIN = 1e11
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i
 
 /** Parses milliseconds since 1970, or an ISO 8601 time. A time without a zone is in UTC. */
@@ -47,6 +58,13 @@ export function parseTime(text: string): number {
   const ms = /^\d+$/.test(text) ? Number(text) : isoMs(text)
   if (Number.isSafeInteger(ms) && ms >= 0) return ms
   throw new FormatError('expected milliseconds since 1970, or a time such as 2025-01-31T12:00:00Z')
+}
+
+/** Like `parseTime`, for a column or field that another program wrote, and whose unit is therefore unknown. */
+export function parseColumnTime(text: string): number {
+  const ms = parseTime(text)
+  if (ms >= TIMESTAMP_MIN || !/^\d+$/.test(text)) return ms
+  throw new FormatError(`${text} is too small for milliseconds since 1970; write a time such as 2025-01-31T12:00:00Z`)
 }
 
 function isoMs(text: string): number {

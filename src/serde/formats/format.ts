@@ -48,9 +48,14 @@ export interface SchemaRoles {
 
 /** The kind of value that a field accepts. It guides the conversion of untyped input such as CSV. */
 export interface FieldType {
-  /** 'symbol' is text with a fixed form, such as a date or an enum name. 'structure' is a list or an object. */
-  readonly kind: 'text' | 'symbol' | 'integer' | 'decimal' | 'float' | 'boolean' | 'structure'
+  /**
+   * 'symbol' is text with a fixed form, such as a date or an enum name. 'structure' is a list or an object.
+   * 'text-union' is a union of text and other types.
+   */
+  readonly kind: 'text' | 'symbol' | 'integer' | 'decimal' | 'float' | 'boolean' | 'bytes' | 'structure' | 'text-union'
   readonly isNullable: boolean
+  /** For a list, the type of its items, if the schema specifies it. */
+  readonly items?: FieldType | undefined
 }
 
 export interface ParsedSchema {

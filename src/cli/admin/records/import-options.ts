@@ -25,33 +25,44 @@ export interface ImportFlags {
   readonly timestampColumn?: string
   readonly textColumns?: readonly string[]
   readonly decimalMark?: '.' | ','
+  readonly columnDots?: 'nested' | 'literal'
+  readonly nullCells?: 'unquoted' | 'empty'
 }
 
-const CSV_FLAGS = ['delimiter', 'headerLine', 'keyColumn', 'timestampColumn', 'textColumns', 'decimalMark'] as const
+const CSV_FLAGS = ['delimiter', 'headerLine', 'textColumns', 'decimalMark', 'columnDots', 'nullCells'] as const
+/** These flags apply to the fields of JSON too. */
+const FIELD_FLAGS = ['keyColumn', 'timestampColumn'] as const
 
 export function addImportOptions(command: Command): Command {
   const add = (option: Option, group: string) => command.addOption(option.conflicts('raw').helpGroup(group))
   const input = (option: Option) => add(option, 'Input:')
   const csv = (option: Option) => add(option.conflicts('keySeparator'), 'CSV with a header:')
+  const field = (option: Option) => add(option.conflicts('keySeparator'), 'CSV and JSON:')
   input(new Option('--format <format>', "default: by the file's extension, or lines").choices(INPUT_FORMATS))
   input(new Option('--encoding <name>', 'such as windows-1252 (default: UTF-8 or UTF-16)').argParser(once(encoding)))
   input(new Option('--start-line <line>', 'skip the records before this line').argParser(once(place)))
-  csv(new Option('--key-column <name>', 'the column with the key').argParser(once(nonEmpty)).conflicts('key'))
-  csv(new Option('--timestamp-column <name>', 'the column with the time of the record').argParser(once(nonEmpty)))
+  field(new Option('--key-column <name>', 'the column or field of the key').argParser(once(nonEmpty)).conflicts('key'))
+  field(new Option('--timestamp-column <name>', 'the column or field of the timestamp').argParser(once(nonEmpty)))
   csv(new Option('--text-columns <names>', 'columns that are text, whatever they hold').argParser(listed(nonEmpty)))
   csv(new Option('--delimiter <character>', 'default: a comma, a semicolon, a tab or |').argParser(once(delimiter)))
   csv(new Option('--decimal-mark <mark>', 'point or comma (default: as the numbers show)').argParser(once(mark)))
+  csv(new Option('--column-dots <meaning>', 'whether a.b is a nested field').choices(['nested', 'literal']))
+  csv(new Option('--null-cells <cells>', 'which empty cells are null').choices(['unquoted', 'empty']))
   return csv(new Option('--header-line <line>', 'default: the first line after any title').argParser(once(integer(1))))
 }
 
 /** Chooses the input format. Flags such as --json and --key-separator take precedence over the file extension. */
 export function chooseInputFormat(flags: ImportFlags, note: Note): InputFormat {
-  const csvFlag = CSV_FLAGS.find(name => flags[name] !== undefined)
   const ofFile = formatOfFile(flags.file ?? '')
-  const implied = csvFlag ? 'csv' : flags.keySeparator === undefined ? undefined : 'lines'
+  const named = flags.format ?? ofFile
+  const columnFlag = [...CSV_FLAGS, ...FIELD_FLAGS].find(name => flags[name] !== undefined)
+  const hasOnlyFieldFlags = FIELD_FLAGS.some(name => name === columnFlag)
+  if (hasOnlyFieldFlags && (named === 'json' || named === 'jsonl')) return named
+
+  const implied = columnFlag ? 'csv' : flags.keySeparator === undefined ? undefined : 'lines'
   const format = flags.format ?? implied ?? (flags.json ? 'records' : (ofFile ?? 'lines'))
   if (implied !== undefined && format !== implied) {
-    const flag = (csvFlag ?? 'keySeparator').replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
+    const flag = (columnFlag ?? 'keySeparator').replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
     throw usage(`--${flag} cannot be used with --format ${format}`)
   }
   const packed = format === 'lines' && flags.format === undefined && !flags.raw && packedAdvice(flags.file ?? '')

@@ -12,10 +12,9 @@ const KINDS: Readonly<Partial<Record<string, FieldType['kind']>>> = {
   double: 'float',
   boolean: 'boolean',
   record: 'structure',
-  array: 'structure',
   map: 'structure',
-  bytes: 'structure',
-  fixed: 'structure',
+  bytes: 'bytes',
+  fixed: 'bytes',
   decimal: 'decimal',
   'big-decimal': 'decimal',
   'variable-decimal': 'decimal',
@@ -28,8 +27,10 @@ export function avroFieldType(root: AvroLayout, path: readonly string[]): FieldT
     layout = (kind === 'map' ? members[0] : members.find(member => member.name === name))?.layout
     if (layout === undefined) return undefined
   }
-  const { kind, logical } = withoutNull(layout)
+  const { kind, logical, members } = withoutNull(layout)
   const isNullable = kind === 'null' || (layout.kind === 'union' && layout.members.some(({ name }) => name === 'null'))
+  if (kind === 'array') return { kind: 'structure', isNullable, items: avroFieldType(members[0]!.layout, []) }
+  if (kind === 'union' && members.some(({ name }) => name === 'string')) return { kind: 'text-union', isNullable }
   const name = logical === undefined || logical.name === 'opaque' ? kind : logical.name
   return { kind: KINDS[name] ?? 'symbol', isNullable }
 }

@@ -14,6 +14,9 @@ const KINDS: Readonly<Partial<Record<string, FieldType['kind']>>> = {
   'array object': 'structure',
 }
 
+/** A schema can define a list of itself, so the types of items end at this depth. PostgreSQL has the same limit. */
+const DIMENSIONS_MAX = 6
+
 /** Returns the type of the field at `path`, or undefined if the schema leaves it open or ambiguous. */
 export function jsonFieldType(document: SchemaDocument, path: readonly string[]): FieldType | undefined {
   let schemas = withParts(document, [document.root])
@@ -22,9 +25,17 @@ export function jsonFieldType(document: SchemaDocument, path: readonly string[])
     const others = schemas.flatMap(schema => memberOf(schema, 'additionalProperties') ?? [])
     schemas = withParts(document, named.length > 0 ? named : others)
   }
+  return typeOfAll(document, schemas, 0)
+}
+
+function typeOfAll(document: SchemaDocument, schemas: readonly Json[], depth: number): FieldType | undefined {
   const types = new Set(schemas.flatMap(typesOf))
   const isNullable = types.delete('null')
   const kind = KINDS[[...types].sort().join(' ')]
+  if (types.size === 1 && types.has('array') && depth < DIMENSIONS_MAX) {
+    const items = schemas.flatMap(schema => memberOf(schema, 'items') ?? [])
+    return { kind: 'structure', isNullable, items: typeOfAll(document, withParts(document, items), depth + 1) }
+  }
   const hasForm = schemas.some(schema => ['enum', 'format'].some(keyword => memberOf(schema, keyword) !== undefined))
   return kind && { kind: kind === 'text' && hasForm ? 'symbol' : kind, isNullable }
 }

@@ -8,7 +8,7 @@ type Kind = FieldType['kind']
 /** The kind of field for each scalar type. Types that are not listed are integers. */
 const SCALAR_KINDS = new Map<ScalarType | undefined, Kind>([
   [ScalarType.STRING, 'text'],
-  [ScalarType.BYTES, 'structure'],
+  [ScalarType.BYTES, 'bytes'],
   [ScalarType.BOOL, 'boolean'],
   [ScalarType.FLOAT, 'float'],
   [ScalarType.DOUBLE, 'float'],
@@ -28,9 +28,11 @@ export function protobufFieldType(root: MessageType, path: readonly string[]): F
     const field: MessageField | undefined = map ?? message?.byName.get(name)
     if (field === undefined) return undefined
     const isItem: boolean = map !== undefined || field.kind === 'single'
-    message = isItem && field.message ? root.all.of(field.message) : undefined
-    const kind = !isItem ? 'structure' : message ? messageKind(message) : scalarKind(field)
-    result = withKind(kind, !field.isImplicit && !field.isRequired)
+    const itemMessage: MessageType | undefined = field.message ? root.all.of(field.message) : undefined
+    const itemKind = itemMessage ? messageKind(itemMessage) : scalarKind(field)
+    message = isItem ? itemMessage : undefined
+    result = withKind(isItem ? itemKind : 'structure', !field.isImplicit && !field.isRequired)
+    if (result !== undefined && field.kind === 'list') result = { ...result, items: withKind(itemKind, false) }
     map = !isItem && field.kind === 'map' ? field : undefined
   }
   return result

@@ -26,6 +26,11 @@ const TIMESTAMP = new RegExp(`^(\\d{4})-(\\d\\d)-(\\d\\d)(?:[T ]${CLOCK} ?(?:${Z
 const COMPACT_DATE = /^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])(\d{4}|\d{6})?$/
 const DURATION =
   /^P(?!$)(?:(\d+)Y)?(?:(\d+)M)?(?:(\d+)W)?(?:(\d+)D)?(?:T(?!$)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)(?:[.,](\d+))?S)?)?$/
+/** Matches an interval of PostgreSQL, DuckDB or pandas, like `1 mon 2 days 03:00:00`, with the groups of DURATION. */
+const INTERVAL = new RegExp(
+  `^(?!$)${['year', 'mon(?:th)?', 'week', 'day'].map(unit => `(?:(\\d+) ${unit}s? ?)?`).join('')}` +
+    /(?:(\d+):([0-5]\d):([0-5]\d)(?:\.(\d+))?)?$/.source,
+)
 
 export const TIME_EXAMPLES: Readonly<Record<TimeType['name'], string>> = {
   date: '2025-01-31',
@@ -158,9 +163,9 @@ export function durationText(bytes: Buffer): string {
   return date === '' && time === '' ? 'PT0S' : `P${date}${time && `T${time}`}`
 }
 
-/** Encodes an ISO 8601 duration for Avro. Returns the bytes, an error message, or undefined for other text. */
+/** Encodes a duration or an SQL interval for Avro. Returns the bytes, an error message, or undefined for other text. */
 export function durationBytes(text: string): Buffer | string | undefined {
-  const match = DURATION.exec(text.trim())
+  const match = DURATION.exec(text.trim()) ?? INTERVAL.exec(text.trim())
   if (match === null) return undefined
   const part = (index: number) => Number(match[index] ?? 0)
   const millis = partsOfSecond(match[8] ?? '', 3)

@@ -101,13 +101,21 @@ test('the extension of a file chooses its format, unless an option does', async 
     [`--file ${table} --key-separator ,`, 'id=n\n7=1\n'],
     [`--file ${fileWith('a.json', '[\n {"a": 1},\n 2\n]')}`, 'null={"a":1}\nnull=2\n'],
     [`--file ${fileWith('a.jsonl', '[1, 2]\n')}`, 'null=[1, 2]\n'],
+    [`--file ${fileWith('c.jsonl', '{"id":7,"n":"a"}\n')} --key-column id`, '7={"id":7,"n":"a"}\n'],
+    [`--file ${fileWith('c.json', '[{"id":"a"}]')} --key-column id`, 'a={"id":"a"}\n'],
+    [`--file ${fileWith('c.txt', '{"id":"a"}')} --key-column id --format jsonl`, 'a={"id":"a"}\n'],
+    [`--file ${fileWith('d.json', 'a.b;c\n1;')} --column-dots literal --null-cells empty`, 'null={"a.b":1,"c":null}\n'],
     [`--file ${fileWith('b.csv', '{"key":"k","value":"v"}')} --json`, 'k=v\n'],
   ].entries()) {
     await ok(`topics create extension-${index}`)
     await ok(`produce extension-${index} ${flags}`)
     assert.equal(await ok(`consume extension-${index} --key-separator =`), expected, flags)
   }
-  await fails('produce t --format json --key-column id', 2, /--key-column cannot be used with --format json/)
+  await fails('produce t --format records --key-column id', 2, /--key-column cannot be used with --format records/)
+  await fails('produce t --format json --key-column id --text-columns a', 2, /--text-columns cannot be used with/)
+  await fails('produce extension-0 --key-column id', 1, /seems to be JSON.*--format json/, {
+    input: '{"id":1,"a":"b"}',
+  })
 })
 
 test('an import continues where its message says, and writes each record once', async () => {

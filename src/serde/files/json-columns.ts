@@ -1,0 +1,36 @@
+/** Takes the key and the timestamp of a record from fields of its JSON value, as from the columns of CSV. */
+import { compact, unquote } from '../../base/json-scanner.js'
+import { FormatError, unlessInvalid } from '../formats/format.js'
+import type { ColumnOptions } from './csv-columns.js'
+import { joinObject, splitObject } from './json-parts.js'
+import { describeMissing, inField, parseColumnTime, type RecordInput, type TextInput } from './record-input.js'
+
+/** Builds a record from valid JSON. Throws FormatError if the value lacks a chosen field. */
+export function recordWithColumns(text: string, options: ColumnOptions): RecordInput {
+  const chosen = [options.keyColumn, options.timestampColumn]
+  if (text[0] !== '{') throw new FormatError('--key-column and --timestamp-column need a JSON object')
+  const members = splitObject(text)
+  const [key, time] = chosen.map(name => (name === undefined ? null : findField(members, name)))
+  const timestamp = time ? inField(options.timestampColumn!, () => parseColumnTime(time.text)) : undefined
+
+  // The chosen fields stay in the value, unless its schema lacks them and allows no other fields.
+  const { schema, message } = options.schemaOf('value')
+  const lacking = chosen.filter(name => name && members.has(name) && !schema?.fieldType([name], message))
+  const isRefused = schema !== null && lacking.length > 0 && !unlessInvalid(() => schema.encode(text, message))
+  const value = isRefused ? joinObject([...members].filter(([name]) => !lacking.includes(name))) : text
+  return { key: key ?? null, value: { kind: 'json', text: value }, headers: [], timestamp }
+}
+
+/** Finds a field by its whole name, or else by a path such as `customer.id`. Returns null if the field is null. */
+function findField(members: ReadonlyMap<string, string>, name: string): TextInput | null {
+  const json = members.get(name)
+  if (json === undefined) {
+    const [first = '', ...rest] = name.split('.')
+    const inner = members.get(first)
+    if (inner === 'null') return null
+    if (inner?.[0] === '{') return inField(first, () => findField(splitObject(inner), rest.join('.')))
+    throw new FormatError(describeMissing('field', name, [...members.keys()]))
+  }
+  if (json === 'null') return null
+  return json[0] === '"' ? { kind: 'string', text: unquote(json) } : { kind: 'text', text: compact(json) }
+}

@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { RecordInput } from '#src/serde/files/record-input.js'
+import { avro, record } from '../formats/examples.js'
+import { type ReadOptions, read, textOfInput } from './read.js'
+import { exportColumns } from './spreadsheets.js'
+
+async function csv(text: string, options: Partial<ReadOptions> = {}) {
+  const { values, notes } = await read(text, { format: 'csv', ...options })
+  return { values: values.join(' '), notes: notes.join('\n') }
+}
+
+const TEXTS = record('R', { a: ['null', 'string'], b: ['null', 'string'] })
+const schema = avro(TEXTS)
+
+test('a title whose dots are punctuation is one field', async () => {
+  for (const title of ['PM2.5', 'Avg. price', 'Amount (U.S. $)', 'Price (U.S.)', 'Size [sq.m]', 'Cal .22', 'No.']) {
+    assert.deepEqual(await csv(`id,${title}\n1,2`), { values: JSON.stringify({ id: 1, [title]: 2 }), notes: '' })
+  }
+})
+
+test('other dots make nested fields, with a note that names the columns and the flag', async () => {
+  const text = 'Sepal.Length,_id.$oid,items.0,PM2.5\n1,2,3,4'
+  const { values, notes } = await csv(text)
+  assert.equal(values, '{"Sepal":{"Length":1},"_id":{"$oid":2},"items":{"0":3},"PM2.5":4}')
+  assert.match(notes, /^the dots in Sepal.Length, _id.\$oid, items.0 make nested fields.*--column-dots literal$/)
+  assert.deepEqual(await csv('a.b,q1.2\n1,2', { columnDots: 'literal' }), { values: '{"a.b":1,"q1.2":2}', notes: '' })
+  assert.deepEqual(await csv('c,q1.2\n1,2', { columnDots: 'nested' }), { values: '{"c":1,"q1":{"2":2}}', notes: '' })
+})
+
+test('a schema and the titles of an export keep their nested fields', async () => {
+  const quarters = avro(record('R', { id: 'int', q1: { type: 'map', values: 'int' } }))
+  assert.deepEqual(await csv('id,q1.2025\n1,2', { schema: quarters }), {
+    values: '{"id":1,"q1":{"2025":2}}',
+    notes: '',
+  })
+  const exported = await csv('key,value.customer.name,value.q1.2025,value["PM2.5"]\nk,a,1,2')
+  assert.equal(exported.values, '{"customer":{"name":"a"},"q1":{"2025":1},"PM2.5":2}')
+  assert.doesNotMatch(exported.notes, /dots/)
+  assert.equal((await csv('key,value.a\nk,1', { columnDots: 'literal' })).values, '{"key":"k","value.a":1}')
+})
+
+test('"" is empty text, and an empty cell without quotes is null', async () => {
+  for (const [text, values] of [
+    ['a,b\nx,""\ny,', '{"a":"x","b":""} {"a":"y","b":null}'],
+    ['a,b\nx,""', '{"a":"x","b":""}'],
+    ['"a","b"\n"x",""\n"y",', '{"a":"x","b":""} {"a":"y","b":null}'],
+    ['a, b\nx, ""\ny, ', '{"a":"x","b":""} {"a":"y","b":null}'],
+    ['a,b\nx,y\n"",\n,\n""', '{"a":"x","b":"y"} {"a":"","b":null}'],
+  ] as const) {
+    assert.deepEqual(await csv(text, { schema }), { values, notes: '' }, text)
+  }
+  const nested = avro(record('O', { n: ['null', 'int'], o: ['null', TEXTS] }))
+  const { values } = await csv('n,o.a,o.b\n"","",\n1,,', { schema: nested })
+  assert.equal(values, '{"n":null,"o":{"a":"","b":null}} {"n":1,"o":null}')
+})
+
+test('where a program may have quoted a missing value, "" stays null, and a note names the flag', async () => {
+  for (const text of ['"a","b"\n"x",""', 'a,b\n"x",""', '"a","b",\n"x","",']) {
+    const { values, notes } = await csv(text, { schema })
+    assert.equal(values, '{"a":"x","b":null}')
+    assert.match(notes, /^"" is read as a missing value.*--null-cells unquoted$/)
+    assert.deepEqual(await csv(text, { schema, nullCells: 'unquoted' }), { values: '{"a":"x","b":""}', notes: '' })
+  }
+  assert.match((await csv('a\nx\n""\n')).notes, /--null-cells unquoted/)
+})
+
+test('--null-cells applies to text without a schema, and decides about rows without values', async () => {
+  const text = 'a,b\n1,""\n\n,\n'
+  const options = { textColumns: ['a'] }
+  assert.equal((await csv(text, { ...options, nullCells: 'unquoted' })).values, '{"a":"1","b":""} {"a":null,"b":null}')
+  assert.equal((await csv(text, { ...options, nullCells: 'empty' })).values, '{"a":"1","b":null}')
+  assert.equal((await csv('a\nx\n""\n\n', { nullCells: 'unquoted' })).values, '{"a":"x"} {"a":""} {"a":null}')
+})
+
+test('empty text in chosen columns is neither null nor a tombstone', async () => {
+  const lines = ['{"a":"","b":null}', '{"a":"x","b":""}']
+  assert.equal((await csv(await exportColumns(TEXTS, lines, 'value.a,value.b'), { schema })).values, lines.join(' '))
+  const { records } = await read('key,value,headers.h\nk,,\n"""""","""""",""""""', { format: 'csv' })
+  const parts = (records as RecordInput[]).map(one => [
+    textOfInput(one.key),
+    textOfInput(one.value),
+    one.headers.length,
+  ])
+  assert.deepEqual(parts, [
+    ['k', null, 0],
+    ['', '', 1],
+  ])
+})
+
+test('a missing column is reported with the others, and with advice for the index of pandas', async () => {
+  await assert.rejects(csv(',a,name\n0,1,x', { keyColumn: 'id' }), /no column id, only a, name .*index_label="id"/)
+  await assert.rejects(csv('a,name\n1,x', { keyColumn: 'nmae' }), /no column nmae; did you mean name\?$/)
+})
