@@ -1,0 +1,13 @@
+// Variants: default, not-awaited.
+import { Kafka } from 'kafkajs'
+import { brokers, variant, work } from './work.mjs'
+
+const consumer = new Kafka({ brokers }).consumer({ groupId: 'billing' })
+await consumer.connect()
+await consumer.subscribe({ topic: 'orders' })
+await consumer.run({
+  eachMessage: async ({ message }) => {
+    const working = work(message.key)
+    if (variant !== 'not-awaited') await working
+  },
+})

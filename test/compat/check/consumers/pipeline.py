@@ -1,0 +1,26 @@
+"""Copies orders to receipts. Variants: default, outside (which commits the offset after the transaction)."""
+
+import os
+import time
+
+from confluent_kafka import Consumer, Producer
+from work import SERVERS, VARIANT
+
+consumer = Consumer({"bootstrap.servers": SERVERS, "group.id": "billing", "enable.auto.commit": False})
+producer = Producer({"bootstrap.servers": SERVERS, "transactional.id": f"billing-{os.getpid()}"})
+producer.init_transactions()
+consumer.subscribe(["orders"])
+while True:
+    message = consumer.poll(1)
+    if message is None or message.error():
+        continue
+    producer.begin_transaction()
+    time.sleep(0.05)
+    producer.produce("receipts", key=message.key(), value=message.value())
+    if VARIANT == "outside":
+        producer.commit_transaction()
+        consumer.commit(message, asynchronous=False)
+    else:
+        offsets = consumer.position(consumer.assignment())
+        producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata())
+        producer.commit_transaction()

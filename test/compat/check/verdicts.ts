@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict'
+import type { Project } from './project.js'
+
+/** A consumer, and what the check must say about it. One without `fix` must pass. */
+export interface Case {
+  readonly consumer: string
+  readonly flags?: string
+  readonly fix?: RegExp
+  readonly cause?: RegExp
+}
+
+const PIPELINE = '--output receipts --exactly-once'
+const EARLY = /^OffsetCommit of offset \d+ arrived before/
+
+/** Consumers that pass take longer, so they come first. */
+export const CASES: readonly Case[] = [
+  { consumer: 'with_kafka_python.py default' },
+  { consumer: 'with_confluent.py store' },
+  { consumer: 'with_confluent.py kip848-store' },
+  { consumer: 'with_faststream.py nack' },
+  { consumer: 'kafkajs.mjs default' },
+  { consumer: 'platformatic.mjs commit' },
+  { consumer: 'pipeline.py default', flags: PIPELINE },
+  { consumer: 'share.mjs default' },
+  { consumer: 'pipeline.py outside', flags: PIPELINE, fix: /one Kafka transaction/, cause: /finished again after/ },
+  { consumer: 'with_confluent.py default', fix: /store_offsets/, cause: EARLY },
+  { consumer: 'with_confluent.py kip848-default', fix: /store_offsets/, cause: EARLY },
+  { consumer: 'with_aiokafka.py default', fix: /enable_auto_commit=False/, cause: EARLY },
+  { consumer: 'with_faststream.py default', fix: /NACK_ON_ERROR/, cause: EARLY },
+  { consumer: 'kafkajs.mjs not-awaited', fix: /Await all work/, cause: EARLY },
+  { consumer: 'platformatic.mjs autocommit', fix: /autocommit: false/, cause: EARLY },
+  { consumer: 'platformatic.mjs latest', fix: /mode: 'committed'/, cause: /restarted consumer began at offset/ },
+  { consumer: 'share.mjs early', fix: /Acknowledge a record only after/, cause: /acknowledgement of offset/ },
+]
+
+/** Returns a remark with the duration of the check. */
+export async function expectVerdict(project: Project, { consumer, flags, fix, cause }: Case): Promise<string> {
+  const report = await project.check(project.commandOf(consumer), flags)
+  const shown = `${report.text}\n${report.output}`
+  assert.equal(report.verdict, fix === undefined ? 'pass' : 'fail', shown)
+  assert.equal(report.counts.stalled + report.counts['out of order'], 0, shown)
+  if (fix !== undefined) {
+    assert.match(report.advice[0]!, fix, shown)
+    const kind = flags === PIPELINE ? 'repeated' : 'lost'
+    assert.match(report.findings.find(finding => finding.kind === kind)?.cause ?? '', cause!, shown)
+  }
+  if (report.durationMs > 60_000) assert.match(report.text, /took more than a minute\. It waited \d+ s for/)
+  const { written, lost, repeated } = report.counts
+  return `${Math.round(report.durationMs / 1000)} s: ${written} records, ${lost} lost, ${repeated} repeated`
+}
