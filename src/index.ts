@@ -17,6 +17,7 @@ export type { RestoreArgument } from './testing/control-options.js'
 export type { AclOperationName, AclRule, TestControls } from './testing/controls/control-types.js'
 export type {
   ConsumedOptions,
+  EvictOptions,
   GroupStableOptions,
   ProduceOptions,
   RecordContent,

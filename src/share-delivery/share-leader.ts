@@ -231,6 +231,11 @@ export class ShareLeader {
     return this.#shares.find(groupId, this.#options.replicas.topics.byId(topicId)?.hosted[partition])?.inFlight != null
   }
 
+  /** Ends the share sessions of members, which releases the records that they have acquired. */
+  closeSessions(groupId: string, memberIds: readonly string[]): void {
+    for (const memberId of memberIds) this.#sessions.closeOf(groupId, memberId)
+  }
+
   /** Shuts down without persisting any state. The next leader of each partition redelivers its locked records. */
   close(): void {
     this.#shares.closeAll()

@@ -142,6 +142,11 @@ export class ShareSessions {
     this.#remove(session)
   }
 
+  closeOf(groupId: string, memberId: string): void {
+    const session = this.#sessions.get(sessionKeyOf(groupId, memberId))
+    if (session !== undefined) this.close(session)
+  }
+
   closeAll(): void {
     for (const session of this.#sessions.values()) this.close(session)
   }

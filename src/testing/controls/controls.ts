@@ -65,6 +65,7 @@ export class Controls {
       records: (...args) => this.#withData('records', data => data.records(...args)),
       groupStable: (...args) => this.#withData('groupStable', data => data.groupStable(...args)),
       consumed: (...args) => this.#withData('consumed', data => data.consumed(...args)),
+      evict: (...args) => this.#withData('evict', data => data.evict(...args)),
       fault: options => traffic.fault(options),
       trace: options => traffic.trace(options),
       clock,

@@ -6,6 +6,7 @@ import { consumed } from './consumed.js'
 import { createTopics } from './create-topics.js'
 import type { DataControls, WaitOptions } from './data-types.js'
 import { ENCODING_FIELDS, type GivenOptions, hasAny, NO_SCHEMAS, OVER_HTTP, WRITING_FIELDS } from './encoding-input.js'
+import { evict } from './evict.js'
 import { groupStable } from './group-stable.js'
 import { Operation, type OperationLimits } from './operation.js'
 import { OwnProducer } from './produce.js'
@@ -28,7 +29,11 @@ export const RECORDS_FIELDS = [
   'uncommitted',
   ...DECODING_FIELDS,
 ]
+export const MEMBER_FIELDS = ['memberId', 'clientId'] as const
 const GROUP_BYTES_MAX = 0x7fff
+
+/** Creates the operation of a call, after checking that `options` has only `names` and the options of all waits. */
+type Begin = (title: string, options: unknown, names: readonly string[], defaultMs: Millis) => Operation
 
 const at = (name: string): Place => new Place([name])
 
@@ -41,7 +46,7 @@ export function createDataControls(
   producer = new OwnProducer(),
   support = NO_SCHEMAS,
 ): DataControls {
-  const begin = (title: string, options: unknown, names: readonly string[], defaultMs: Millis): Operation =>
+  const begin: Begin = (title, options, names, defaultMs) =>
     new Operation(title, brokers, limitsOf(at('options').fields(options, [...names, ...WAIT_FIELDS]), defaultMs))
   return {
     async createTopics(given, options = {}) {
@@ -77,6 +82,12 @@ export function createDataControls(
       }
       return (await operation.run(collect)) as never
     },
+    ...groupControls(begin),
+  }
+}
+
+function groupControls(begin: Begin): Omit<DataControls, 'createTopics' | 'produce' | 'records'> {
+  return {
     async groupStable(group, options = {}) {
       const operation = begin(`groupStable('${shownGroup(group)}')`, options, ['members'], WAIT_MS)
       const members = at('members').integer(options.members, 0)
@@ -86,6 +97,11 @@ export function createDataControls(
       const operation = begin(`consumed('${shownGroup(group)}')`, options, ['topics'], WAIT_MS)
       const topics = options.topics === undefined ? null : topicNamesOf(options.topics, at('topics'))
       await operation.run(() => consumed(operation, group, topics))
+    },
+    async evict(group, options = {}) {
+      const operation = begin(`evict('${shownGroup(group)}')`, options, MEMBER_FIELDS, WRITE_MS)
+      for (const name of MEMBER_FIELDS) if (options[name] !== undefined) at(name).text(options[name])
+      return await operation.run(() => evict(operation, group, options))
     },
   }
 }

@@ -138,6 +138,14 @@ export interface ConsumedOptions extends WaitOptions {
   readonly topics?: readonly string[]
 }
 
+/** Selects the members that `evict` removes. Without `memberId` and `clientId`, it removes all. */
+export interface EvictOptions extends WaitOptions {
+  /** Removes only the member with this id, as `groupStable` returns it. */
+  readonly memberId?: string
+  /** Removes only the members with this `client.id`. */
+  readonly clientId?: string
+}
+
 /** Reads and writes without a Kafka client. These calls need no login, ignore faults, and are not traced. */
 export interface DataControls<Content = string> {
   /**
@@ -173,6 +181,13 @@ export interface DataControls<Content = string> {
   groupStable(group: string, options?: GroupStableOptions): Promise<StableGroup>
   /** Waits until a group has no lag: it has committed offsets for all records of its topics. */
   consumed(group: string, options?: ConsumedOptions): Promise<void>
+  /**
+   * Removes members from a group as if their sessions had expired, and resolves with their member ids. A running client
+   * joins again after its next heartbeat. Rejects if the group has members, but none matches the options.
+   *
+   * @example await kafka.evict('billing', { clientId: 'anna' })
+   */
+  evict(group: string, options?: EvictOptions): Promise<string[]>
 }
 
 /** The initial content of a broker or cluster. `reset` returns to it. */

@@ -7,9 +7,12 @@ import { partitionOf } from '../../../base/java-order.js'
 import { listed } from '../../../base/place.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
 import { compileTopicPattern } from '../../../coordinator/group/consumer/topic-pattern.js'
+import type { GroupTurn } from '../../../coordinator/group/group-turn.js'
+import type { Group } from '../../../coordinator/group/group-types.js'
 import { describeAnyGroup, type GroupView } from '../../../kafka-client/admin/described-group.js'
+import { NO_LEADER } from '../../../metadata/image.js'
 import { counted } from '../../../runtime/text.js'
-import type { Operation } from './operation.js'
+import { NotYet, type Operation } from './operation.js'
 
 const OTHER_TYPE: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION]
 
@@ -103,6 +106,33 @@ export function stateText(group: GroupView | null): string {
   const { state, members } = group
   const clients = members.length === 0 ? '' : ` (${listed(members.map(({ clientId }) => clientId))})`
   return `the group is ${state} with ${counted(members.length, 'member')}${clients}`
+}
+
+/**
+ * Runs `work` inside the group's coordinator, for changes that no Kafka request can make. Returns null if the group
+ * does not exist. May throw NotYet.
+ */
+export async function runInCoordinator<T>(
+  operation: Operation,
+  groupId: string,
+  work: (turn: GroupTurn, group: Group) => T,
+): Promise<T | null> {
+  const topic = operation.image.topics.byName(OFFSETS_TOPIC)
+  if (topic === undefined) return null
+  const { leader } = topic.partitions[partitionOf(groupId, topic.partitions.length)]!
+  const groups = operation.nodes.find(({ nodeId }) => nodeId === leader)?.parts?.broker?.groups
+  if (leader === NO_LEADER) throw new NotYet('the group has no coordinator')
+  if (groups === undefined)
+    throw new NotYet(`the group coordinator is node ${leader}, which does not run in this process`)
+  const result = groups.run(
+    groupId,
+    turn => (turn.groups.has(groupId) ? work(turn, turn.groups.get(groupId)!) : null),
+    (errorCode, errorMessage) => {
+      operation.expect({ errorCode, errorMessage }, 'the group coordinator')
+      return null
+    },
+  )
+  return await operation.response(result, 'the group coordinator')
 }
 
 /**

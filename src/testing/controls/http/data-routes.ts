@@ -1,6 +1,6 @@
 import { printable } from '../../../runtime/text.js'
 import { type HttpResponse, json, type Route } from '../../../services/http/route.js'
-import { RECORDS_FIELDS } from '../data/data-controls.js'
+import { MEMBER_FIELDS, RECORDS_FIELDS } from '../data/data-controls.js'
 import type { DataControls, RecordsOptions, RecordToProduce, TopicRecord } from '../data/data-types.js'
 import { OVER_HTTP, WRITING_FIELDS } from '../data/encoding-input.js'
 import { RawJson } from '../data/json-input.js'
@@ -30,6 +30,9 @@ export function dataRoutes(controls: DataControls): Route[] {
     controlRoute('consumed', ['group', 'topics', 'timeout'], async ({ group, ...options }, { signal }) => {
       await controls.consumed(group, { ...options, signal })
     }),
+    controlRoute('evict', ['group', ...MEMBER_FIELDS, 'timeout'], async ({ group, ...options }, { signal }) =>
+      json(await controls.evict(group, { ...options, signal })),
+    ),
   ]
 }
 

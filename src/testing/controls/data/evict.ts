@@ -1,0 +1,69 @@
+import { listed } from '../../../base/place.js'
+import { onJoinDue } from '../../../coordinator/group/classic/rebalance.js'
+import { removeMember } from '../../../coordinator/group/group-admin.js'
+import type { GroupTurn } from '../../../coordinator/group/group-turn.js'
+import type { Group } from '../../../coordinator/group/group-types.js'
+import { runInCoordinator } from './group-requests.js'
+import type { Operation } from './operation.js'
+
+/** Selects the members that match all given fields. */
+export interface MemberFilter {
+  readonly memberId?: string | undefined
+  readonly clientId?: string | undefined
+}
+
+interface Member {
+  readonly memberId: string
+  readonly clientId: string
+}
+
+/** The length of the dash and the UUID that follow the client id in the id of a classic member. */
+const ID_SUFFIX_LENGTH = 37
+
+/** Removes members as if their sessions had expired, and returns their ids. Throws if a filter matches no member. */
+export async function evict(operation: Operation, groupId: string, filter: MemberFilter = {}): Promise<string[]> {
+  const { memberId, clientId } = filter
+  const matches = (one: Member) =>
+    (memberId ?? one.memberId) === one.memberId && (clientId ?? one.clientId) === one.clientId
+  // Choose the members only once. If the coordinator changes during the call, a second attempt must still report the
+  // members that the first has removed, and must spare a client that has joined again.
+  let members: readonly Member[] = []
+  const chosen = (): string[] => members.filter(matches).map(one => one.memberId)
+  await operation.retry(() =>
+    runInCoordinator(operation, groupId, (turn, group) => {
+      if (members.length === 0) members = membersOf(group)
+      remove(turn, group, chosen())
+    }),
+  )
+
+  const evicted = chosen()
+  if (evicted.length === 0 && members.length > 0) {
+    const names = members.map(one => `${one.memberId} (client id ${one.clientId})`)
+    throw operation.error(`no member matches; the group has ${listed(names)}`)
+  }
+  for (const { parts } of operation.nodes) parts!.broker?.shareDelivery.closeSessions(groupId, evicted)
+  return evicted
+}
+
+function membersOf(group: Group): Member[] {
+  if (group.type === 'share') return [...group.members.values()]
+  if (group.type !== 'classic') {
+    return [...group.members.values()].map(({ memberId, metadata }) => ({ memberId, clientId: metadata.clientId }))
+  }
+  // List members that wait in JoinGroup first. If another member were removed before them, the join phase could end,
+  // and they would be told that they have joined.
+  const members = [...group.members.values()].sort(
+    (a, b) => Number(a.joinTicket === null) - Number(b.joinTicket === null),
+  )
+  // A client that has only been given its member id holds up a rebalance too.
+  const pending = [...group.pendingJoin.keys()].map(id => ({ memberId: id, clientId: id.slice(0, -ID_SUFFIX_LENGTH) }))
+  return [...members, ...pending]
+}
+
+function remove(turn: GroupTurn, group: Group, memberIds: readonly string[]): void {
+  for (const memberId of memberIds) removeMember(turn, group.groupId, memberId, 'a test has evicted it')
+  if (group.type !== 'classic' || group.initialDelay === null || group.members.size > 0) return
+  // End the initial rebalance delay, so that the group is empty at once.
+  group.initialDelay = null
+  onJoinDue(turn, group)
+}
