@@ -18,6 +18,8 @@ export type { AclOperationName, AclRule, TestControls } from './testing/controls
 export type {
   ConsumedOptions,
   EvictOptions,
+  GroupDefinition,
+  GroupOffset,
   GroupStableOptions,
   ProduceOptions,
   RecordContent,
@@ -27,6 +29,7 @@ export type {
   RecordsOptions,
   RecordsWithOptions,
   RecordToProduce,
+  RewindOptions,
   StableGroup,
   StableGroupMember,
   TopicDefinition,
@@ -34,7 +37,7 @@ export type {
   TopicRecord,
   WaitOptions,
 } from './testing/controls/data/data-types.js'
-export type { Fault, FaultOptions } from './testing/controls/faults/fault-types.js'
+export type { Fault, FaultOptions, HitOptions } from './testing/controls/faults/fault-types.js'
 export type { BrokerClock, Snapshot } from './testing/controls/lifecycle/lifecycle-types.js'
 export type {
   ContentFormat,

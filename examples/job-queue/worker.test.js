@@ -1,18 +1,14 @@
 import assert from 'node:assert/strict'
-import { exec } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
 import { test } from 'node:test'
-import { promisify } from 'node:util'
 import { startBroker } from 'ottla'
 import { runWorker } from './worker.js'
 
-const run = promisify(exec)
-
 /** Runs the jobs on two workers that share one partition. Resolves when each job is accepted or rejected. */
 async function runJobs(jobs, handle) {
-  const kafka = await startBroker({ topics: { jobs: 1 } })
   // By default, a new share group skips the jobs that were added before its first fetch.
-  await run(`npx ottla configs set -b ${kafka.bootstrapServers} --group workers share.auto.offset.reset=earliest`)
+  const groups = { workers: { config: { 'share.auto.offset.reset': 'earliest' } } }
+  const kafka = await startBroker({ topics: { jobs: 1 }, groups })
 
   const stop = new AbortController()
   const workers = []

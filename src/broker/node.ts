@@ -467,7 +467,7 @@ export class Node {
     const controller = this.#controller?.driver ?? noController
     const deadBrokers = this.#controller?.deadBrokers ?? null
     const unstableVersions = this.#config.get('unstable.api.versions.enable')
-    const exportsMetrics = () => this.#broker?.telemetry.isExported === true
+    const offersTelemetry = () => this.#broker?.telemetry.isAdvertised === true
     const ofAll = {
       checkOptions: this.#security.checkChange.bind(this.#security),
       brokerId: nodeId,
@@ -479,7 +479,7 @@ export class Node {
         knownController(this.#ports.clock, () => this.activeControllerId, onClose),
       loggers: this.#ports.loggers,
       quorum: this.#quorum,
-      advertised: advertisedVersions(this.#image, this.#quorum, unstableVersions, this.clusterId, exportsMetrics),
+      advertised: advertisedVersions(this.#image, this.#quorum, unstableVersions, this.clusterId, offersTelemetry),
       upgradeKRaftVersion: upgradeKRaftVersion(this.#quorum),
       quotas: this.#quotas,
       clock: this.#ports.clock,

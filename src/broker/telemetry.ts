@@ -1,7 +1,7 @@
 import type { GetTelemetrySubscriptionsResponse } from '#protocol/messages/get-telemetry-subscriptions.js'
 import type { PushTelemetryRequest } from '#protocol/messages/push-telemetry.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import type { MetadataImage } from '../metadata/image.js'
+import { type MetadataImage, ResourceType } from '../metadata/image.js'
 import type { ClientTelemetry, ClientTelemetryParts } from '../telemetry/client-telemetry.js'
 import type { PushedMetrics } from '../telemetry/pushed-metrics.js'
 import type { TelemetryClient } from '../telemetry/subscriptions.js'
@@ -17,12 +17,24 @@ export class Telemetry {
   /** The metrics that clients have pushed. Null before the first telemetry request. */
   metrics: PushedMetrics | null = null
   readonly #parts: ClientTelemetryParts
+  /** Whether the HTTP server may be on only because the test controls need it. */
+  readonly #isForTests: boolean
   #loaded: Promise<ClientTelemetry> | null = null
 
   constructor(config: BrokerConfig, image: () => MetadataImage, { clock, random, logger }: BrokerPorts) {
     this.isExported = Boolean(config.get('http.listener') || config.get('metrics.otlp.endpoint'))
+    this.#isForTests = config.get('http.controls.enable') && !config.get('metrics.otlp.endpoint')
     const bytesMax = config.get('telemetry.max.bytes')
     this.#parts = { image, bytesMax, isExported: () => this.isExported, clock, random, logger }
+  }
+
+  /**
+   * Whether clients are offered KIP-714. A node for tests offers it only if there is a subscription, because librdkafka
+   * logs a line for each client that is given an instance id.
+   */
+  get isAdvertised(): boolean {
+    if (!this.#isForTests) return this.isExported
+    return this.#parts.image().configs.resourceNames(ResourceType.CLIENT_METRICS).length > 0
   }
 
   async subscribe(instanceId: string, client: TelemetryClient): Promise<GetTelemetrySubscriptionsResponse> {

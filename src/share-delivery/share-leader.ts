@@ -236,6 +236,11 @@ export class ShareLeader {
     for (const memberId of memberIds) this.#sessions.closeOf(groupId, memberId)
   }
 
+  /** Drops a group's share partitions from memory. The next fetch loads them from the share coordinator. */
+  unload(groupId: string): void {
+    this.#shares.closeGroup(groupId)
+  }
+
   /** Shuts down without persisting any state. The next leader of each partition redelivers its locked records. */
   close(): void {
     this.#shares.closeAll()

@@ -93,9 +93,11 @@ export class SharePartitions {
     if (group.users === 0 && group.shares.size === 0) this.#groups.delete(key.groupId)
   }
 
+  closeGroup(groupId: string): void {
+    for (const share of this.#groups.get(groupId)?.shares.values() ?? []) share.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
   closeAll(): void {
-    for (const { shares } of this.#groups.values()) {
-      for (const share of shares.values()) share.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    }
+    for (const groupId of this.#groups.keys()) this.closeGroup(groupId)
   }
 }

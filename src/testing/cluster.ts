@@ -66,7 +66,13 @@ export class Cluster {
     const schemas = { registry: this.#registry, usesSubjects: seed.schemas !== null }
     this.#store = new EmbeddedStore(options)
     const temporaryStore = this.#store.temporaryPath
-    this.#controls = new Controls(this.#nodeSet, ports, { clock: options.clock, keepsAlive, schemas, temporaryStore })
+    this.#controls = new Controls(this.#nodeSet, ports, {
+      clock: options.clock,
+      keepsAlive,
+      schemas,
+      temporaryStore,
+      warn,
+    })
     const { disk, random } = ports
     const { dataDirectory } = options
     if (dataDirectory === '') throw new Error('dataDirectory: allowed is the path of a directory')
@@ -83,13 +89,13 @@ export class Cluster {
     running: () => this.nodes.flatMap(node => node.running ?? []),
     node: nodeId => {
       const found = this.nodes.find(node => node.nodeId === nodeId)
-      if (found !== undefined) return found
-      throw new TypeError(`node: expected one of ${this.nodes.map(node => node.nodeId).join(', ')}`)
+      if (found === undefined)
+        throw new TypeError(`node: expected one of ${this.nodes.map(node => node.nodeId).join(', ')}`)
+      return { stop: () => found.stop(), kill: () => killAndWait(found), start: () => found.start() }
     },
     directories: () => this.nodes.flatMap(node => node.logDirectories),
     kill: async () => {
-      for (const node of this.nodes) node.kill()
-      await Promise.all(this.nodes.map(node => node.stop()))
+      await Promise.all(this.nodes.map(killAndWait))
     },
     save: () => {
       const saved = [...this.nodes]
@@ -340,7 +346,7 @@ export class Cluster {
     const configOf = (brokerPort: number): BrokerConfig => {
       this.#expectMember(node)
       const profile = {
-        ...httpProfile(this.#options, node.nodeId),
+        ...httpProfile(this.#options, this.#seed.schemas !== null, node.nodeId),
         ...clusterProfile(this.#replicasMax),
         ...this.#store.profile,
         ...placeOf(node, this.#security.brokerListeners(HOST, brokerPort)),
@@ -376,6 +382,12 @@ export class Cluster {
     node.prepare(directory, { configOf, ports, controls, seeded, fail: this.#failure.resolve, replaceDisk })
     return config
   }
+}
+
+/** Kills a node, and resolves when it no longer changes its files. */
+function killAndWait(node: EmbeddedNode): Promise<void> {
+  node.kill()
+  return node.stop()
 }
 
 function addresses(all: readonly string[]): string {

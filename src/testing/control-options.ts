@@ -4,6 +4,8 @@ import type { ClockOptions } from './controls/lifecycle/lifecycle-types.js'
 
 /** The options for initial data, the clock, HTTP servers and tiered storage, shared by brokers and clusters. */
 export interface ControlOptions extends SeedOptions, ClockOptions {
+  /** The path or file URL of a seed file, to use instead of `topics`, `schemas`, `records` and `groups`. */
+  readonly seed?: string | { readonly href: string }
   /**
    * Serves health checks, metrics and the test controls over HTTP at `httpUrl`. Pass true for any free port, or a port
    * number. In a cluster, every node has a server, and the number applies to node 1. Default: false.
@@ -11,7 +13,7 @@ export interface ControlOptions extends SeedOptions, ClockOptions {
   readonly http?: boolean | number
   /**
    * Serves a Confluent-compatible schema registry at `registryUrl`. Pass true for any free port, or a port number.
-   * Default: true if `schemas` is set, otherwise false.
+   * Default: true if `schemas` is set or the seed file has schemas, otherwise false.
    */
   readonly registry?: boolean | number
   /** Serves the web console at `consoleUrl`. Pass true for any free port, or a port number. Default: false. */
@@ -51,6 +53,8 @@ export const CONTROL_ARGUMENTS: Readonly<Record<keyof ControlOptions, true>> = {
   topics: true,
   schemas: true,
   records: true,
+  groups: true,
+  seed: true,
   clock: true,
   http: true,
   registry: true,
@@ -60,10 +64,14 @@ export const CONTROL_ARGUMENTS: Readonly<Record<keyof ControlOptions, true>> = {
 }
 
 /** Converts `http`, `registry` and `console` to broker options. Throws TypeError if one is invalid. */
-export function httpProfile(options: ControlOptions, nodeId = 1): Readonly<Record<string, string>> {
+export function httpProfile(
+  options: ControlOptions,
+  hasSchemas: boolean,
+  nodeId = 1,
+): Readonly<Record<string, string>> {
   const profile: Record<string, string> = {}
   for (const name of ['http', 'registry', 'console'] as const) {
-    const isNeeded = name === 'registry' && options.schemas !== undefined
+    const isNeeded = name === 'registry' && hasSchemas
     const { [name]: given = isNeeded } = options
     if (given === false && isNeeded) throw new TypeError('schemas need a registry: remove registry: false')
     if (given === false) continue

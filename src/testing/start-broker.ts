@@ -16,13 +16,14 @@ import type { NodeSwitch } from './controls/lifecycle/lifecycle-types.js'
 import { unsyncedDisk } from './controls/lifecycle/unsynced-disk.js'
 import type { ContentWith, SchemaDefinitions } from './controls/schemas/schema-types.js'
 import { applySeed, expectRegistry } from './controls/seed/apply-seed.js'
-import { seedOfArguments } from './controls/seed/seed.js'
+import type { Seed } from './controls/seed/seed.js'
 import { SingleNode } from './controls/single-node.js'
 import { EmbeddedSecurity } from './embedded-security.js'
 import { EmbeddedStore } from './embedded-store.js'
 import { type ConsoleLogger, toLogger } from './logger.js'
 import { embeddedPorts } from './node-ports.js'
 import type { BrokerOptions } from './option-texts.js'
+import { readSeed } from './read-seed.js'
 import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './security-options.js'
 import { isInTestRunner } from './test-runner.js'
 import { warn, warnOfUnknownArguments } from './warnings.js'
@@ -67,7 +68,7 @@ export interface EmbeddedBroker<Content = string>
   /** The port for clients on 127.0.0.1. It stays the same after `reset`, and after `stop` and `start`. */
   readonly port: number
   readonly clusterId: string
-  /** Whether the broker runs. It is false after `stop` and `close`. */
+  /** Whether the broker runs. It is false after `stop`, `kill` and `close`. */
   readonly isRunning: boolean
   /** Resolves with the error if the broker fails while it runs. Otherwise it stays pending. */
   readonly failed: Promise<Error>
@@ -91,7 +92,7 @@ export async function startBroker<Schemas extends SchemaDefinitions = never>(
 async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
   warnOfUnknownArguments('startBroker', options, ARGUMENTS)
   const startedAt = now()
-  const seed = await seedOfArguments(options)
+  const seed = await readSeed(options)
   const security = new EmbeddedSecurity(options)
   await security.prepare()
   const store = new EmbeddedStore(options)
@@ -106,13 +107,13 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
   }
   try {
     const logger = toLogger(options.logger)
-    const config = configOf(options, options.dataDirectory ?? temporary!.path, security, store)
+    const config = configOf(options, seed, options.dataDirectory ?? temporary!.path, security, store)
     expectRegistry(seed, config)
     const keepsAlive = options.keepAlive ?? !isInTestRunner()
     const ports = { ...embeddedPorts(keepsAlive), logger, onRun: servers.onRun }
     const schemas = { registry: servers.registry, usesSubjects: seed.schemas !== null }
     const folders = { temporary: temporary?.path, temporaryStore: store.temporaryPath }
-    const own = new SingleNode(config, ports, { clock: options.clock, ...folders, keepsAlive, schemas })
+    const own = new SingleNode(config, ports, { clock: options.clock, ...folders, keepsAlive, schemas, warn })
     node = own
     if (options.restore !== undefined) {
       const { restoreEmbedded } = await import('./embedded-restore.js')
@@ -135,13 +136,14 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
 
 function configOf(
   { port = 0, options, ...servers }: StartBrokerOptions,
+  seed: Seed,
   directory: string,
   security: EmbeddedSecurity,
   store: EmbeddedStore,
 ): BrokerConfig {
   const profile = {
     ...embeddedProfile,
-    ...httpProfile(servers),
+    ...httpProfile(servers, seed.schemas !== null),
     ...store.profile,
     listeners: `${security.brokerListeners('127.0.0.1', port)},CONTROLLER://127.0.0.1:0`,
     'log.dirs': directory,
@@ -162,7 +164,7 @@ function embedded(
   end: () => Promise<void>,
 ): EmbeddedBroker {
   const { broker, controls, failed } = node
-  const { stop, start } = node.node(null)
+  const { stop, kill, start } = node.node(null)
   const listeners = broker.listeners.filter(({ kind, name }) => kind === 'broker' && security.isForClients(name))
   const brokers = listeners.map(({ host, port }) => `${host}:${port}`)
   let closing: Promise<void> | null = null
@@ -184,6 +186,7 @@ function embedded(
     },
     failed,
     stop,
+    kill,
     start,
     close,
     [Symbol.asyncDispose]: close,

@@ -6,9 +6,9 @@ import { CONTROL_ARGUMENTS, type ControlOptions, type ServerUrls } from './contr
 import type { TestControls } from './controls/control-types.js'
 import type { PartitionControls } from './controls/faults/fault-types.js'
 import type { ContentWith, SchemaDefinitions } from './controls/schemas/schema-types.js'
-import { seedOfArguments } from './controls/seed/seed.js'
 import type { ConsoleLogger } from './logger.js'
 import type { BrokerOptions, Roles } from './option-texts.js'
+import { readSeed } from './read-seed.js'
 import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './security-options.js'
 import { warnOfUnknownArguments } from './warnings.js'
 
@@ -126,7 +126,7 @@ export async function startCluster<Schemas extends SchemaDefinitions = never>(
   return whileAlive(async () => {
     let cluster: Cluster | undefined
     try {
-      cluster = new Cluster(options, await seedOfArguments(options))
+      cluster = new Cluster(options, await readSeed(options))
       return (await cluster.start()) as EmbeddedCluster<ContentWith<Schemas>>
     } catch (error) {
       // Report why the start failed, not errors of closing.

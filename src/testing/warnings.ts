@@ -1,14 +1,29 @@
 import { closestName } from '../config/closest-name.js'
 import { brokerOptionOf } from '../config/options.js'
 
-/** The warnings printed so far. Each is printed once, although a test file may start many brokers. */
+const TYPE = 'OttlaWarning'
+const WARNED_MAX = 1000
+
+/** The keys of the warnings so far. Each is printed once, although a test file may start many brokers. */
 const warned = new Set<string>()
 
-/** Emits a process warning, which Node.js prints on standard error. The same text is printed only once. */
-export function warn(text: string): void {
-  if (warned.has(text)) return
-  warned.add(text)
-  process.emitWarning(text, 'OttlaWarning')
+/** Emits a process warning, and makes sure that it appears on standard error. Each `key` is reported only once. */
+export function warn(text: string, key = text): void {
+  if (warned.has(key)) return
+  if (warned.size === WARNED_MAX) warned.clear()
+  warned.add(key)
+  process.emitWarning(text, TYPE)
+  if (isHiddenByAccident()) process.stderr.write(`${TYPE}: ${text}\n`)
+}
+
+/**
+ * Whether Node.js hides all warnings, although the user has not asked to hide ours. People pass `--no-warnings` because
+ * of other packages, such as kafkajs, and still need to know that an option of their test has no effect.
+ */
+function isHiddenByAccident(): boolean {
+  const { NODE_NO_WARNINGS, NODE_OPTIONS = '' } = process.env
+  const flags = `${NODE_OPTIONS} ${process.execArgv.join(' ')}`
+  return (NODE_NO_WARNINGS === '1' || flags.includes('--no-warnings')) && !flags.includes(TYPE)
 }
 
 /** Warns about each key of `given` that is not in `known`, and suggests the closest name. */

@@ -193,10 +193,6 @@ export class ShareDelivery {
     return this.#leader?.hasStartOffset(key) ?? false
   }
 
-  closeSessions(groupId: string, memberIds: readonly string[]): void {
-    this.#leader?.closeSessions(groupId, memberIds)
-  }
-
   close(): void {
     this.#leader?.close()
   }

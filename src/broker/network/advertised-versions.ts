@@ -9,7 +9,7 @@ import { advertisedApis } from '../../request/api-table.js'
 
 /**
  * GetTelemetrySubscriptions and PushTelemetry. They are advertised only if the node exports metrics, so that clients do
- * not push metrics that nobody can see.
+ * not push metrics that nobody can see. `Telemetry.isAdvertised` decides.
  */
 const TELEMETRY_KEYS = [71, 72]
 
@@ -19,7 +19,7 @@ export function advertisedVersions(
   quorum: RaftDriver,
   unstableVersions: boolean,
   clusterId: string,
-  exportsMetrics: () => boolean,
+  offersTelemetry: () => boolean,
 ): AdvertisedVersions {
   const apis = {
     broker: advertisedApis<BrokerServices>(brokerHandlers, { unstableVersions }),
@@ -29,7 +29,8 @@ export function advertisedVersions(
   return {
     clusterId,
     nodeId: quorum.nodeId,
-    apis: kind => (exportsMetrics() ? apis[kind] : apis[kind].filter(({ apiKey }) => !TELEMETRY_KEYS.includes(apiKey))),
+    apis: kind =>
+      offersTelemetry() ? apis[kind] : apis[kind].filter(({ apiKey }) => !TELEMETRY_KEYS.includes(apiKey)),
     supportedFeatures: () => features,
     finalizedFeatures: () => {
       const { features, offset } = image()

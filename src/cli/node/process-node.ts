@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type Broker, createBroker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
@@ -98,22 +97,17 @@ async function controlledNode(
 ): Promise<SingleNode | null> {
   if (config.get('http.controls.enable')) {
     const { SingleNode } = await import('../../testing/controls/single-node.js')
-    return new SingleNode(config, ports, { clock, temporary, keepsAlive: true, schemas })
+    const { warn } = await import('../../testing/warnings.js')
+    return new SingleNode(config, ports, { clock, temporary, keepsAlive: true, schemas, warn })
   }
   if (clock !== 'virtual') return null
   throw new Error(isImage ? 'OTTLA_CLOCK=virtual needs OTTLA_CONTROLS=true' : '--clock virtual needs --controls')
 }
 
 async function readSeed(path: string, config: BrokerConfig): Promise<Seed> {
-  let bytes: Buffer
-  try {
-    bytes = readFileSync(path)
-  } catch (error) {
-    throw new Error(`cannot read the seed file ${path}: ${(error as Error).message}`, { cause: error })
-  }
-  const { parseSeedFile } = await import('../../testing/controls/seed/seed-file.js')
+  const { readSeedFile } = await import('../../testing/read-seed.js')
   const { expectRegistry } = await import('../../testing/controls/seed/apply-seed.js')
-  const seed = await parseSeedFile(path, bytes)
+  const seed = await readSeedFile(path)
   expectRegistry(seed, config)
   return seed
 }

@@ -65,6 +65,8 @@ export interface GroupRules<G extends GroupBase> {
   onLoaded(turn: GroupTurn, group: G): void
   /** Removes a dynamic or static member, if it still exists. */
   removeMember(turn: GroupTurn, group: G, memberId: string, reason: string): void
+  /** Starts a rebalance of a group that has members. */
+  rebalance(turn: GroupTurn, group: G, reason: string): void
   /** Clears the deadlines of a group that is removed from memory. */
   clearDeadlines(tables: GroupTables, group: G): void
   /**

@@ -34,8 +34,7 @@ const KCAT_FIELDS = new Map([
   ['broker', null],
 ])
 const FORMATS = ['schema', ...PLAIN_FORMATS] as const
-const NOT_A_RECORD =
-  'a record has the field value. To write each JSON object as the value of a record, choose the format jsonl'
+const CHOOSE_JSONL = 'To write each JSON object as the value of a record, choose the format jsonl'
 const INT32_MAX = 2 ** 31 - 1
 const NO_HEADERS: readonly Header[] = []
 
@@ -59,14 +58,14 @@ export function parseRecord(json: string, note: Note = () => {}, isLatin1 = fals
   return record
 }
 
-/** Builds a record from its JSON fields. Throws FormatError if one is unknown or invalid. */
-export function buildRecord(given: Members): RecordInput {
+/** Builds a record from its JSON fields, or throws FormatError. `remedy` is the advice if they look like a value. */
+export function buildRecord(given: Members, remedy = CHOOSE_JSONL): RecordInput {
   const members = withoutEmptyFields(given)
   let hasMarks = false
   for (const name of members.keys()) {
     if (!FIELDS.has(name)) {
       if (![...members.keys()].some(other => /^(key|value)(Base64)?$/.test(other))) {
-        throw new FormatError(`${shown(name)}: unknown name; ${NOT_A_RECORD}`)
+        throw new FormatError(`${shown(name)}: unknown name; a record has the field value. ${remedy}`)
       }
       const hint = suggestion(name, FIELDS) || `; a record has ${listed(MAIN_FIELDS)}`
       throw new FormatError(`${shown(name)}: unknown name${hint}`)

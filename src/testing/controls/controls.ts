@@ -9,7 +9,7 @@ import type { HttpControls, TestControls } from './control-types.js'
 import { createDataControls } from './data/data-controls.js'
 import type { DataControls } from './data/data-types.js'
 import type { SchemaSupport } from './data/encoding-input.js'
-import { OwnProducer } from './data/produce.js'
+import { OwnProducer, type Warn } from './data/produce.js'
 import type { PartitionControls } from './faults/fault-types.js'
 import { Traffic } from './faults/traffic.js'
 import { Lifecycle } from './lifecycle/lifecycle.js'
@@ -21,6 +21,8 @@ export interface ControlsOptions {
   /** Whether running nodes keep the process alive. */
   readonly keepsAlive: boolean
   readonly schemas: SchemaSupport
+  /** Shows a warning to the author of the test. Warnings with the same `key` need to be shown only once. */
+  readonly warn: Warn
   /** The temporary folder of tiered storage, if there is one. */
   readonly temporaryStore?: string | undefined
 }
@@ -32,7 +34,7 @@ export class Controls {
   readonly forClusters: TestControls & PartitionControls
   readonly #nodes: NodeSet
   readonly #traffic: Traffic
-  readonly #producer = new OwnProducer()
+  readonly #producer: OwnProducer
   /** Callbacks that abort the `DataControls` calls in progress, one per call. */
   readonly #interrupts = new Set<(reason: string) => void>()
   readonly #options: ControlsOptions
@@ -45,6 +47,7 @@ export class Controls {
     if (kind !== 'real' && kind !== 'virtual') throw new TypeError("clock: allowed are 'real' and 'virtual'")
     this.#nodes = nodes
     this.#options = options
+    this.#producer = new OwnProducer(options.warn)
     const traffic = new Traffic(ports.clock)
     this.#traffic = traffic
     const onRestore = (): void => this.#interrupt('the broker was reset or restored during this call')
@@ -66,6 +69,10 @@ export class Controls {
       groupStable: (...args) => this.#withData('groupStable', data => data.groupStable(...args)),
       consumed: (...args) => this.#withData('consumed', data => data.consumed(...args)),
       evict: (...args) => this.#withData('evict', data => data.evict(...args)),
+      rebalance: (...args) => this.#withData('rebalance', data => data.rebalance(...args)),
+      offsets: (...args) => this.#withData('offsets', data => data.offsets(...args)),
+      rewind: (...args) => this.#withData('rewind', data => data.rewind(...args)),
+      configureGroup: (...args) => this.#withData('configureGroup', data => data.configureGroup(...args)),
       fault: options => traffic.fault(options),
       trace: options => traffic.trace(options),
       clock,
@@ -84,12 +91,12 @@ export class Controls {
   forHttp(controls: TestControls): LoadRoutes {
     const node: HttpControls['node'] = nodeId => {
       const found = this.#nodes.node(nodeId)
-      const stop = (): Promise<void> => {
+      const end = (how: 'stop' | 'kill') => (): Promise<void> => {
         // Keep the process alive, so that a later HTTP request can restart the node. Our HTTP servers do not do that.
         if (this.#options.keepsAlive && !this.#isClosed) this.#releaseProcess ??= keepProcessAlive()
-        return found.stop()
+        return found[how]()
       }
-      return { stop, start: () => found.start() }
+      return { stop: end('stop'), kill: end('kill'), start: () => found.start() }
     }
     return async () => (await import('./http/routes.js')).controlRoutes({ ...controls, node })
   }

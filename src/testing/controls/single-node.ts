@@ -56,7 +56,8 @@ export class SingleNode implements NodeSet {
     if ((nodeId ?? own) !== own) throw new TypeError(`node: this is node ${own}`)
     const { lifecycle } = this.controls
     return {
-      stop: () => lifecycle.stopAlone(() => this.#stop()),
+      stop: () => lifecycle.stopAlone('stop', () => this.#stop()),
+      kill: () => lifecycle.stopAlone('kill', () => this.kill()),
       start: () => lifecycle.startAlone(() => this.#startAgain()),
     }
   }

@@ -77,3 +77,13 @@ test('a secured node shows no client metrics without a token', async t => {
   await pushTo(broker.bootstrapServers)
   assert.doesNotMatch([...(await scrape(broker)).keys()].join(), /kafka_client_/)
 })
+
+test('a node with test controls advertises the APIs only while it has a subscription', async () => {
+  await using broker = await startBroker({ http: true })
+  assert.deepEqual(await advertisedKeys(broker.bootstrapServers), [])
+  const id = await pushTo(broker.bootstrapServers)
+  assert.deepEqual(await advertisedKeys(broker.bootstrapServers), [71, 72])
+  assert.equal((await scrape(broker)).get(`${NAME}{client_id="test",client_instance_id="${id}"}`), 3)
+  await broker.reset()
+  assert.deepEqual(await advertisedKeys(broker.bootstrapServers), [])
+})

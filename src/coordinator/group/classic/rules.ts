@@ -7,7 +7,7 @@ import { groupBytes, memberBytes, pendingBytes } from '../group-table.js'
 import { groupRecord } from '../records.js'
 import type { ClassicGroup } from './group.js'
 import { memberError, watchSession } from './members.js'
-import { evictMember, prepareRebalance } from './rebalance.js'
+import { evictMember, prepareRebalance, rebalance } from './rebalance.js'
 
 export const classicRules: GroupRules<ClassicGroup> = {
   protocolType: group => group.protocolType ?? '',
@@ -18,6 +18,7 @@ export const classicRules: GroupRules<ClassicGroup> = {
   expires: () => true,
   tombstones: group => [groupRecord(group.groupId, null)],
   removeMember: evictMember,
+  rebalance,
 
   member(group, memberId) {
     const { groupInstanceId: instanceId, assignment } = group.members.get(memberId)!

@@ -11,6 +11,7 @@ import { startSessions } from './heartbeat.js'
 import { type ConsumerMember, mergePartitions } from './member.js'
 import { type ConsumerContent, groupTombstones } from './records.js'
 import { clearAlarms, replay } from './replay.js'
+import { updateEpoch } from './target.js'
 
 export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
   create: groupId => new ConsumerGroup(groupId),
@@ -23,6 +24,7 @@ export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
   expires: () => true,
   tombstones: groupTombstones,
   onLoaded: startSessions,
+  rebalance: updateEpoch,
   bytesOf: group => group.bytes,
 
   member(group, memberId, topics) {

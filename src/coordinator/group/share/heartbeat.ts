@@ -145,7 +145,7 @@ function reasonToRebalance(turn: GroupTurn, group: ShareGroup): string | null {
     : null
 }
 
-function rebalance(turn: GroupTurn, group: ShareGroup, reason: string): void {
+export function rebalance(turn: GroupTurn, group: ShareGroup, reason: string): void {
   reportRebalance(turn, group, group.epoch, reason)
   raiseEpoch(turn, group, turn.cluster.topics.metadataHash(group.subscribers.keys()))
 }

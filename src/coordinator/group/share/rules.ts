@@ -4,7 +4,7 @@ import type { ModernGroupRules } from '../group-rules.js'
 import { dropGroup } from '../group-table.js'
 import { partitionsByName } from '../heartbeats.js'
 import { ShareGroup } from './group.js'
-import { removeMember, watchSession } from './heartbeat.js'
+import { rebalance, removeMember, watchSession } from './heartbeat.js'
 import { forgetTopics } from './partitions.js'
 import { type ShareContent, shareRecords } from './records.js'
 
@@ -23,6 +23,7 @@ export const shareRules: ModernGroupRules<ShareGroup, ShareContent> = {
   tombstones: ({ groupId }) =>
     (['targetEpoch', 'partitions', 'epoch'] as const).map(kind => shareRecords.record(kind, { groupId }, null)),
   onTopicsDeleted: forgetTopics,
+  rebalance,
 
   replay(tables, group, content) {
     const { bytes } = group

@@ -5,7 +5,7 @@ import type { ModernGroupRules } from '../group-rules.js'
 import { mayCommitWithoutMember } from '../member-checks.js'
 import { inputPartitions } from './endpoints.js'
 import { StreamsGroup } from './group.js'
-import { clearMemberDeadlines, removeMember, watchRevocation, watchSession } from './members.js'
+import { clearMemberDeadlines, removeMember, startEpoch, watchRevocation, watchSession } from './members.js'
 import { bytesOf, chargedBytes, GROUP_BYTES } from './memory.js'
 import { groupTombstones, type StreamsContent } from './records.js'
 import { replay } from './replay.js'
@@ -18,6 +18,7 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
   isSubscribedTo: (group, topic) => group.members.size > 0 && group.topology?.readers.has(topic) === true,
   retentionStartMs: (_group, offset) => offset.commitTimestampMs,
   expires: () => true,
+  rebalance: startEpoch,
   tombstones: group => groupTombstones(group.groupId),
   bytesOf: group => GROUP_BYTES + bytesOf(group.groupId) + chargedBytes(group),
 

@@ -7,18 +7,21 @@ import { createTopics } from './create-topics.js'
 import type { DataControls, WaitOptions } from './data-types.js'
 import { ENCODING_FIELDS, type GivenOptions, hasAny, NO_SCHEMAS, OVER_HTTP, WRITING_FIELDS } from './encoding-input.js'
 import { evict } from './evict.js'
+import { configureGroups, parseGroupId } from './group-config.js'
+import { groupOffsets } from './group-offsets.js'
 import { groupStable } from './group-stable.js'
 import { Operation, type OperationLimits } from './operation.js'
 import { OwnProducer } from './produce.js'
 import { FORMATS, RecordCollector, type RecordsQuery } from './read-records.js'
+import { rebalance } from './rebalance.js'
 import { parseRecords } from './record-input.js'
-import { parseTopic, parseTopicName, parseTopics } from './topic-input.js'
+import { parseConfig, parseTopic, parseTopicName, parseTopics } from './topic-input.js'
 
 /** The default wait timeout. It is below the 5 s test timeout of Jest and Vitest, so that users see our error. */
-const WAIT_MS = 4000
+export const WAIT_MS = 4000
 /** The default timeout of writes. It is long enough for a leader election. */
 const WRITE_MS = 30_000
-const WAIT_FIELDS = ['timeout', 'signal'] as const
+export const WAIT_FIELDS = ['timeout', 'signal'] as const
 const DECODING_FIELDS = ['filter', ...ENCODING_FIELDS]
 export const RECORDS_FIELDS = [
   'count',
@@ -29,8 +32,15 @@ export const RECORDS_FIELDS = [
   'uncommitted',
   ...DECODING_FIELDS,
 ]
-export const MEMBER_FIELDS = ['memberId', 'clientId'] as const
-const GROUP_BYTES_MAX = 0x7fff
+/** The calls that take a group id and options, with the names of their own options. */
+export const GROUP_FIELDS = {
+  groupStable: ['members'],
+  consumed: ['topics'],
+  offsets: [],
+  evict: ['memberId', 'clientId'],
+  rebalance: [],
+  rewind: ['topics', 'to'],
+} as const
 
 /** Creates the operation of a call, after checking that `options` has only `names` and the options of all waits. */
 type Begin = (title: string, options: unknown, names: readonly string[], defaultMs: Millis) => Operation
@@ -87,26 +97,43 @@ export function createDataControls(
 }
 
 function groupControls(begin: Begin): Omit<DataControls, 'createTopics' | 'produce' | 'records'> {
+  const beginFor = (name: keyof typeof GROUP_FIELDS, group: string, options: unknown, defaultMs: Millis) =>
+    begin(`${name}('${shownGroup(group)}')`, options, GROUP_FIELDS[name], defaultMs)
   return {
     async groupStable(group, options = {}) {
-      const operation = begin(`groupStable('${shownGroup(group)}')`, options, ['members'], WAIT_MS)
+      const operation = beginFor('groupStable', group, options, WAIT_MS)
       const members = at('members').integer(options.members, 0)
       return await operation.run(() => groupStable(operation, group, members))
     },
     async consumed(group, options = {}) {
-      const operation = begin(`consumed('${shownGroup(group)}')`, options, ['topics'], WAIT_MS)
-      const topics = options.topics === undefined ? null : topicNamesOf(options.topics, at('topics'))
+      const operation = beginFor('consumed', group, options, WAIT_MS)
+      const topics = topicNamesOf(options.topics, at('topics'))
       await operation.run(() => consumed(operation, group, topics))
     },
+    offsets: async (group, options = {}) =>
+      await beginFor('offsets', group, options, WAIT_MS).run(operation => groupOffsets(operation, group)),
     async evict(group, options = {}) {
-      const operation = begin(`evict('${shownGroup(group)}')`, options, MEMBER_FIELDS, WRITE_MS)
-      for (const name of MEMBER_FIELDS) if (options[name] !== undefined) at(name).text(options[name])
+      const operation = beginFor('evict', group, options, WRITE_MS)
+      for (const name of GROUP_FIELDS.evict) if (options[name] !== undefined) at(name).text(options[name])
       return await operation.run(() => evict(operation, group, options))
+    },
+    rebalance: async (group, options = {}) =>
+      await beginFor('rebalance', group, options, WRITE_MS).run(operation => rebalance(operation, group)),
+    async rewind(group, options = {}) {
+      const operation = beginFor('rewind', group, options, WRITE_MS)
+      const topics = topicNamesOf(options.topics, at('topics'))
+      const { parseRewindTarget, rewind } = await import('./rewind.js')
+      await operation.run(() => rewind(operation, group, topics, parseRewindTarget(options.to, at('to'))))
+    },
+    async configureGroup(name, config, options = {}) {
+      const operation = begin(`configureGroup('${shownGroup(name)}')`, options, [], WRITE_MS)
+      const group = { name, config: parseConfig('group', config, at('config')), place: new Place([]) }
+      await operation.run(() => configureGroups(operation, [group], 'apply'))
     },
   }
 }
 
-function limitsOf({ timeout, signal }: Readonly<Record<string, unknown>>, defaultMs: Millis): OperationLimits {
+export function limitsOf({ timeout, signal }: Readonly<Record<string, unknown>>, defaultMs: Millis): OperationLimits {
   const given = signal as WaitOptions['signal']
   if (given !== undefined && typeof given?.aborted !== 'boolean') throw at('signal').error('expected an AbortSignal')
   return { timeoutMs: timeout === undefined ? defaultMs : parseDuration(timeout, 'timeout'), signal: given }
@@ -127,7 +154,8 @@ function queryOf(topic: string, options: GivenOptions): RecordsQuery {
   }
 }
 
-function topicNamesOf(given: unknown, place: Place): string[] {
+function topicNamesOf(given: unknown, place: Place): string[] | null {
+  if (given === undefined) return null
   const names = place.list(given).map((name, index) => parseTopicName(name, place.at(index)))
   if (names.length === 0) throw place.error('expected at least one topic')
   return [...new Set(names)]
@@ -135,7 +163,5 @@ function topicNamesOf(given: unknown, place: Place): string[] {
 
 /** Validates a group id, and formats it for error messages. */
 function shownGroup(given: unknown): string {
-  const group = at('group').text(given)
-  if (Buffer.byteLength(group) > GROUP_BYTES_MAX) throw at('group').error(`longer than ${GROUP_BYTES_MAX} bytes`)
-  return shown(group)
+  return shown(parseGroupId(given, at('group')))
 }

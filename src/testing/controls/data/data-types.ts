@@ -65,7 +65,7 @@ export interface RecordMetadata extends RecordPosition {
 export interface WaitOptions {
   /**
    * How long to wait before rejecting with TimeoutError: milliseconds, or text such as '30s'. This is real time, even
-   * with fake timers. Default: 30 s for `produce` and `createTopics`, and 4 s for the other calls.
+   * with fake timers. Default: 30 s for calls that change something, such as `produce`, and 4 s for the others.
    */
   readonly timeout?: number | string
   /** An AbortSignal that ends the wait. */
@@ -146,6 +146,31 @@ export interface EvictOptions extends WaitOptions {
   readonly clientId?: string
 }
 
+/** A group's position in one partition, as returned by `offsets`. */
+export interface GroupOffset {
+  readonly topic: string
+  readonly partition: number
+  /** The committed offset, or the start offset of a share group. Null if there is none. */
+  readonly offset: number | null
+  /** The end offset of the partition. */
+  readonly end: number
+  /** The number of offsets that the group has not committed or acknowledged, including transaction markers. */
+  readonly lag: number
+}
+
+export interface RewindOptions extends WaitOptions {
+  /** The topics to rewind. Default: those that the group subscribes to or has offsets for. */
+  readonly topics?: readonly string[]
+  /** The new position in each partition: 'earliest' (the default), 'latest', an offset, or a Date or ISO time. */
+  readonly to?: string | number | { getTime(): number }
+}
+
+/** The settings of a group for the start option `groups`. */
+export interface GroupDefinition {
+  /** Group configs, for example `{ 'share.auto.offset.reset': 'earliest' }`. */
+  readonly config?: Readonly<Record<string, string | number | boolean>>
+}
+
 /** Reads and writes without a Kafka client. These calls need no login, ignore faults, and are not traced. */
 export interface DataControls<Content = string> {
   /**
@@ -188,6 +213,19 @@ export interface DataControls<Content = string> {
    * @example await kafka.evict('billing', { clientId: 'anna' })
    */
   evict(group: string, options?: EvictOptions): Promise<string[]>
+  /** Starts a rebalance of a group that has members. `groupStable` waits for its end. */
+  rebalance(group: string, options?: WaitOptions): Promise<void>
+  /** Reads a group's offsets and lag, ordered by topic and partition. A group that does not exist has none. */
+  offsets(group: string, options?: WaitOptions): Promise<GroupOffset[]>
+  /**
+   * Sets a group's offsets, by default to the start of its topics. Members are evicted, so running consumers join again
+   * and continue at the new offsets.
+   *
+   * @example await kafka.rewind('billing', { topics: ['orders'], to: 20 })
+   */
+  rewind(group: string, options?: RewindOptions): Promise<void>
+  /** Sets group configs, such as `{ 'share.auto.offset.reset': 'earliest' }`. The group need not exist yet. */
+  configureGroup(group: string, config: NonNullable<GroupDefinition['config']>, options?: WaitOptions): Promise<void>
 }
 
 /** The initial content of a broker or cluster. `reset` returns to it. */
@@ -201,4 +239,6 @@ export interface SeedOptions {
   readonly schemas?: SchemaDefinitions
   /** Initial records by topic, for example `{ orders: ['a', 'b'] }`. They are written only once per data directory. */
   readonly records?: Readonly<Record<string, RecordsByTopic[string] | RecordsWithOptions>>
+  /** Group configs by group id, for example `{ workers: { config: { 'share.auto.offset.reset': 'earliest' } } }`. */
+  readonly groups?: Readonly<Record<string, GroupDefinition>>
 }

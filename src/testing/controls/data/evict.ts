@@ -12,10 +12,7 @@ export interface MemberFilter {
   readonly clientId?: string | undefined
 }
 
-interface Member {
-  readonly memberId: string
-  readonly clientId: string
-}
+type Member = Readonly<Record<keyof MemberFilter, string>>
 
 /** The length of the dash and the UUID that follow the client id in the id of a classic member. */
 const ID_SUFFIX_LENGTH = 37
@@ -29,10 +26,11 @@ export async function evict(operation: Operation, groupId: string, filter: Membe
   // members that the first has removed, and must spare a client that has joined again.
   let members: readonly Member[] = []
   const chosen = (): string[] => members.filter(matches).map(one => one.memberId)
-  await operation.retry(() =>
+  const isShareGroup = await operation.retry(() =>
     runInCoordinator(operation, groupId, (turn, group) => {
       if (members.length === 0) members = membersOf(group)
       remove(turn, group, chosen())
+      return group.type === 'share'
     }),
   )
 
@@ -41,7 +39,8 @@ export async function evict(operation: Operation, groupId: string, filter: Membe
     const names = members.map(one => `${one.memberId} (client id ${one.clientId})`)
     throw operation.error(`no member matches; the group has ${listed(names)}`)
   }
-  for (const { parts } of operation.nodes) parts!.broker?.shareDelivery.closeSessions(groupId, evicted)
+  if (isShareGroup)
+    for (const { parts } of operation.nodes) parts!.broker?.shareDelivery.leader().closeSessions(groupId, evicted)
   return evicted
 }
 

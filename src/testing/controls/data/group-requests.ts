@@ -69,6 +69,10 @@ export async function listGroups(operation: Operation, states: readonly string[]
   return [...new Set(groups.map(({ groupId }) => groupId))].sort()
 }
 
+export async function missingGroupError(operation: Operation): Promise<Error> {
+  return operation.error(`the group does not exist; groups: ${listed(await listGroups(operation))}`)
+}
+
 /** Retries `attempt` with the group's latest state. If the group is missing, the timeout error lists all groups. */
 export function watchGroup<T>(
   operation: Operation,
@@ -139,7 +143,7 @@ export async function runInCoordinator<T>(
  * Calls the coordinator of a group. Returns null if no group has ever existed. It avoids FindCoordinator, which would
  * create the internal topic.
  */
-async function callCoordinator<Q extends Fields, R extends Fields>(
+export async function callCoordinator<Q extends Fields, R extends Fields>(
   operation: Operation,
   groupId: string,
   api: Api<Q, R>,

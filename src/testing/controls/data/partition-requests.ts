@@ -36,9 +36,10 @@ export class PartitionRequests {
     return this.operation.led(this.topic, this.index)
   }
 
-  /** Requests the log start offset, the first offset on the local disk, or the high watermark. */
-  async offset(which: keyof typeof TIMESTAMPS): Promise<number> {
-    const result = (await listFromLeader(this.operation, [this.led], TIMESTAMPS[which]))[0]!
+  /** Requests the log start offset, the local start offset, the high watermark, or the offset for a time (or -1). */
+  async offset(which: keyof typeof TIMESTAMPS | number): Promise<number> {
+    const timestamp = typeof which === 'number' ? which : TIMESTAMPS[which]
+    const result = (await listFromLeader(this.operation, [this.led], timestamp))[0]!
     this.operation.expect(result, this.name)
     return result.offset
   }

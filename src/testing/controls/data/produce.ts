@@ -10,9 +10,13 @@ import type { RecordPosition } from './data-types.js'
 import type { Operation } from './operation.js'
 import { PartitionRequests } from './partition-requests.js'
 import type { TopicRecords } from './record-input.js'
+import { findWarnings } from './record-warnings.js'
 import { parseTopic } from './topic-input.js'
 
 const EPOCH_MAX = 0x7ffe
+const REMEDIES = { newTimestamps: 'records without a timestamp', repartition: 'records without a partition' }
+
+export type Warn = (text: string, key: string) => void
 
 /**
  * The producer behind `produce`. It is idempotent, so retries write no duplicates. Calls for one topic run in order.
@@ -22,6 +26,11 @@ export class OwnProducer {
   /** For each topic with writes in progress, the promise of the latest call. The next call waits for it. */
   readonly #last = new Map<string, Promise<unknown>>()
   #producer: ProducerIdentity = { producerId: -1, producerEpoch: EPOCH_MAX }
+  readonly #warn: Warn
+
+  constructor(warn: Warn = () => {}) {
+    this.#warn = warn
+  }
 
   /** Writes records after all earlier calls for the topic. If given, `encode` first applies formats and schemas. */
   async produce(
@@ -29,7 +38,8 @@ export class OwnProducer {
     input: TopicRecords,
     encode?: () => Promise<TopicRecords>,
   ): Promise<RecordPosition[]> {
-    const start = () => operation.run(async () => write(operation, (await encode?.()) ?? input, this.#nextEpoch()))
+    const start = () =>
+      operation.run(async () => write(operation, (await encode?.()) ?? input, this.#nextEpoch(), this.#warn))
     const written = this.#last.get(input.topic)?.then(start, start) ?? start()
     this.#last.set(input.topic, written)
     try {
@@ -49,7 +59,12 @@ export class OwnProducer {
   }
 }
 
-async function write(operation: Operation, input: TopicRecords, producer: ProducerIdentity): Promise<RecordPosition[]> {
+async function write(
+  operation: Operation,
+  input: TopicRecords,
+  producer: ProducerIdentity,
+  warn: Warn,
+): Promise<RecordPosition[]> {
   operation.restartTimeout()
   const isMissing = (): boolean => operation.image.topics.byName(input.topic) === undefined
   if (isMissing()) await operation.catchUp()
@@ -57,6 +72,10 @@ async function write(operation: Operation, input: TopicRecords, producer: Produc
   const topic = await operation.retry(() => existingTopic(operation, input.topic))
   const config = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, topic.name))
   checkRecords(input, topic.partitions.length, config, operation.wallTime)
+  if (input.records.some(({ timestamp }) => timestamp !== null)) {
+    const expiry = (await findWarnings(operation, input, REMEDIES)).find(({ kind }) => kind === 'expiry')
+    if (expiry !== undefined) warn(`produce('${topic.name}'): ${expiry.message}`, `expiry in ${topic.name}`)
+  }
   const positions = new Array<RecordPosition>(input.records.length)
   await mapConcurrently([...byPartition(input.records, topic.partitions.length)], async ([partition, records]) => {
     const leader = new PartitionRequests(operation, topic, partition)

@@ -57,11 +57,12 @@ export function parseTopicName(name: unknown, place: Place): string {
 }
 
 /** Checks the name and the value of each option. */
-export function parseConfig(scope: 'topic' | 'broker', given: unknown, place: Place): ConfigMap {
+export function parseConfig(scope: 'topic' | 'broker' | 'group', given: unknown, place: Place): ConfigMap {
   const config = new Map<string, string>()
-  for (const [name, value] of place.entries(given, "{ 'min.insync.replicas': 2 }")) {
+  const example = scope === 'group' ? "{ 'share.auto.offset.reset': 'earliest' }" : "{ 'min.insync.replicas': 2 }"
+  for (const [name, value] of place.entries(given, example)) {
     const at = place.at(name)
-    const option = scope === 'topic' ? findOption(scope, name) : brokerOptionOf(name)
+    const option = scope === 'broker' ? brokerOptionOf(name) : findOption(scope, name)
     if (option === null) throw at.error(`unknown ${scope} option${suggestion(name, Object.keys(optionsOf(scope)))}`)
     if (!['string', 'number', 'boolean'].includes(typeof value))
       throw at.error('expected text, a number, true or false')

@@ -1,4 +1,5 @@
 import { type ClientRequest, matchesHeader } from '../../../services/trace/client-request.js'
+import { waitForHits } from './fault-hit.js'
 import type { FaultRule } from './fault-rule.js'
 import type { Fault } from './fault-types.js'
 
@@ -10,6 +11,8 @@ const NO_FAULTS: readonly ActiveFault[] = []
 export class ActiveFault {
   readonly rule: FaultRule
   hits = 0
+  /** The number of matching requests that have passed because of the option `skip`. */
+  skipped = 0
   isRemoved = false
   #random: number
 
@@ -23,6 +26,10 @@ export class ActiveFault {
    * users' tests rely on a given `seed` producing the same hits.
    */
   tryHit(): boolean {
+    if (this.skipped < this.rule.skip) {
+      this.skipped++
+      return false
+    }
     // The random generator is a counter, scrambled by the finalizer of MurmurHash3.
     this.#random = (this.#random + 0x9e3779b9) | 0
     let bits = Math.imul(this.#random ^ (this.#random >>> 16), 0x85ebca6b)
@@ -51,6 +58,7 @@ export class FaultList {
       get hits() {
         return fault.hits
       },
+      hit: options => waitForHits(fault, options),
       remove: () => this.#remove([fault]),
     }
   }

@@ -7,7 +7,7 @@ import { canFilter } from '../../../services/trace/layouts.js'
 import { checkOptions, FILTER_OPTIONS, parseRequestFilter, shown, unknownName } from './request-filter.js'
 
 const SWITCHES = ['disconnect', 'noResponse', 'loseResponse'] as const
-const OPTIONS = [...FILTER_OPTIONS, 'partition', 'error', ...SWITCHES, 'delay', 'times', 'probability', 'seed']
+const OPTIONS = [...FILTER_OPTIONS, 'partition', 'error', ...SWITCHES, 'delay', 'skip', 'times', 'probability', 'seed']
 
 export type Effect = 'error' | 'delay' | (typeof SWITCHES)[number]
 
@@ -18,6 +18,7 @@ export interface FaultRule extends RequestFilter {
   /** The error code to respond with; NONE unless the effect is 'error'. */
   readonly code: number
   readonly delayMs: Millis
+  readonly skip: number
   readonly times: number
   readonly probability: number
   readonly seed: number
@@ -41,6 +42,7 @@ export function parseFaultRule(given: unknown, nodeIds: ReadonlySet<number>): Fa
     effect: effectOf(options),
     code: options.error === undefined ? ErrorCode.NONE : codeOf(options.error),
     delayMs: options.delay === undefined ? 0 : parseDuration(options.delay, 'fault: delay'),
+    skip: number('skip', 'an integer from 0', value => Number.isInteger(value) && value >= 0) ?? 0,
     times: number('times', 'an integer from 1', value => value >= 1 && Math.floor(value) === value) ?? Infinity,
     probability: number('probability', 'a number from 0 to 1', value => value >= 0 && value <= 1) ?? 1,
     seed: number('seed', 'an integer', Number.isSafeInteger) ?? 0,

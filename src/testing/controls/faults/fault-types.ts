@@ -1,3 +1,5 @@
+import type { WaitOptions } from '../data/data-types.js'
+
 /**
  * Describes a fault: which client requests it hits, its effect, and how often. A request must match all filters that
  * are set. Use at most one of `error`, `disconnect`, `noResponse` and `loseResponse`. `delay` works with any or alone.
@@ -27,6 +29,8 @@ export interface FaultOptions {
   /** Effect: delays the request, before any other effect. Milliseconds or text such as '2s', in real time. */
   readonly delay?: number | string | undefined
 
+  /** Lets this many matching requests pass first. `skip: 2, times: 1` hits only the third. */
+  readonly skip?: number | undefined
   /** Ends the fault after this many hits. By default it lasts until `remove` or `reset`. */
   readonly times?: number | undefined
   /** The chance that a matching request is hit, from 0 to 1. Default: 1. */
@@ -35,10 +39,17 @@ export interface FaultOptions {
   readonly seed?: number | undefined
 }
 
+export interface HitOptions extends WaitOptions {
+  /** The number of hits to wait for, including earlier ones. Default: 1. */
+  readonly count?: number
+}
+
 /** An injected fault, as returned by `fault`. */
 export interface Fault {
   /** The number of requests that the fault has hit. */
   readonly hits: number
+  /** Waits until the fault has hit a request, or `count` requests. Rejects if the fault is removed before that. */
+  hit(options?: HitOptions): Promise<void>
   /** Ends the fault. Delayed requests continue at once, and connections silenced by `noResponse` are closed. */
   remove(): void
 }

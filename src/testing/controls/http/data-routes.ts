@@ -1,6 +1,6 @@
 import { printable } from '../../../runtime/text.js'
 import { type HttpResponse, json, type Route } from '../../../services/http/route.js'
-import { MEMBER_FIELDS, RECORDS_FIELDS } from '../data/data-controls.js'
+import { GROUP_FIELDS, RECORDS_FIELDS } from '../data/data-controls.js'
 import type { DataControls, RecordsOptions, RecordToProduce, TopicRecord } from '../data/data-types.js'
 import { OVER_HTTP, WRITING_FIELDS } from '../data/encoding-input.js'
 import { RawJson } from '../data/json-input.js'
@@ -24,15 +24,14 @@ export function dataRoutes(controls: DataControls): Route[] {
       const records = await controls.records(topic, overHttp({ ...options, signal }))
       return listResponse(records, record => recordJson(record, options.format === 'bytes'))
     }),
-    controlRoute('groupStable', ['group', 'members', 'timeout'], async ({ group, ...options }, { signal }) =>
-      json(await controls.groupStable(group, { ...options, signal })),
+    ...(Object.keys(GROUP_FIELDS) as (keyof typeof GROUP_FIELDS)[]).map(name =>
+      controlRoute(name, ['group', ...GROUP_FIELDS[name], 'timeout'], async ({ group, ...options }, { signal }) =>
+        json((await controls[name](group, { ...options, signal })) ?? {}),
+      ),
     ),
-    controlRoute('consumed', ['group', 'topics', 'timeout'], async ({ group, ...options }, { signal }) => {
-      await controls.consumed(group, { ...options, signal })
+    controlRoute('configureGroup', ['group', 'config', 'timeout'], async ({ group, config, timeout }, { signal }) => {
+      await controls.configureGroup(group, config, { timeout, signal })
     }),
-    controlRoute('evict', ['group', ...MEMBER_FIELDS, 'timeout'], async ({ group, ...options }, { signal }) =>
-      json(await controls.evict(group, { ...options, signal })),
-    ),
   ]
 }
 

@@ -17,6 +17,11 @@ export class FaultRoutes {
     this.routes = [
       controlRoute('fault', null, options => json({ id: this.#add(controls.fault(options), options.times) })),
       controlRoute('fault/hits', ['id'], ({ id }) => json({ hits: this.#faults.get(id).fault.hits })),
+      controlRoute('fault/hit', ['id', 'count', 'timeout'], async ({ id, ...options }, { signal }) => {
+        const { fault } = this.#faults.get(id)
+        await fault.hit({ ...options, signal })
+        return json({ hits: fault.hits })
+      }),
       controlRoute('fault/remove', ['id'], ({ id }) => {
         const kept = this.#faults.get(id)
         kept.fault.remove()

@@ -7,7 +7,7 @@ import { BODY, controlRoute, Handles } from './control-route.js'
 const SNAPSHOTS_MAX = 1000
 const SNAPSHOT_BYTES_MAX = 1024 * 1024 * 1024
 
-/** The routes for the clock, stop, start, reset and snapshots. `onReset` is called after `reset` and `restore`. */
+/** The routes for the clock, nodes, resets and snapshots. `onReset` is called after `reset` and `restore`. */
 export function lifecycleRoutes(controls: HttpControls, onReset: () => void): Route[] {
   const snapshots = new Handles<Snapshot>('snapshot')
   const keep = (snapshot: Snapshot): number => {
@@ -21,7 +21,7 @@ export function lifecycleRoutes(controls: HttpControls, onReset: () => void): Ro
     controlRoute('clock/advance', ['duration'], async ({ duration }) => {
       await controls.clock.advance(duration)
     }),
-    ...(['stop', 'start'] as const).map(name =>
+    ...(['stop', 'kill', 'start'] as const).map(name =>
       controlRoute(name, ['node'], async ({ node }) => {
         await controls.node(BODY.at('node').integer(node, 0))[name]()
       }),

@@ -40,6 +40,8 @@ export interface LifecycleControls {
 export interface NodeSwitch {
   /** Shuts the broker down, so that clients lose their connections and new ones are refused. Its data stays. */
   stop(): Promise<void>
+  /** Like `stop`, but without a shutdown, as with `kill -9`. Requests in progress get no response. */
+  kill(): Promise<void>
   /** Starts the stopped broker with the same addresses and data. Resolves when it serves clients. */
   start(): Promise<void>
 }

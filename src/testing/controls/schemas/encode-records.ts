@@ -91,7 +91,7 @@ class PendingEncoder {
   async encode({ pending, ...record }: InputRecord): Promise<InputRecord> {
     const members = new Map(pending!.fields)
     for (const part of PARTS) if (pending![part]) members.set(part, jsonOfPieces(pending![part].json))
-    const read = buildRecord(members)
+    const read = buildRecord(members, 'To write this object as the value, wrap it: { value: { ... } }')
     const encoded = { key: record.key, value: record.value, headers: [...record.headers, ...read.headers] }
     for (const part of PARTS) {
       const input = read[part]

@@ -9,12 +9,13 @@ import { counted, printable } from '../../../runtime/text.js'
 import { checkRecords } from '../data/batches.js'
 import { applyTopics, checkTopics, conflictOf, type Mode, setConfig } from '../data/create-topics.js'
 import type { SchemaSupport } from '../data/encoding-input.js'
+import { configureGroups } from '../data/group-config.js'
 import { NotYet, Operation } from '../data/operation.js'
 import type { TopicRecords } from '../data/record-input.js'
+import { findWarnings } from '../data/record-warnings.js'
 import type { Seed } from './seed.js'
 import { applyAccess, checkAccess } from './seed-access.js'
 import { needsRecords, writeRecords } from './seed-records.js'
-import { findWarnings } from './seed-warnings.js'
 
 export interface SeedTimeouts {
   /** The timeout for each step of applying a seed, such as waiting until enough brokers have started. */
@@ -39,7 +40,8 @@ export async function applySeed(
   registry: SchemaSupport['registry'],
   timeouts = TIMEOUTS,
 ): Promise<string[]> {
-  if (seed.topics.length + seed.config.size + seed.users.length + seed.acls.length === 0 && !seed.schemas) return []
+  const { topics, groups, config, users, acls } = seed
+  if (topics.length + groups.length + config.size + users.length + acls.length === 0 && !seed.schemas) return []
   const expiries: string[] = []
   const title = seed.file === null ? 'creating topics and records' : `applying ${printable(seed.file)}`
   const begin = (timeoutMs: Millis): Operation => new Operation(title, brokers, { timeoutMs })
@@ -61,7 +63,8 @@ export async function applySeed(
     }
     await setClusterConfig(operation, seed, 'apply')
     await applyAccess(operation, seed)
-    const created = await applyTopics(operation, seed.topics)
+    await configureGroups(operation, groups, 'apply')
+    const created = await applyTopics(operation, topics)
     // Recheck which records the pre-existing topics lack. Since the first check, partitions may have been added, or
     // another node may have written the records.
     const older = missing.filter(({ topic }) => !created.has(topic))
@@ -69,7 +72,9 @@ export async function applySeed(
     for (const input of missing) {
       const isNew = created.has(input.topic)
       if (!isNew && !stillMissing.has(input)) continue
-      for (const { kind, message } of await findWarnings(operation, input)) {
+      const example = (option: string) => `${input.topic}: { ${option}: true, records: [...] }`
+      const remedies = { newTimestamps: example('newTimestamps'), repartition: example('repartition') }
+      for (const { kind, message } of await findWarnings(operation, input, remedies)) {
         warn(operation, message)
         if (kind === 'expiry') expiries.push(message)
       }
@@ -132,6 +137,7 @@ function withStoreHint(problem: string): string {
 async function check(operation: Operation, seed: Seed, missing: readonly TopicRecords[]): Promise<void> {
   checkAccess(operation, seed)
   await setClusterConfig(operation, seed, 'check')
+  await configureGroups(operation, seed.groups, 'check')
   const { config: current, image } = operation
   const { config } = current.withDynamic(new Map([...current.clusterConfig, ...seed.config]), current.brokerConfig)
   const inputs = new Map(missing.map(input => [input.topic, input]))

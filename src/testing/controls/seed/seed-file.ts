@@ -19,7 +19,7 @@ const SEED_BYTES_MAX = 64 * MIB
 const YAML_LENGTH_MAX = 4 * MIB
 /** The maximum length of a name. It stays below the 32767 bytes that a string in a Kafka request can hold. */
 const NAME_BYTES_MAX = 32_000
-const SECTIONS = ['topics', 'schemas', 'records', 'config', 'users', 'acls'] as const
+const SECTIONS = ['topics', 'schemas', 'records', 'groups', 'config', 'users', 'acls'] as const
 /** The options beside a topic's records that are numbers or booleans. */
 const TYPED_OPTION = /Version$|^(newTimestamps|repartition)$/
 const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId', 'cluster', 'host'] as const

@@ -3,6 +3,7 @@ import { kindOf, Place } from '../../../base/place.js'
 import type { ConfigMap } from '../../../config/layers.js'
 import type { SeedOptions } from '../data/data-types.js'
 import { type GivenOptions, hasAny, type SchemaSupport, WRITING_FIELDS } from '../data/encoding-input.js'
+import { type InputGroup, parseGroups } from '../data/group-config.js'
 import type { Operation } from '../data/operation.js'
 import { parseRecords, type TopicRecords } from '../data/record-input.js'
 import { type InputTopic, parseTopic, parseTopics } from '../data/topic-input.js'
@@ -16,6 +17,7 @@ export interface Seed {
   readonly config: ConfigMap
   /** All topics to create, including those that appear only under `records`. */
   readonly topics: readonly InputTopic[]
+  readonly groups: readonly InputGroup[]
   readonly users: readonly SeedUser[]
   readonly acls: readonly SeedAcl[]
   /** The encoded records. Their schema ids are placeholders until `schemas.register` has run. */
@@ -58,7 +60,7 @@ const ENTRY_FIELDS = ['records', 'newTimestamps', 'repartition', ...WRITING_FIEL
 
 type Sections = { readonly [N in keyof SeedOptions]?: unknown }
 
-/** Builds a seed from the start options `topics`, `schemas` and `records`. Rejects with TypeError if invalid. */
+/** Builds a seed from start options such as `topics` and `records`. Rejects with TypeError if invalid. */
 export async function seedOfArguments(sections: Sections): Promise<Seed> {
   const place = new Place([])
   return completeSeed({ file: null, place, config: new Map(), users: [], acls: [], ...parseContent(sections, place) })
@@ -71,12 +73,12 @@ export async function completeSeed(seed: GivenSeed): Promise<Seed> {
   return (await import('../schemas/seed-schemas.js')).withSchemas(seed)
 }
 
-/** Validates the sections `topics` and `records`. `unwrap` is applied first to each topic's entry in `records`. */
+/** Validates the sections `topics`, `groups` and `records`. `unwrap` is first applied to each entry in `records`. */
 export function parseContent(
-  { topics: givenTopics, records: givenRecords, schemas }: Sections,
+  { topics: givenTopics, records: givenRecords, schemas, groups: givenGroups }: Sections,
   root: Place,
   unwrap = (entry: unknown): unknown => entry,
-): Pick<GivenSeed, 'topics' | 'records' | 'schemas'> {
+): Pick<GivenSeed, 'topics' | 'records' | 'schemas' | 'groups'> {
   const topics = new Map(parseTopics(givenTopics ?? {}, root.at('topics')).map(topic => [topic.name, topic]))
   const entries = root.at('records').entries(givenRecords ?? {}, "{ orders: [{ value: 'a' }] }")
   const records = entries.map(([topic, given]): SeedRecords => {
@@ -96,5 +98,6 @@ export function parseContent(
     const mayHaveSchema = schemas !== undefined || hasAny(options, WRITING_FIELDS)
     return { topic, records: parseRecords(list ?? [], place, mayHaveSchema), place, options, optionsPlace }
   })
-  return { topics: [...topics.values()], records: records.filter(each => each.records.length > 0), schemas }
+  const groups = parseGroups(givenGroups ?? {}, root.at('groups'))
+  return { topics: [...topics.values()], groups, records: records.filter(each => each.records.length > 0), schemas }
 }

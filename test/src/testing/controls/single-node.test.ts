@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
@@ -76,13 +77,28 @@ test('a start fails while another program has the port, and can be repeated', as
   await assert.rejects(kafka.start(), /start: the broker is closed/)
 })
 
-test('the HTTP controls stop and start a broker, and a node of a cluster', async () => {
+test('the HTTP controls stop, kill and start a broker, and a node of a cluster', async () => {
   await using kafka = await startBroker({ http: true })
   assert.deepEqual([await post(kafka.httpUrl, 'stop'), kafka.isRunning], ['200 {}', false])
   assert.match(await post(kafka.httpUrl, 'start', { node: 2 }), /^400 .*this is node 1/)
   assert.deepEqual([await post(kafka.httpUrl, 'start'), kafka.isRunning], ['200 {}', true])
+  assert.deepEqual([await post(kafka.httpUrl, 'kill'), kafka.isRunning], ['200 {}', false])
   await using cluster = await startCluster({ brokers: 1, http: true })
   assert.match(await post(cluster.httpUrl, 'stop'), /^400 .*node: expected one of 1/)
   assert.deepEqual([await post(cluster.httpUrl, 'stop', { node: 1 }), cluster.nodes[0]!.isRunning], ['200 {}', false])
   assert.deepEqual([await post(cluster.httpUrl, 'start', { node: 1 }), cluster.nodes[0]!.isRunning], ['200 {}', true])
+  assert.deepEqual([await post(cluster.httpUrl, 'kill', { node: 1 }), cluster.nodes[0]!.isRunning], ['200 {}', false])
+})
+
+test('a killed broker has no clean shutdown, and comes back with its records and offsets', async t => {
+  const dataDirectory = scratchFolder(t)
+  await using kafka = await startBroker({ dataDirectory, records: { orders: ['ink'] } })
+  await joinAndCommit(kafka.bootstrapServers, 'billing', 'orders')
+  await Promise.all([kafka.kill(), kafka.kill()])
+  assert.deepEqual([kafka.isRunning, existsSync(`${dataDirectory}/.kafka_cleanshutdown`)], [false, false])
+  await assert.rejects(metadataOf(kafka.bootstrapServers), /ECONNREFUSED/)
+  await kafka.start()
+  assert.deepEqual(await kafka.offsets('billing'), [{ topic: 'orders', partition: 0, offset: 1, end: 1, lag: 0 }])
+  await kafka.stop()
+  assert.ok(existsSync(`${dataDirectory}/.kafka_cleanshutdown`))
 })

@@ -128,3 +128,8 @@ test('writes and reads continue when the active controller is killed, and when t
   await produce('u')
   assert.deepEqual(valuesOf(await kafka.records('u', PATIENT)), values)
 })
+
+test('an object that is passed as a record gets the advice to wrap it', async t => {
+  const kafka = await ownNodes(t, 1)
+  await assert.rejects(kafka.produce('t', { item: 'ink' } as never), /records\[0\].item: .*wrap it: \{ value: /)
+})

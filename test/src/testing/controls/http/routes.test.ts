@@ -55,6 +55,20 @@ test('groups are awaited', async t => {
   assert.deepEqual((await call('groupStable', { group: 'a/b', ...PATIENT })).members[0].assignment, { t: [0] })
 })
 
+test('groups are read and changed', async t => {
+  const { kafka, call, send } = await serve(t, { records: { t: ['a', 'b'] } })
+  const { memberId } = await joinAlone(kafka.bootstrapServers, 'g', 't')
+  await call('rebalance', { group: 'g' })
+  assert.match(kafka.trace().text, /a test has forced a rebalance/)
+  assert.match(await send('evict', { group: 'g', clientId: 'nobody' }), /^409 .*no member matches/)
+  assert.deepEqual(await call('evict', { group: 'g', memberId }), [memberId])
+  assert.match(await send('rewind', { group: 'g' }), /^409 .*pass topics/)
+  await call('rewind', { group: 'g', topics: ['t'], to: 1 })
+  assert.deepEqual(await call('offsets', { group: 'g' }), [{ topic: 't', partition: 0, offset: 1, end: 2, lag: 1 }])
+  await call('configureGroup', { group: 'g', config: { 'share.auto.offset.reset': 'earliest' } })
+  assert.match(await send('configureGroup', { group: 'g', config: { 'share.auto.offset.reset': 'first' } }), /^400 /)
+})
+
 test('faults hit clients and are traced, but the controls are neither', async t => {
   const { kafka, call, send } = await serve(t)
   const ask = async () => (await askAddress(kafka.bootstrapServers, ListGroups, {})).errorCode
@@ -62,7 +76,10 @@ test('faults hit clients and are traced, but the controls are neither', async t 
   await call('produce', { topic: 't', records: ['a'] })
   assert.equal((await call('records', { topic: 't' })).length, 1)
   assert.deepEqual((await call('trace')).requests, [])
+  assert.match(await send('fault/hit', { ...fault, timeout: 0 }), /^424 .*0 of 1 hit/)
+  const waiting = call('fault/hit', { ...fault, ...PATIENT })
   assert.equal(await ask(), ErrorCode.REQUEST_TIMED_OUT)
+  assert.deepEqual(await waiting, { hits: 1 })
   await call('fault/remove', fault)
   assert.equal(await ask(), ErrorCode.NONE)
   assert.deepEqual(await call('fault/hits', fault), { hits: 1 })
