@@ -17,6 +17,9 @@ export type { RestoreArgument } from './testing/control-options.js'
 export type { AclOperationName, AclRule, TestControls } from './testing/controls/control-types.js'
 export type {
   ConsumedOptions,
+  EvictOptions,
+  GroupDefinition,
+  GroupOffset,
   GroupStableOptions,
   ProduceOptions,
   RecordContent,
@@ -26,6 +29,7 @@ export type {
   RecordsOptions,
   RecordsWithOptions,
   RecordToProduce,
+  RewindOptions,
   StableGroup,
   StableGroupMember,
   TopicDefinition,
@@ -33,7 +37,7 @@ export type {
   TopicRecord,
   WaitOptions,
 } from './testing/controls/data/data-types.js'
-export type { Fault, FaultOptions } from './testing/controls/faults/fault-types.js'
+export type { Fault, FaultOptions, HitOptions } from './testing/controls/faults/fault-types.js'
 export type { BrokerClock, Snapshot } from './testing/controls/lifecycle/lifecycle-types.js'
 export type {
   ContentFormat,

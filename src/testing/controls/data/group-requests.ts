@@ -7,9 +7,12 @@ import { partitionOf } from '../../../base/java-order.js'
 import { listed } from '../../../base/place.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
 import { compileTopicPattern } from '../../../coordinator/group/consumer/topic-pattern.js'
+import type { GroupTurn } from '../../../coordinator/group/group-turn.js'
+import type { Group } from '../../../coordinator/group/group-types.js'
 import { describeAnyGroup, type GroupView } from '../../../kafka-client/admin/described-group.js'
+import { NO_LEADER } from '../../../metadata/image.js'
 import { counted } from '../../../runtime/text.js'
-import type { Operation } from './operation.js'
+import { NotYet, type Operation } from './operation.js'
 
 const OTHER_TYPE: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION]
 
@@ -66,6 +69,10 @@ export async function listGroups(operation: Operation, states: readonly string[]
   return [...new Set(groups.map(({ groupId }) => groupId))].sort()
 }
 
+export async function missingGroupError(operation: Operation): Promise<Error> {
+  return operation.error(`the group does not exist; groups: ${listed(await listGroups(operation))}`)
+}
+
 /** Retries `attempt` with the group's latest state. If the group is missing, the timeout error lists all groups. */
 export function watchGroup<T>(
   operation: Operation,
@@ -106,10 +113,37 @@ export function stateText(group: GroupView | null): string {
 }
 
 /**
+ * Runs `work` inside the group's coordinator, for changes that no Kafka request can make. Returns null if the group
+ * does not exist. May throw NotYet.
+ */
+export async function runInCoordinator<T>(
+  operation: Operation,
+  groupId: string,
+  work: (turn: GroupTurn, group: Group) => T,
+): Promise<T | null> {
+  const topic = operation.image.topics.byName(OFFSETS_TOPIC)
+  if (topic === undefined) return null
+  const { leader } = topic.partitions[partitionOf(groupId, topic.partitions.length)]!
+  const groups = operation.nodes.find(({ nodeId }) => nodeId === leader)?.parts?.broker?.groups
+  if (leader === NO_LEADER) throw new NotYet('the group has no coordinator')
+  if (groups === undefined)
+    throw new NotYet(`the group coordinator is node ${leader}, which does not run in this process`)
+  const result = groups.run(
+    groupId,
+    turn => (turn.groups.has(groupId) ? work(turn, turn.groups.get(groupId)!) : null),
+    (errorCode, errorMessage) => {
+      operation.expect({ errorCode, errorMessage }, 'the group coordinator')
+      return null
+    },
+  )
+  return await operation.response(result, 'the group coordinator')
+}
+
+/**
  * Calls the coordinator of a group. Returns null if no group has ever existed. It avoids FindCoordinator, which would
  * create the internal topic.
  */
-async function callCoordinator<Q extends Fields, R extends Fields>(
+export async function callCoordinator<Q extends Fields, R extends Fields>(
   operation: Operation,
   groupId: string,
   api: Api<Q, R>,
