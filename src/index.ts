@@ -13,6 +13,14 @@ export type {
   TracedRequest,
   TraceOptions,
 } from './services/trace/trace-types.js'
+export type {
+  CheckedScenario,
+  CheckFinding,
+  CheckOptions,
+  CheckReport,
+  CheckScenario,
+  CheckVerdict,
+} from './testing/check/check-types.js'
 export type { RestoreArgument } from './testing/control-options.js'
 export type { AclOperationName, AclRule, TestControls } from './testing/controls/control-types.js'
 export type {

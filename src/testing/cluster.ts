@@ -13,6 +13,7 @@ import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { nodeProviderSources } from '../runtime/node/system-properties.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import type { RegistryAccess } from '../serde/registry/registry-calls.js'
+import { withCheck } from './check/check-target.js'
 import { type ClusterFile, REPLICAS_MAX, readClusterFile, writeClusterFile } from './cluster-file.js'
 import { httpProfile } from './control-options.js'
 import { Controls } from './controls/controls.js'
@@ -161,7 +162,7 @@ export class Cluster {
     for (const text of await applySeed(this.#seed, this.#nodeSet.running, this.#registry)) warn(text)
     this.#controls.lifecycle.saveInitial()
     this.#seeded.resolve()
-    return Object.assign(this, this.#controls.forClusters)
+    return withCheck(Object.assign(this, this.#controls.forClusters), this.#controls)
   }
 
   async #create(count: number): Promise<void> {

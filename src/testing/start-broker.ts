@@ -10,6 +10,8 @@ import { now } from '../runtime/node/real-time.js'
 import { nodeProviderSources } from '../runtime/node/system-properties.js'
 import { makeTemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import { NodeServers } from '../services/node-servers.js'
+import { withCheck } from './check/check-target.js'
+import type { CheckControls } from './check/check-types.js'
 import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile, type ServerUrls } from './control-options.js'
 import type { TestControls } from './controls/control-types.js'
 import type { NodeSwitch } from './controls/lifecycle/lifecycle-types.js'
@@ -57,6 +59,7 @@ const ARGUMENTS: Readonly<Record<keyof StartBrokerOptions, true>> = {
 /** A Kafka broker in this process, as returned by `startBroker`. */
 export interface EmbeddedBroker<Content = string>
   extends AsyncDisposable,
+    CheckControls,
     EmbeddedTls,
     NodeSwitch,
     ServerUrls,
@@ -172,7 +175,7 @@ function embedded(
     closing ??= whileAlive(end)
     return closing
   }
-  return {
+  const kafka: Omit<EmbeddedBroker, 'check'> = {
     ...controls.forTests,
     ...urls,
     bootstrapServers: brokers.join(','),
@@ -191,4 +194,5 @@ function embedded(
     close,
     [Symbol.asyncDispose]: close,
   }
+  return withCheck(kafka, controls)
 }

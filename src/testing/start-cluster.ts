@@ -1,6 +1,7 @@
 import { toStartError } from '../base/errors.js'
 import type { Logger } from '../runtime/logger.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
+import type { CheckControls } from './check/check-types.js'
 import { Cluster } from './cluster.js'
 import { CONTROL_ARGUMENTS, type ControlOptions, type ServerUrls } from './control-options.js'
 import type { TestControls } from './controls/control-types.js'
@@ -81,6 +82,7 @@ export interface ClusterNode extends ServerUrls {
 /** A Kafka cluster in this process, as returned by `startCluster`. */
 export interface EmbeddedCluster<Content = string>
   extends AsyncDisposable,
+    CheckControls,
     EmbeddedTls,
     TestControls<Content>,
     PartitionControls {

@@ -307,6 +307,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       budget: 30,
       load: 'cpu',
     },
+    check: {
+      question: 'Does `ottla check` give real consumers the right verdict?',
+      short: [''],
+      long: ['--runs 20'],
+      budget: 120,
+      load: 'cpu',
+    },
     controls: {
       question: 'Do faults work from JavaScript, Python and Java, and do the fixtures for pytest and JUnit run?',
       short: [''],

@@ -37,7 +37,8 @@ export async function readInput(kafka: EmbeddedBroker, flags: CheckFlags): Promi
   const [raw, decoded] = [await kafka.records(topic, { ...range, format: 'bytes' }), await kafka.records(topic, range)]
   await kafka.reset()
   if (raw.length === 0) throw usage(`--input: ${file} has no records`)
-  const choose = (bytes: Uint8Array | null, content: unknown) => (bytes?.[0] === 0 && registryUrl ? (content as object) : bytes)
+  const choose = (bytes: Uint8Array | null, content: unknown) =>
+    bytes?.[0] === 0 && registryUrl ? (content as object) : bytes
   return raw.map(({ key, value, headers }, index) => ({
     key: choose(key, decoded[index]!.key),
     value: choose(value, decoded[index]!.value),

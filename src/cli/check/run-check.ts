@@ -50,7 +50,11 @@ export async function runCheck(command: readonly string[], flags: CheckFlags): P
   } catch (error) {
     const isInterrupted = error instanceof Failure && error.status === Status.INTERRUPTED
     const message = (error as Error).message.replace(/^check\.(command: )?/, (_, isCommand) => (isCommand ? '' : '--'))
-    return reportFailure(terminal, isInterrupted ? error : usage(message.replace('--scenarios', '--scenario')), flags.json)
+    return reportFailure(
+      terminal,
+      isInterrupted ? error : usage(message.replace('--scenarios', '--scenario')),
+      flags.json,
+    )
   }
 }
 
@@ -67,7 +71,12 @@ async function start(flags: CheckFlags): Promise<EmbeddedBroker> {
   }
   // The check evicts dead members itself. A live one that loses its connection keeps its session, as with Kafka.
   const options = { 'group.disconnect.timeout.ms': -1 }
-  return await startBroker({ port, options, ...(seed !== undefined && { seed }), ...(registry !== undefined && { registry }) })
+  return await startBroker({
+    port,
+    options,
+    ...(seed !== undefined && { seed }),
+    ...(registry !== undefined && { registry }),
+  })
 }
 
 function check(

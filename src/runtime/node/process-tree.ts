@@ -27,7 +27,9 @@ export class ProcessTree {
   private constructor(child: ChildProcess, mark: string) {
     this.#child = child
     this.#mark = mark
-    this.#guard = IS_WINDOWS ? null : spawn('sh', ['-c', GUARD], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
+    this.#guard = IS_WINDOWS
+      ? null
+      : spawn('sh', ['-c', GUARD], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
     for (const emitter of [this.#guard, this.#guard?.stdin]) emitter?.on('error', () => {})
     this.#addGroup(child.pid!)
     child.on('close', (status, signal) => {

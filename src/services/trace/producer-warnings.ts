@@ -66,7 +66,9 @@ export class ProducerWarnings {
 
   read({ apis, group, topic, clientId }: RequestFilter): string[] {
     if (apis?.has('Produce') === false || group !== undefined) return []
-    const writers = [...this.#writers.values()].filter(one => passes(topic, one.topic) && passes(clientId, one.clientId))
+    const writers = [...this.#writers.values()].filter(
+      one => passes(topic, one.topic) && passes(clientId, one.clientId),
+    )
     const warnings = writers.flatMap(writer => {
       const subject = `The producer ${nameOfWriter(writer)}`
       const acks =

@@ -142,9 +142,13 @@ class Check {
   /** Lists the unfinished records that the group will not get again. We ask the broker, as it may refuse a commit. */
   async #undeliverable(): Promise<Entry[]> {
     const { ledger, plan, target } = this.trial
-    const offsets = (await target.kafka.offsets(plan.group, { timeout: '30s' })).filter(each => each.topic === plan.topic)
+    const offsets = (await target.kafka.offsets(plan.group, { timeout: '30s' })).filter(
+      each => each.topic === plan.topic,
+    )
     const committed = new Map(offsets.map(({ partition, offset }) => [partition, offset ?? 0]))
-    return [...ledger.open].filter(entry => entry.passed?.isSkipped || entry.offset < (committed.get(entry.partition) ?? 0))
+    return [...ledger.open].filter(
+      entry => entry.passed?.isSkipped || entry.offset < (committed.get(entry.partition) ?? 0),
+    )
   }
 
   /** Reports each unfinished record as lost or stalled. Throws NotShown if the setup of the check may be the cause. */

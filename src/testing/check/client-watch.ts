@@ -97,7 +97,9 @@ export class ClientWatch {
   #partitionsOf(body: ApiBody): ApiBody[] {
     const { name, id } = this.#topic
     const topics: ApiBody[] = body.topics ?? []
-    return topics.filter(each => (each.name || each.topic) === name || each.topicId === id).flatMap(each => each.partitions)
+    return topics
+      .filter(each => (each.name || each.topic) === name || each.topicId === id)
+      .flatMap(each => each.partitions)
   }
 }
 

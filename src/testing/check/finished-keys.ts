@@ -42,7 +42,10 @@ function fromFile(path: string): FinishedKeys {
       const bytes = Buffer.alloc(Math.min(stats.size - position, READ_BYTES_MAX))
       const length = bytes.subarray(0, readSync(file, bytes, 0, bytes.length, position)).lastIndexOf(0x0a) + 1
       position += length
-      return bytes.toString('utf8', 0, length).split('\n').flatMap(line => line.trim() || [])
+      return bytes
+        .toString('utf8', 0, length)
+        .split('\n')
+        .flatMap(line => line.trim() || [])
     } finally {
       closeSync(file)
     }

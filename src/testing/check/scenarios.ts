@@ -126,7 +126,7 @@ async function sigterm(trial: Trial): Promise<string> {
 }
 
 async function restartBrokers(trial: Trial): Promise<string> {
-  const nodes = trial.target.nodes()
+  const nodes = trial.target.inside.runningBrokers()
   trial.ledger.onFault('a restart of the broker')
   for (const node of nodes) {
     await node.stop()

@@ -226,7 +226,10 @@ export class Trial {
     if (ledger.counts.written >= RECORDS_MAX) throw new NotShown(`the check has written ${RECORDS_MAX} records`)
     this.#fedAt = writtenAt
     const work = Array.from({ length }, (_, index) => this.#recordAt(ledger.counts.written + index))
-    const positions = await this.target.kafka.produce(plan.topic, work.map(({ record }) => record))
+    const positions = await this.target.kafka.produce(
+      plan.topic,
+      work.map(({ record }) => record),
+    )
     for (const [index, { key, isCopy }] of work.entries()) ledger.add({ key, isCopy, writtenAt, ...positions[index]! })
   }
 

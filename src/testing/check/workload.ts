@@ -71,7 +71,9 @@ function copyOf({ key: old, record }: WorkRecord, key: string): WorkRecord {
       return content === old && NUMBER.test(old) ? key : content === JSON.stringify(old) ? JSON.stringify(key) : token
     })
   const text = typeof record.value === 'number' ? null : textOf(record.value)
-  const value = (text?.trimStart().startsWith('{') ? replaceInJson(text) : replace(text ?? record.value)) as RecordContent
+  const value = (
+    text?.trimStart().startsWith('{') ? replaceInJson(text) : replace(text ?? record.value)
+  ) as RecordContent
   return { key, record: { ...record, key: typeof record.key === 'number' ? Number(key) : key, value }, isCopy: true }
 }
 

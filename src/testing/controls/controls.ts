@@ -9,12 +9,16 @@ import type { HttpControls, TestControls } from './control-types.js'
 import { createDataControls } from './data/data-controls.js'
 import type { DataControls } from './data/data-types.js'
 import type { SchemaSupport } from './data/encoding-input.js'
+import { Operation } from './data/operation.js'
 import { OwnProducer, type Warn } from './data/produce.js'
 import type { PartitionControls } from './faults/fault-types.js'
+import type { RequestWatcher } from './faults/tapped-connection.js'
 import { Traffic } from './faults/traffic.js'
 import { Lifecycle } from './lifecycle/lifecycle.js'
-import type { ClockOptions } from './lifecycle/lifecycle-types.js'
+import type { ClockOptions, NodeSwitch } from './lifecycle/lifecycle-types.js'
 import type { NodeSet } from './lifecycle/node-set.js'
+
+const FENCE_MS_MAX = 30_000
 
 export interface ControlsOptions {
   readonly clock: ClockOptions['clock']
@@ -105,6 +109,28 @@ export class Controls {
   createBroker(config: BrokerConfig, ports: BrokerPorts & BrokerHooks): Broker {
     const { nodeId, quorumVoters } = config.node
     return createBroker(config, this.#traffic.portsOf(nodeId, this.lifecycle.portsOf(config, ports), quorumVoters))
+  }
+
+  /** Shows each request of a client to `watcher`, until the returned function is called. */
+  watch(watcher: RequestWatcher): () => void {
+    return this.#traffic.watch(watcher)
+  }
+
+  runningBrokers(): NodeSwitch[] {
+    return this.#nodes.running().flatMap(({ nodeId, parts }) => (parts?.broker ? this.#nodes.node(nodeId) : []))
+  }
+
+  /** Returns the id and the number of partitions of a topic; undefined if no running node knows it. */
+  topic(name: string): { readonly id: string; readonly partitions: number } | undefined {
+    const [topic] = this.#nodes.running().flatMap(node => node.parts?.image().topics.byName(name) ?? [])
+    return topic && { id: topic.id, partitions: topic.partitions.length }
+  }
+
+  /** Aborts the open transaction of a producer, as its timeout would. */
+  async fence(transactionalId: string): Promise<void> {
+    const { fence } = await import('./data/fence.js')
+    const operation = new Operation('fence', () => this.#nodes.running(), { timeoutMs: FENCE_MS_MAX })
+    await operation.run(() => fence(operation, transactionalId))
   }
 
   /** Rejects the running calls and removes all faults. Call it before the nodes stop. */

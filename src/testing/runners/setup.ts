@@ -10,7 +10,7 @@ export interface Hooks {
 const HOOK_TIMEOUT_MS = 60_000
 
 /** The methods whose results are copied with `inOwnRealm`. Other methods return handles, which must stay the same. */
-const DATA_METHODS: readonly PropertyKey[] = ['produce', 'records', 'groupStable', 'evict', 'offsets', 'trace']
+const DATA_METHODS: readonly PropertyKey[] = ['produce', 'records', 'groupStable', 'evict', 'offsets', 'trace', 'check']
 
 /**
  * Starts a broker or cluster before the tests and closes it after them. The instance does not exist until `beforeAll`

@@ -110,7 +110,10 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     const ended = once(checker, 'exit')
     await until(() => existsSync(join(project.folder, 'done.txt')), Boolean).finally(() => checker.kill('SIGKILL'))
     await ended
-    await until(() => project.processes(), left => left.length === 0)
+    await until(
+      () => project.processes(),
+      left => left.length === 0,
+    )
   },
 
   async 'a cluster restarts its brokers in turn, and a function says what is finished'(create) {
