@@ -12,7 +12,7 @@ const ANSWERS: Readonly<Record<string, RegExp>> = {
   'reset the broker?': /kafka\.reset\(\)/,
   'skip time?': /kafka\.clock\.advance\(/,
   'replace a Kafka container?': /--globalSetup/,
-  'use pytest?': /ottla\.control\(/,
+  'use pytest?': /def test_\w+\(ottla\)/,
   'find out why a client cannot connect?': /ottla doctor /,
   'find a record?': /ottla consume .*--(filter|key|grep)/,
   'read records again?': /ottla groups reset-offsets /,

@@ -7,13 +7,25 @@ import { RELEASE_COMMITS } from './releases/commits.js'
 import { headingAnchor } from './support/markdown.js'
 
 const PATH = /`((?:protocol|storage|src|test|config|docs|web)\/[\w./-]*)`/g
-const FOLDERS = ['config', 'deploy', 'docker', 'docs', 'examples', 'protocol', 'src', 'storage', 'test', 'web']
+const FOLDERS = [
+  'config',
+  'deploy',
+  'docker',
+  'docs',
+  'examples',
+  'protocol',
+  'python',
+  'src',
+  'storage',
+  'test',
+  'web',
+]
 
 function listFiles(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap(entry => {
     const path = posix.join(folder, entry.name)
     if (entry.isFile()) return [path]
-    const isOurs = folder === '.' ? FOLDERS.includes(path) : !/^(node_modules|\.?venv)$/.test(entry.name)
+    const isOurs = folder === '.' ? FOLDERS.includes(path) : !/^(node_modules|\.?venv|__pycache__)$/.test(entry.name)
     return isOurs ? listFiles(path) : []
   })
 }
@@ -79,6 +91,24 @@ test('pages for users name no test suites and no commits', () => {
   const commits = Object.values(RELEASE_COMMITS).map(commit => commit.slice(0, 7))
   const pattern = new RegExp(['npm run (-s )?(compat|sim|bench|chaos|crash|fuzz|vectors)', ...commits].join('|'), 'g')
   assert.deepEqual(findAll(forUsers, pattern), [], 'Move it to docs/internals/, or name the version.')
+})
+
+/** A command that fetches the package `ottla` from npm or PyPI, at least where it is not installed. */
+const BY_NAME =
+  /\b(npx|bunx|pnpx|uvx|dlx|pipx run|(npm|pnpm|yarn|bun|pip3?|pipx|uv|poetry) (i|install|add|exec|x))(\.cmd)?["')\], +]+(-[\w=-]*["', ]+)*ottla(?![\w./-]*[\w/-])/g
+
+test('no page, example or message asks a public registry for the name ottla, which is not ours', () => {
+  const wrong = [
+    'npx ottla start',
+    'npx -y ottla@1',
+    "pip install 'ottla[node]'",
+    '[which("npx"), "ottla"]',
+    'npx + " ottla',
+  ]
+  for (const text of wrong) assert.ok(text.match(BY_NAME), text)
+  for (const text of ['npm install ./ottla.tgz', 'pip install ottla-*.whl']) assert.ok(!text.match(BY_NAME), text)
+  const shipped = files.filter(path => !/^test\/|\.(gz|png)$/.test(path))
+  assert.deepEqual(findAll(shipped, BY_NAME), [], 'Write node_modules/.bin/ottla, or the path of the package file.')
 })
 
 /** Headings as GitHub turns them into anchors. */

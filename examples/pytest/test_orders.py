@@ -12,14 +12,14 @@ def send_order(bootstrap_servers, order):
 def test_each_test_has_an_empty_broker(ottla, order):
     send_order(ottla.bootstrap_servers, order)
 
-    assert ottla.control("records", topic="orders") == [{"key": None, "value": order}]
+    assert [record.value for record in ottla.records("orders")] == [order]
 
 
 def test_an_order_survives_a_leader_change(ottla):
-    ottla.control("createTopics", topics={"orders": 1})
-    fault = ottla.control("fault", api="Produce", topic="orders", error="NOT_LEADER_OR_FOLLOWER", times=2)
+    ottla.create_topics({"orders": 1})
+    fault = ottla.fault(api="Produce", topic="orders", error="NOT_LEADER_OR_FOLLOWER", times=2)
 
     send_order(ottla.bootstrap_servers, "tea")
 
-    assert ottla.control("fault/hits", **fault) == {"hits": 2}
-    assert ottla.control("records", topic="orders") == [{"key": None, "value": "tea"}]
+    assert fault.hits == 2
+    assert [record.value for record in ottla.records("orders")] == ["tea"]

@@ -26,6 +26,11 @@ export const versions = {
   duckdb: '2.0.1',
   openpyxl: '3.1.5',
   pytest: '9.2.0',
+  pytestXdist: '3.9.0',
+  nodejsWheel: '24.19.0',
+  pip: '26.3.1',
+  ruff: '0.17.8',
+  mypy: '2.5.0',
   /** The launcher of JUnit 5.14. */
   junitPlatform: '1.14.3',
   jackson: '2.21.7',

@@ -63,6 +63,12 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       load: 'cpu',
       hasFixedPorts: true,
     },
+    wheel: {
+      question: 'Does the wheel work in empty virtual environments, and do ruff and mypy accept the Python files?',
+      short: [''],
+      budget: 40,
+      load: 'cpu',
+    },
     manual: {
       question: "Do the examples for test runners and for Confluent's client work, and 200 test files in parallel?",
       short: [

@@ -1,7 +1,10 @@
-/** Runs the pytest fixture of examples/ and the JUnit fixture of docs/testing/http-controls.md, as they are written. */
+/**
+ * Runs the JUnit fixture of docs/testing/http-controls.md as it is written. old-pytest/ is the example of version 0.13,
+ * which users have copied: it must keep working unchanged.
+ */
 
 import assert from 'node:assert/strict'
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describeEnd, run, runOrThrow } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
@@ -48,9 +51,9 @@ function projectIn(directory: string) {
 }
 
 export const fixtureChecks: Checks = {
-  'the fixture for pytest, whose node also ends when pytest is killed': async ({ directory }) => {
+  'the old conftest.py, whose node also ends when pytest is killed': async ({ directory }) => {
     const { options, assertNoData } = projectIn(directory)
-    cpSync('examples/pytest', directory, { recursive: true })
+    cpSync('test/compat/controls/old-pytest', directory, { recursive: true })
     const python = await pytestPython()
     assert.match((await runOrThrow(python, ['-m', 'pytest', 'test_orders.py'], options)).stdout, /\b3 passed/)
     assertNoData()
@@ -61,6 +64,7 @@ export const fixtureChecks: Checks = {
   },
   'the fixture for JUnit': async ({ directory }) => {
     const { options, assertNoData } = projectIn(directory)
+    symlinkSync(process.cwd(), join(directory, 'node_modules', 'ottla'))
     const classpath = ['-cp', `.:${await junitJars()}/*:${await kafkaClasspath()}`]
     await runOrThrow('javac', [...classpath, 'Ottla.java', 'OrdersTest.java'], options)
     const launcher = ['org.junit.platform.console.ConsoleLauncher', 'execute', '--select-class', 'OrdersTest']

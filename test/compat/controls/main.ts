@@ -18,7 +18,7 @@ const JOBS = 2
 
 export const suite = defineSuite({
   about: `Tests seeds and the test controls with real clients: from JavaScript, and over HTTP from Python and Java.
-Runs the fixtures of the manual with pytest and JUnit.`,
+Runs the manual's fixture for JUnit, and the conftest.py of earlier versions.`,
   flags: { match: MATCH },
   async install() {
     const installs = [javaPackages, kafkaClasspath, junitJars, confluentPython, pytestPython, kafkajsPackages]

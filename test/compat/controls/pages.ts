@@ -26,7 +26,7 @@ function examplesOf<Language extends string>(page: string, languages: Language[]
 
 const seedExamples = () => examplesOf('seed.md', ['yaml', 'sh', 'js', 'json', 'yml', 'text'])
 const flagsOf = (command: string): string[] =>
-  /^npx ottla start (.*)/.exec(command)![1]!.replace(' --http 9404', '').split(' ')
+  /^node_modules\/\.bin\/ottla start (.*)/.exec(command)![1]!.replace(' --http 9404', '').split(' ')
 
 export function saved({ directory }: StartedNodes, name: string, text: string): string {
   writeFileSync(join(directory, name), text)

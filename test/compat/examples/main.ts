@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { check, temporaryFolder } from '../../harness/checks.js'
 import { toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { projectIn } from '../../install/package.js'
-import { newNode, pythonPackages } from '../cache.js'
+import { newNode } from '../cache.js'
 import { installPackage, PACKAGES } from '../manual/project.js'
 import { followPage } from '../tutorials/follow.js'
+import { buildWheel, createEnvironment } from '../wheel/environment.js'
 import { followWithoutDocker } from './compose.js'
 
 const INSTALL_BLOCK = /^```sh\n.*?^```$/ms
@@ -22,7 +23,7 @@ export const suite = defineSuite({
     const names = operands.length > 0 ? operands : readdirSync('examples').filter(name => name !== 'README.md')
     const node = await newNode()
     const root = temporaryFolder(context, 'examples')
-    if (!flags.install) await installPackage(root)
+    await (flags.install ? buildWheel('dist') : installPackage(root))
     for (const name of names) {
       await check(context, `examples/${name}`, async () => {
         const project = projectIn(join(root, 'projects', name), node)
@@ -37,15 +38,15 @@ export const suite = defineSuite({
   },
 })
 
-/** Checks that the cached npm packages are those that an example asks for, and links its Python packages. */
+/** Checks that the cached npm packages are those that an example asks for, or installs its cached Python packages. */
 async function useCachedPackages(folder: string): Promise<void> {
+  const requirements = join(folder, 'requirements.txt')
+  if (existsSync(requirements)) {
+    await createEnvironment(join(folder, '.venv'), [await buildWheel(folder), '-r', requirements])
+    return
+  }
   const { dependencies, devDependencies } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies })) {
     assert.equal(version, PACKAGES[name], `the example needs ${name} ${version}, but the cache has ${PACKAGES[name]}`)
   }
-  const requirements = join(folder, 'requirements.txt')
-  if (!existsSync(requirements)) return
-  const lines = readFileSync(requirements, 'utf8').trim().split('\n')
-  const python = await pythonPackages('pytest', Object.fromEntries(lines.map(line => line.split('=='))))
-  symlinkSync(join(python, '../..'), join(folder, '.venv'))
 }

@@ -20,7 +20,7 @@ import { Terminal } from './terminal.js'
 
 const STEP = /(?:<!-- (fails|keeps running) -->\n)?^```(\w*)\n(.*?)^```$|<(http:\S+)>|<!-- Ctrl-C -->/gms
 /** Commands that only show the state of a cluster. They are repeated, because a reader is slower than this program. */
-const SHOWS_STATE = /^npx ottla \w+ (list|describe)\b/
+const SHOWS_STATE = /^node_modules\/\.bin\/ottla \w+ (list|describe)\b/
 const WAIT_MS_MAX = 60_000
 
 const ENVIRONMENT = {

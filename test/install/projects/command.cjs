@@ -1,4 +1,4 @@
-// Starts the command of the package as a process, as `npx ottla start` does.
+// Starts the command of the package as a process, as `ottla start` does.
 const assert = require('node:assert/strict')
 const { spawn } = require('node:child_process')
 const { once } = require('node:events')

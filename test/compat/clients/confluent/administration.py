@@ -22,7 +22,7 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 
-from kit import Member, admin, create_topic, producer, send, send_numbers, settle
+from kit import Member, admin, create_topic, producer, send, send_numbers
 from report import BOOTSTRAP, check, same, unique, until
 
 

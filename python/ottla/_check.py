@@ -1,0 +1,90 @@
+"""Runs the command `ottla check`."""
+
+import json
+import os
+import subprocess
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple
+
+from ._json import decode, encode_arguments
+from ._node import COMMAND, find_node
+from ._types import FilePath, OttlaError, Timeout
+
+Verdict = Literal["pass", "fail", "not shown"]
+
+
+class Scenario(NamedTuple):
+    name: str
+    verdict: Verdict
+    note: str
+
+
+class Finding(NamedTuple):
+    kind: Literal["lost", "repeated", "out of order", "stalled"]
+    scenario: str
+    key: str
+    partition: int
+    offset: int
+    cause: str
+
+
+@dataclass(frozen=True)
+class Report:
+    verdict: Verdict
+    seed: int
+    text: str = field(repr=False)
+    scenarios: list[Scenario]
+    findings: list[Finding]
+    advice: list[str]
+    warnings: list[str]
+
+    @property
+    def passed(self) -> bool:
+        return self.verdict == "pass"
+
+    def __bool__(self) -> bool:
+        return self.passed  # Otherwise `assert check(...)` could never fail.
+
+
+def check(
+    command: Sequence[FilePath],
+    *,
+    topic: str,
+    group: str,
+    done: FilePath | None = None,
+    output: str | None = None,
+    input: FilePath | None = None,
+    scenarios: Sequence[str] | None = None,
+    seed: int | None = None,
+    exactly_once: bool = False,
+    partitions: int | None = None,
+    seed_file: FilePath | None = None,
+    env: Mapping[str, str] | None = None,
+    cwd: FilePath | None = None,
+    timeout: Timeout = None,
+) -> Report:
+    """Crashes a consumer on a temporary broker, and reports lost and repeated records. `env` adds variables."""
+    if isinstance(command, str) or isinstance(scenarios, str):
+        raise TypeError("command and scenarios are lists, such as [sys.executable, 'consumer.py']")
+    values = {"topic": topic, "group": group, "done": done, "output": output, "input": input, "random-seed": seed}
+    values |= encode_arguments({"timeout": timeout, "partitions": partitions, "seed": seed_file})
+    pairs = [*values.items(), *(("scenario", name) for name in scenarios or [])]
+    flags = [word for name, value in pairs if value is not None for word in (f"--{name}", str(value))]
+    words = [find_node(), COMMAND, "check", "--json", *flags, *["--exactly-once"] * exactly_once, "--", *command]
+    pipe, variables = subprocess.PIPE, {**os.environ, **(env or {})}
+    with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, env=variables, cwd=cwd) as node:
+        try:
+            stdout, stderr = (text.decode(errors="replace") for text in node.communicate())
+        except BaseException:
+            # After SIGKILL, which subprocess.run would send, the command could not stop the consumer.
+            node.terminate()
+            node.communicate()
+            raise
+    try:
+        report = json.loads(stdout)
+        report["scenarios"] = [decode(Scenario, scenario) for scenario in report["scenarios"]]
+        report["findings"] = [decode(Finding, finding) for finding in report["findings"]]
+    except (ValueError, KeyError):
+        raise OttlaError(f"ottla check ended with status {node.returncode}: {(stderr + stdout).strip()}") from None
+    return decode(Report, report)
