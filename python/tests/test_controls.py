@@ -50,10 +50,10 @@ def consumer(ottla):
 
 @pytest.mark.parametrize("codec", ["gzip", "snappy", "lz4", "zstd"])
 def test_compressed_batches_are_checked_and_read(ottla, codec):
-    # The broker hands a batch of this size to a worker thread, which loads the codec again.
-    for values in (["ink" * 100], ["paper" * 100_000] * 4):
+    # The broker hands a batch of more than 8 MiB to a worker thread, which loads the codec again.
+    for values in (["ink" * 100], ["paper" * 1_800_000]):
         ottla.reset()
-        send(ottla, *values, **{"compression.type": codec, "batch.size": 5_000_000, "message.max.bytes": 5_000_000})
+        send(ottla, *values, **{"compression.type": codec, "message.max.bytes": 10_000_000})
         assert values_of(ottla) == values
         request = ottla.trace(api="Produce").requests[-1].request
         assert request["topicData"][0]["partitionData"][0]["records"]["bytes"] < len(values[0]) / 2
