@@ -46,7 +46,7 @@ function findInterfaces(name: string, file: string): Declaration[] {
   return [{ name, members }, ...parents.flatMap(parent => findInterfaces(parent, file))]
 }
 
-const rows = readRows('docs/reference/api.md')
+const rows = ['docs/reference/api.md', 'docs/reference/check.md'].flatMap(readRows)
 const exportedTypes = captures(read(INDEX), /^export (?:type )?\{([^}]*)\}/gm)
   .flatMap(list => captures(list, /\b([A-Z]\w*)/g))
   .filter(name => !(name in library))

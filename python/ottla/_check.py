@@ -38,6 +38,8 @@ class Report:
     findings: list[Finding]
     advice: list[str]
     warnings: list[str]
+    counts: dict[str, int] = field(default_factory=dict)
+    output: str = field(default="", repr=False)
 
     @property
     def passed(self) -> bool:
@@ -58,20 +60,23 @@ def check(
     scenarios: Sequence[str] | None = None,
     seed: int | None = None,
     exactly_once: bool = False,
+    keys: int | None = None,
     partitions: int | None = None,
+    port: int | None = None,
     seed_file: FilePath | None = None,
     env: Mapping[str, str] | None = None,
     cwd: FilePath | None = None,
     timeout: Timeout = None,
+    flags: Sequence[str] = (),
 ) -> Report:
     """Crashes a consumer on a temporary broker, and reports lost and repeated records. `env` adds variables."""
     if isinstance(command, str) or isinstance(scenarios, str):
         raise TypeError("command and scenarios are lists, such as [sys.executable, 'consumer.py']")
     values = {"topic": topic, "group": group, "done": done, "output": output, "input": input, "random-seed": seed}
-    values |= encode_arguments({"timeout": timeout, "partitions": partitions, "seed": seed_file})
+    values |= encode_arguments({"timeout": timeout, "partitions": partitions, "seed": seed_file, "keys": keys, "port": port})
     pairs = [*values.items(), *(("scenario", name) for name in scenarios or [])]
-    flags = [word for name, value in pairs if value is not None for word in (f"--{name}", str(value))]
-    words = [find_node(), COMMAND, "check", "--json", *flags, *["--exactly-once"] * exactly_once, "--", *command]
+    named = [word for name, value in pairs if value is not None for word in (f"--{name}", str(value))]
+    words = [find_node(), COMMAND, "check", "--json", *named, *["--exactly-once"] * exactly_once, *flags, "--", *command]
     pipe, variables = subprocess.PIPE, {**os.environ, **(env or {})}
     with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, env=variables, cwd=cwd) as node:
         try:

@@ -72,7 +72,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     manual: {
       question: "Do the examples for test runners and for Confluent's client work, and 200 test files in parallel?",
       short: [
-        'docs/testing/{runners,brokers,schemas,faults,speed}.md docs/reference/errors.md docs/use/transactions.md',
+        'docs/testing/{runners,brokers,schemas,faults,check,speed}.md docs/reference/errors.md docs/use/transactions.md',
       ],
       budget: 50,
       load: 'cpu',

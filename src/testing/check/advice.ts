@@ -94,12 +94,16 @@ const GENERAL = {
   commit: 'Commit an offset only when all records before it are finished. Turn off commits in the background.',
   share: 'Acknowledge a record only after the work. Use explicit acknowledgement if the work outlasts the next poll.',
   transaction: 'Write and flush all results of a record before you commit the transaction that has its offset.',
-  resume: 'Resume at the committed offset. Do not seek to the end of the log when the consumer starts.',
+  resume: 'Resume at the committed offset. Do not seek to the end of the log, and set auto.offset.reset=earliest.',
   flush: 'If the work was done, flush it before the commit: a crash loses what a process has only buffered.',
   repeated:
     'Kafka delivers a record again after a crash. Make the work idempotent, for example with a unique key in the ' +
     'database, or write the results and the offsets in one Kafka transaction.',
   order: 'Finish a record before you start the next one with the same key.',
+  // https://github.com/confluentinc/librdkafka/issues/5511
+  rebootstrap:
+    'After all brokers were down, librdkafka can hang in send_offsets_to_transaction(), also with Apache Kafka. ' +
+    'Set metadata.recovery.strategy=none for the producer.',
   stalled:
     'Look for an error that ended the consumer but not its process, and for work that never ends. ' +
     'If the consumer is only slow, raise the timeout.',
@@ -116,11 +120,13 @@ export function adviceFor({ ledger, watch, plan }: Trial): string[] {
   const early = lost.filter(({ isSkipped }) => !isSkipped)
   const isTransactional = early.some(({ cause }) => cause.startsWith('Txn'))
   const commit = watch.isShareGroup ? GENERAL.share : isTransactional ? GENERAL.transaction : client?.commit
+  const usesLibrdkafka = [...watch.signs].some(sign => /^confluent-kafka-|rdkafka/.test(sign))
+  const mayHangInLibrdkafka = usesLibrdkafka && watch.producers.size > 0 && ledger.scenario === 'broker-restart'
   return [
     early.length > 0 && (commit ?? GENERAL.commit),
-    early.length > 0 && GENERAL.flush,
+    early.length > 0 && (client === undefined || plan.output !== undefined) && GENERAL.flush,
     early.length < lost.length && (client?.resume ?? GENERAL.resume),
-    counts.stalled > 0 && GENERAL.stalled,
+    counts.stalled > 0 && (mayHangInLibrdkafka ? GENERAL.rebootstrap : GENERAL.stalled),
     counts.repeated > 0 && plan.exactlyOnce === true && GENERAL.repeated,
     findings.some(({ kind }) => kind === 'out of order') && GENERAL.order,
   ].filter(text => text !== false)

@@ -157,7 +157,10 @@ class Check {
     const open = [...ledger.open]
     if (open.length === 0) return
     if (ledger.finishedCount === 0) {
-      const found = ledger.strangeLine === null ? 'nothing new' : `'${shown(ledger.strangeLine)}'`
+      const found =
+        ledger.strangeLine === null
+          ? 'nothing new. Write whole lines, and flush each'
+          : `'${shown(ledger.strangeLine)}'`
       const expected = `expected keys such as '${shown(open[0]!.key)}' in ${finished.name}, and found ${found}`
       throw new NotShown(`no record was finished: ${expected}`)
     }

@@ -1,6 +1,7 @@
 /** The three ways in which a consumer says that it has finished a record: a file, a topic, and a function. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { addCount } from '../../base/lists.js'
+import { pause } from '../../runtime/node/real-time.js'
 import type { CheckPlan } from './check-plan.js'
 import type { CheckTarget } from './check-target.js'
 
@@ -15,6 +16,7 @@ export interface FinishedKeys {
 }
 
 const READ_BYTES_MAX = 64 * 1024 * 1024
+const RETRIES = { max: 60, pauseMs: 50 }
 
 export function finishedKeysOf({ done, output, finished }: CheckPlan, target: CheckTarget): FinishedKeys {
   if (done !== undefined) return fromFile(done)
@@ -73,7 +75,7 @@ function fromTopic(topic: string, { kafka, inside }: CheckTarget): FinishedKeys 
 function fromFunction(finished: NonNullable<CheckPlan['finished']>): FinishedKeys {
   const reported = new Map<string, number>()
   const next = async (): Promise<string[]> => {
-    const keys = await finished()
+    const keys = await patiently(finished)
     if (typeof keys !== 'object' || typeof keys?.[Symbol.iterator] !== 'function') {
       throw new TypeError('check.finished: expected a function that returns a list of keys')
     }
@@ -86,4 +88,16 @@ function fromFunction(finished: NonNullable<CheckPlan['finished']>): FinishedKey
     })
   }
   return { name: 'the result of finished()', next }
+}
+
+/** Repeats a failing query for a few seconds, because a frozen consumer may hold a lock of its database. */
+async function patiently<T>(query: () => T | Promise<T>): Promise<T> {
+  for (let retries = 0; ; retries++) {
+    try {
+      return await query()
+    } catch (error) {
+      if (retries === RETRIES.max) throw error
+      await pause(RETRIES.pauseMs)
+    }
+  }
 }

@@ -13,6 +13,7 @@ export interface Outcome {
 }
 
 const KINDS: readonly CheckFinding['kind'][] = ['lost', 'stalled', 'repeated', 'out of order']
+const NOT_RUN = 'not run'
 const FINDINGS_SHOWN = 3
 const OUTPUT_LINES_SHOWN = 15
 /** A check that takes longer says why. */
@@ -22,7 +23,7 @@ export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outc
   const { plan, ledger } = trial
   const failing = KINDS.slice(0, plan.exactlyOnce ? 3 : 2)
   const scenarios = plan.scenarios.map((name): CheckedScenario => {
-    const { hasHappened, note } = outcomes.get(name) ?? { hasHappened: false, note: 'not run' }
+    const { hasHappened, note } = outcomes.get(name) ?? { hasHappened: false, note: NOT_RUN }
     const hasFailed = failing.some(kind => ledger.kinds.get(name)?.has(kind))
     return { name, verdict: hasFailed ? 'fail' : hasHappened ? 'pass' : 'not shown', note }
   })
@@ -59,7 +60,9 @@ function warningsOf({ warnings, ledger, target, waits, watch }: Trial, durationM
 
 function textOf(report: Omit<CheckReport, 'text'>, topic: string): string {
   const { verdict, counts, findings, scenarios } = report
-  const blocks = [scenarios.map(each => `${each.verdict.padEnd(9)}  ${each.name.padEnd(14)}  ${each.note}`)]
+  // After a failure, the scenarios that did not run would only hide the cause.
+  const rows = scenarios.filter(({ note }) => verdict !== 'fail' || note !== NOT_RUN)
+  const blocks = [rows.map(each => `${each.verdict.padEnd(9)}  ${each.name.padEnd(14)}  ${each.note}`)]
   for (const kind of KINDS.filter(each => counts[each] > 0)) {
     const first = findings.filter(finding => finding.kind === kind).slice(0, FINDINGS_SHOWN)
     blocks.push([
@@ -72,10 +75,16 @@ function textOf(report: Omit<CheckReport, 'text'>, topic: string): string {
     const lines = report.output.trimEnd().split(/\r?\n/).slice(-OUTPUT_LINES_SHOWN)
     blocks.push(['The last output of the command:', ...lines.map(line => `  ${shown(line)}`)])
   }
-  blocks.push([...report.advice.map(text => `Fix: ${text}`), ...report.warnings.map(text => `Warning: ${text}`)])
+  const notes = [...report.advice.map(text => `Fix: ${text}`), ...report.warnings.map(text => `Warning: ${text}`)]
+  blocks.push(notes.flatMap(wrapped))
 
   const found = KINDS.filter(kind => kind === 'lost' || counts[kind] > 0).map(kind => `${counts[kind]} ${kind}`)
   const summary = `${counted(counts.written, 'record')}, ${found.join(', ')}`
   blocks.push([`${verdict.toUpperCase()}: ${summary} (seed ${report.seed}, ${Math.round(report.durationMs / 1000)} s)`])
   return blocks.flatMap(lines => (lines.length === 0 ? [] : lines.map(printable).join('\n'))).join('\n\n')
+}
+
+/** Breaks a paragraph into lines of about 100 columns, and indents all but the first. */
+function wrapped(text: string): string[] {
+  return text.match(/\S.{0,99}(?= |$)|\S+/g)!.map((line, index) => (index === 0 ? line : `  ${line}`))
 }

@@ -184,6 +184,8 @@ export class Trial {
     const inTransactions = new Set(pending.map(line => ledger.entryOf(line)))
     const early = ledger.commit(ranges).filter(entry => !inTransactions.has(entry))
     if (early.length === 0 || !wasAlive || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
+    // After a crash, a partition without a commit may rightly start at the end of its log.
+    if (ledger.uncommitted.size > 0) return
     this.#earlyCrashes++
     this.isTrapSet = false
     this.instances.kill()

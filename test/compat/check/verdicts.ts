@@ -44,7 +44,7 @@ export async function expectVerdict(project: Project, { consumer, flags, fix, ca
     const kind = flags === PIPELINE ? 'repeated' : 'lost'
     assert.match(report.findings.find(finding => finding.kind === kind)?.cause ?? '', cause!, shown)
   }
-  if (report.durationMs > 60_000) assert.match(report.text, /took more than a minute\. It waited \d+ s for/)
+  if (report.durationMs > 60_000) assert.match(report.warnings.join(), /took more than a minute\. It waited \d+ s for/)
   const { written, lost, repeated } = report.counts
   return `${Math.round(report.durationMs / 1000)} s: ${written} records, ${lost} lost, ${repeated} repeated`
 }

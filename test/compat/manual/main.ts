@@ -18,6 +18,7 @@ const PAGES: Readonly<Record<string, (example: Example) => boolean>> = {
   'docs/testing/speed.md': () => true,
   'docs/testing/schemas.md': example => !needsConfluent(example),
   'docs/testing/faults.md': () => true,
+  'docs/testing/check.md': () => true,
   'docs/reference/errors.md': () => true,
   'docs/use/transactions.md': () => true,
 }

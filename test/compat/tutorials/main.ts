@@ -29,7 +29,8 @@ async function followInNewFolder(path: string, folder: string): Promise<void> {
   if (path === 'README.md') {
     // The README's reader has a project. A new Node.js runs the test, because it has more warnings to print.
     writeFileSync(join(folder, 'package.json'), '{}')
-    await followPage(findSection(page, 'make-kafka-fail-in-a-test'), projectIn(folder, await newNode()))
+    const sections = ['make-kafka-fail-in-a-test', 'find-the-records-that-your-consumer-loses']
+    await followPage(sections.map(name => findSection(page, name)).join('\n'), projectIn(folder, await newNode()))
   } else {
     if (page.includes('localhost:9092')) await assertPortsAreFree(PORTS)
     await followPage(page, projectIn(folder))

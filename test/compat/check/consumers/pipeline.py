@@ -7,7 +7,9 @@ from confluent_kafka import Consumer, Producer
 from work import SERVERS, VARIANT
 
 consumer = Consumer({"bootstrap.servers": SERVERS, "group.id": "billing", "enable.auto.commit": False})
-producer = Producer({"bootstrap.servers": SERVERS, "transactional.id": f"billing-{os.getpid()}"})
+# With its default recovery, librdkafka can hang after all brokers were down: confluentinc/librdkafka#5511.
+settings = {"transactional.id": f"billing-{os.getpid()}", "metadata.recovery.strategy": "none"}
+producer = Producer({"bootstrap.servers": SERVERS, **settings})
 producer.init_transactions()
 consumer.subscribe(["orders"])
 while True:

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { run } from '../../../harness/process.js'
+
+const check = (flags: string) =>
+  run(process.execPath, ['dist/bundle/main.cjs', ...`check --topic t --group g ${flags}`.split(' ')])
+
+test('a check that cannot run has status 2, so that nobody takes it for a loss', async () => {
+  for (const [flags, message] of [
+    ['-- app', /add --done FILE or --output TOPIC/],
+    ['--done d --seed 123 -- app', /use --random-seed 123/],
+    ['--done d --key-column id -- app', /need --input FILE/],
+    ['--done d --input absent.jsonl -- app', /absent\.jsonl/],
+    ['--done d --scenario crash -- app', /^ottla: --scenario: allowed are commit-crash/],
+    ['--done d -- no-such-program', /ottla: cannot start no-such-program/],
+  ] as const) {
+    const { code, stderr } = await check(flags)
+    assert.equal(code, 2, stderr)
+    assert.match(stderr, message)
+  }
+})
+
+test('the flags of the command are its own', async () => {
+  const { code, stdout } = await check(`--done absent.txt --json -- ${process.execPath} --version`)
+  assert.deepEqual([code, JSON.parse(stdout).output], [3, `${process.version}\n`])
+})

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { planOf, SCENARIO_NAMES } from '#src/testing/check/check-plan.js'
+
+const plan = (options: object) => planOf({ command: ['app'], topic: 't', group: 'g', done: 'done.txt', ...options })
+
+test('the seed decides the order of the scenarios, and the crash during a commit is first', () => {
+  const orders = [1, 1, 2, 3, 4].map(seed => plan({ seed }).scenarios)
+  assert.deepEqual(orders[0], orders[1])
+  assert.ok(new Set(orders.map(String)).size > 2)
+  for (const order of orders)
+    assert.deepEqual([order[0], order.toSorted()], ['commit-crash', SCENARIO_NAMES.toSorted()])
+})
+
+test('invalid options are refused with their name', () => {
+  for (const [options, message] of [
+    [{ command: 'node app.js' }, /command: expected a list/],
+    [{ command: [] }, /command: expected a program/],
+    [{ done: undefined }, /exactly one of done, output and finished/],
+    [{ output: 'out' }, /exactly one of/],
+    [{ done: undefined, output: 't' }, /output: expected another topic/],
+    [{ done: undefined, finished: [] }, /finished: expected a function/],
+    [{ exactlyonce: true }, /did you mean exactlyOnce/],
+    [{ scenarios: ['rebalanse'] }, /did you mean rebalance/],
+    [{ scenarios: [] }, /at least one scenario/],
+    [{ records: [] }, /at least one record/],
+    [{ records: [{ value: '' }], keys: 2 }, /only to generated records/],
+    [{ timeout: 'soon' }, /timeout/],
+  ] as const) {
+    assert.throws(() => plan(options), message)
+  }
+})

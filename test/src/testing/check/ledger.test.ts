@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { NotShown } from '#src/testing/check/check-target.js'
+import { Ledger } from '#src/testing/check/ledger.js'
+
+/** Each letter is the key of a record in partition 0. */
+function ledgerOf(keys: string): Ledger {
+  const ledger = new Ledger('work-crash')
+  for (const [offset, key] of [...keys].entries())
+    ledger.add({ key, partition: 0, offset, isCopy: false, writtenAt: 0 })
+  return ledger
+}
+
+const upTo = (to: number, partition = 0) => [{ partition, from: 0, to, text: `commit ${to}` }]
+const keysOf = (entries: readonly { key: string }[]) => entries.map(({ key }) => key).join('')
+
+test('a commit is early for the unfinished records below its offset, and only once', () => {
+  const ledger = ledgerOf('abcd')
+  ledger.finish('a', 50)
+  assert.equal(keysOf(ledger.commit(upTo(4, 1))), '')
+  assert.deepEqual([...ledger.uncommitted], [0])
+  assert.equal(keysOf(ledger.commit(upTo(1))), '')
+  assert.equal(keysOf(ledger.commit(upTo(3))), 'bc')
+  assert.equal(keysOf(ledger.commit(upTo(3))), '')
+  assert.deepEqual([keysOf(ledger.backlog), keysOf([...ledger.open]), ledger.uncommitted.size], ['d', 'bcd', 0])
+})
+
+test('an acknowledgement covers only its own offsets', () => {
+  assert.equal(keysOf(ledgerOf('abcd').commit([{ partition: 0, from: 1, to: 3, text: '' }])), 'bc')
+})
+
+test('a repeat is reported once, with the last commit before the fault', () => {
+  const ledger = ledgerOf('ab')
+  ledger.finish('a', 1)
+  ledger.commit(upTo(1))
+  ledger.finish('b', 2)
+  ledger.onFault('a crash')
+  ledger.commit(upTo(2))
+  for (const line of ['b', 'b', 'unknown']) ledger.finish(line, 3)
+  const cause = 'it was finished again after a crash; the last commit before that was commit 1'
+  assert.deepEqual(ledger.findings, [
+    { kind: 'repeated', scenario: 'work-crash', key: 'b', partition: 0, offset: 1, cause },
+  ])
+  assert.deepEqual([ledger.finishedCount, ledger.strangeLine], [2, 'unknown'])
+})
+
+test('order matters only within a key, and a replay does not change it', () => {
+  const ledger = ledgerOf('abab')
+  for (const line of ['b 1', 'b\t3', 'b 1', 'a 2', 'a 0']) ledger.finish(line, 1)
+  const found = ledger.findings.filter(({ kind }) => kind === 'out of order')
+  assert.deepEqual(
+    found.map(({ offset, cause }) => [offset, cause]),
+    [[2, 'it was finished before offset 0']],
+  )
+  assert.throws(() => ledger.finish('a', 1), NotShown)
+})
+
+test('with unique keys, overtaking is only noted', () => {
+  const ledger = ledgerOf('ab')
+  ledger.finish('b', 1)
+  assert.deepEqual([ledger.findings, ledger.overtaking], [[], 'offset 1 of partition 0 before offset 0'])
+})
+
+test('a consumer that resumes behind an unfinished record has skipped it', () => {
+  const ledger = ledgerOf('abc')
+  ledger.resume(0, 0)
+  assert.equal(ledger.hasSkipped, false)
+  ledger.resume(0, 2)
+  assert.deepEqual([ledger.hasSkipped, keysOf(ledger.backlog)], [true, 'c'])
+})
+
+test('findings beyond the first thousand are counted, and still fail their scenario', () => {
+  const ledger = ledgerOf('a')
+  const [entry] = ledger.open
+  for (let count = 0; count < 1000; count++) ledger.report('lost', entry!, '')
+  ledger.report('lost', entry!, '', 'sigterm')
+  assert.deepEqual(
+    [ledger.findings.length, ledger.counts.lost, ledger.kinds.get('sigterm')],
+    [1000, 1001, new Set(['lost'])],
+  )
+})
