@@ -20,7 +20,7 @@ const FIELDS = [
   ...['command', 'topic', 'group', 'done', 'output', 'finished', 'records', 'keys', 'partitions', 'scenarios'],
   ...['seed', 'exactlyOnce', 'timeout', 'grace', 'env', 'cwd', 'onProgress', 'signal'],
 ]
-export const PARTITIONS_MAX = 100
+const PARTITIONS_MAX = 100
 
 /** The validated options of a check. */
 export interface CheckPlan extends CheckOptions {

@@ -103,7 +103,7 @@ export class ClientWatch {
   }
 }
 
-/** Lists what a member of a share group accepts or rejects. A released record is delivered again, so it is no commit. */
+/** Lists what a share consumer accepts or rejects. A released record is delivered again, so that is no commit. */
 function acknowledged({ partitionIndex: partition, acknowledgementBatches }: ApiBody): CommittedRange[] {
   return acknowledgementBatches.flatMap(({ firstOffset, lastOffset, acknowledgeTypes: types }: ApiBody) =>
     types.flatMap((type: number, index: number) => {
