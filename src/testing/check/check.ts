@@ -14,6 +14,9 @@ const PARTITIONS = 3
 /** The check ends when all records are finished, and the consumer has reported no repeat for this time. */
 const QUIET_MS = 500
 
+const SURVIVED =
+  'The consumer commits records before it has finished them. It finished them after a crash, so it seems to save them.'
+
 const checking = new WeakSet<CheckTarget['inside']>()
 
 /** Runs a check. Rejects with TypeError if an option is invalid, or if the command cannot be started. */
@@ -94,6 +97,7 @@ class Check {
     const { trial } = this
     trial.isTrapSet = trial.plan.scenarios.includes('commit-crash')
     trial.isFeeding = this.#isWarm
+    if (name === 'commit-crash') trial.slowDownOutput()
     if (!this.#isWarm) {
       this.#isWarm = true
       await warmUp(trial)
@@ -118,6 +122,7 @@ class Check {
     await this.trial.restart('a crash during a commit')
     await this.trial.recover()
     await this.#settle()
+    if (this.trial.ledger.open.size === 0) this.trial.warnings.add(SURVIVED)
     return false
   }
 

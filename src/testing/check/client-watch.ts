@@ -33,10 +33,11 @@ export class ClientWatch {
   readonly fetched = new Set<number>()
   /** The connections on which the group was named. */
   readonly connections = new Set<ServerConnection>()
+  /** The connections on which records were written. */
+  readonly writers = new Set<ServerConnection>()
   /** The latest connection of each transactional id. */
   readonly producers = new Map<string, ServerConnection>()
   hasMembers = false
-  hasProduced = false
   isShareGroup = false
   readonly #group: string
   readonly #topic: { readonly name: string; readonly id: string }
@@ -59,7 +60,7 @@ export class ClientWatch {
     if (body.transactionalId) this.producers.set(body.transactionalId, connection)
     this.hasMembers ||= isOwn && /^JoinGroup|GroupHeartbeat$/.test(api)
     this.isShareGroup ||= isOwn && api.startsWith('Share')
-    this.hasProduced ||= api === 'Produce'
+    if (api === 'Produce') this.writers.add(connection)
 
     const isFetch = api === 'Fetch' || api === 'ShareFetch'
     const starts: [number, number][] = []

@@ -137,7 +137,7 @@ async function restartBrokers(trial: Trial): Promise<string> {
 }
 
 async function loseResponses(trial: Trial): Promise<string> {
-  const kinds = ['commit', 'fetch', ...(trial.watch.hasProduced ? ['write'] : [])]
+  const kinds = ['commit', 'fetch', ...(trial.watch.writers.size > 0 ? ['write'] : [])]
   const left = new Set(kinds)
   trial.ledger.onFault('a lost response')
   trial.strike = ({ ranges, isFetch, isProduce }) => {

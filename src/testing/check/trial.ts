@@ -16,6 +16,8 @@ const TICK_MS = 10
 /** The backlog is about a second of work, within these limits. It is filled at most once per `FEED_MS`. */
 const BACKLOG = { min: 8, max: 60 }
 const FEED_MS = 100
+/** A write to a replicated topic can take this long. */
+const WRITE_MS = 50
 const RECORDS_MAX = 1_000_000
 /** A frozen consumer continues after this time, because `finished()` may be waiting for a lock that it holds. */
 const FROZEN_MS_MAX = 2000
@@ -70,6 +72,8 @@ export class Trial {
   #isRestarted = false
   #exits = { count: 0, finishedCount: 0 }
   #fedAt = 0
+  /** The number of records that were committed but unfinished at the last restart. They may be lost. */
+  #openAtRestart = 0
   /** When each record of the last second was finished. */
   #finishTimes: Millis[] = []
 
@@ -119,6 +123,12 @@ export class Trial {
       })
       if (!hasProgressed) throw new Interrupted(`no progress for ${this.plan.timeoutMs / 1000} s`, true)
     }
+  }
+
+  /** Delays writes to the output topic until the next restart, so that a commit that does not await them is early. */
+  slowDownOutput(): void {
+    const { output: topic } = this.plan
+    if (topic !== undefined) this.#faults.push(this.target.kafka.fault({ api: 'Produce', topic, delay: WRITE_MS }))
   }
 
   removeFaults(): void {
@@ -189,6 +199,8 @@ export class Trial {
     this.#earlyCrashes++
     this.isTrapSet = false
     this.instances.kill()
+    // Writes without a response may never reach the log, for example if their machine fails.
+    for (const connection of this.watch.writers) connection.close()
     throw new Interrupted(`killed at a commit that covered ${counted(early.length, 'unfinished record')}`, false)
   }
 
@@ -225,6 +237,8 @@ export class Trial {
     const wanted = Math.min(Math.max(this.#finishTimes.length, BACKLOG.min), BACKLOG.max)
     const length = wanted - ledger.backlog.length
     if (length < wanted / 2) return
+    // A consumer that commits early has no backlog, but must not get records faster than it finishes them.
+    if (ledger.open.size - this.#openAtRestart >= BACKLOG.max) return
     if (ledger.counts.written >= RECORDS_MAX) throw new NotShown(`the check has written ${RECORDS_MAX} records`)
     this.#fedAt = writtenAt
     const work = Array.from({ length }, (_, index) => this.#recordAt(ledger.counts.written + index))
@@ -258,6 +272,7 @@ export class Trial {
     await this.instances.expire()
     await this.#collect()
     this.ledger.onFault(cause)
+    this.#openAtRestart = this.ledger.open.size - this.ledger.backlog.length
     this.watch.fetched.clear()
     this.#isRestarted = true
     await this.instances.launch()

@@ -77,8 +77,27 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
       ...consumerWith(`eachMessage: async ({ message }) => appendFileSync('inbox.txt', message.key + '\\n')`),
     })
     const flags = '--done done.txt --scenario commit-crash'
-    const { verdict, text } = await project.check(project.commandOf('inbox.mjs'), flags)
+    const { verdict, warnings, text } = await project.check(project.commandOf('inbox.mjs'), flags)
     assert.equal(verdict, 'pass', text)
+    assert.match(warnings.join(), /seems to save them/)
+  },
+
+  async 'an output that is not awaited is lost'(create) {
+    const project = create({
+      ...consumerWith(`eachMessage: async ({ message }) => {
+        await setTimeout(50)
+        void globalThis.producer.send({ topic: 'receipts', messages: [{ key: message.key, value: '' }], acks: 1 })
+      }`),
+      'main.mjs': `
+        import { Kafka } from 'kafkajs'
+        import { brokers } from './work.mjs'
+        globalThis.producer = new Kafka({ brokers }).producer()
+        await producer.connect()
+        await import('./app.mjs')`,
+    })
+    const { counts, warnings, text } = await project.check(project.commandOf('main.mjs'), '--output receipts')
+    assert.ok(counts.lost > 0, text)
+    assert.match(warnings.join(), /writes to receipts with acks=1/)
   },
 
   async 'an input of three records with a schema is reused with new ids'(create) {

@@ -44,6 +44,7 @@ test('a trace shows requests, faults and rebalances as data and as text', async 
     'a\\u001b\\n  FindCoordinator v0, group g -> ok',
     'a\\u001b\\n  JoinGroup v0, group g -> generation 1',
     'group g rebalances: new member a\\u001b\\n',
+    "Warning: The producer 'a\\u001b\\n' has retried a write to a without idempotence, which can duplicate and reorder records. Turn on idempotence.",
   ])
   assert.deepEqual(JSON.parse(JSON.stringify(trace)), trace)
   const { request, errors, fault } = trace.requests[0]!
