@@ -13,6 +13,7 @@ const ANSWERS: Readonly<Record<string, RegExp>> = {
   'skip time?': /kafka\.clock\.advance\(/,
   'replace a Kafka container?': /--globalSetup/,
   'use pytest?': /def test_\w+\(ottla\)/,
+  'find lost records?': /ottla check --topic/,
   'find out why a client cannot connect?': /ottla doctor /,
   'find a record?': /ottla consume .*--(filter|key|grep)/,
   'read records again?': /ottla groups reset-offsets /,
