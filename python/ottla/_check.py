@@ -73,10 +73,12 @@ def check(
     if isinstance(command, str) or isinstance(scenarios, str):
         raise TypeError("command and scenarios are lists, such as [sys.executable, 'consumer.py']")
     values = {"topic": topic, "group": group, "done": done, "output": output, "input": input, "random-seed": seed}
-    values |= encode_arguments({"timeout": timeout, "partitions": partitions, "seed": seed_file, "keys": keys, "port": port})
+    values |= encode_arguments({"timeout": timeout, "partitions": partitions, "seed": seed_file})
+    values |= {"keys": keys, "port": port}
     pairs = [*values.items(), *(("scenario", name) for name in scenarios or [])]
     named = [word for name, value in pairs if value is not None for word in (f"--{name}", str(value))]
-    words = [find_node(), COMMAND, "check", "--json", *named, *["--exactly-once"] * exactly_once, *flags, "--", *command]
+    named += ["--exactly-once"] * exactly_once
+    words = [find_node(), COMMAND, "check", "--json", *named, *flags, "--", *command]
     pipe, variables = subprocess.PIPE, {**os.environ, **(env or {})}
     with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, env=variables, cwd=cwd) as node:
         try:
