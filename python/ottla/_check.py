@@ -56,6 +56,7 @@ def check(
     group: str,
     done: FilePath | None = None,
     output: str | None = None,
+    dead_letters: Sequence[str] = (),
     input: FilePath | None = None,
     scenarios: Sequence[str] | None = None,
     seed: int | None = None,
@@ -70,15 +71,16 @@ def check(
     flags: Sequence[str] = (),
 ) -> Report:
     """Crashes a consumer on a temporary broker, and reports lost and repeated records. `env` adds variables."""
-    if isinstance(command, str) or isinstance(scenarios, str):
-        raise TypeError("command and scenarios are lists, such as [sys.executable, 'consumer.py']")
+    if isinstance(command, str) or isinstance(scenarios, str) or isinstance(dead_letters, str):
+        raise TypeError("command, scenarios and dead_letters are lists, such as [sys.executable, 'consumer.py']")
     values = {"topic": topic, "group": group, "done": done, "output": output, "input": input, "random-seed": seed}
     values |= encode_arguments({"timeout": timeout, "partitions": partitions, "seed": seed_file})
     values |= {"keys": keys, "port": port}
     pairs = [*values.items(), *(("scenario", name) for name in scenarios or [])]
+    pairs += [("dead-letter", name) for name in dead_letters]
     named = [word for name, value in pairs if value is not None for word in (f"--{name}", str(value))]
     named += ["--exactly-once"] * exactly_once
-    words = [find_node(), COMMAND, "check", "--json", *named, *flags, "--", *command]
+    words = [find_node(), COMMAND, "check", "--json", "--stop-with-parent", *named, *flags, "--", *command]
     pipe, variables = subprocess.PIPE, {**os.environ, **(env or {})}
     with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, env=variables, cwd=cwd) as node:
         try:

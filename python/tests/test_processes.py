@@ -113,7 +113,8 @@ def test_check_passes_its_arguments_and_reads_the_report(fake_node, tmp_path):
     report = ottla.check(["app", "--json"], topic="t", group="g", env={"MARK": "x"}, cwd=tmp_path, **options)
 
     assert (tmp_path / "arguments").read_text() == (
-        "x check --json --topic t --group g --done done.txt --output out --input in.csv --random-seed 0 "
+        "x check --json --stop-with-parent "
+        "--topic t --group g --done done.txt --output out --input in.csv --random-seed 0 "
         "--timeout 90000ms --partitions 2 --seed seed.yaml --scenario a --scenario b --exactly-once -- app --json\n"
     )
     assert not report and not report.passed

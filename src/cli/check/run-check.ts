@@ -6,6 +6,7 @@ import { type EmbeddedBroker, startBroker } from '../../testing/start-broker.js'
 import type { ImportFlags } from '../admin/records/import-options.js'
 import { interruptible, reportFailure } from '../admin/session.js'
 import { Terminal } from '../admin/terminal.js'
+import { ParentWatch } from '../node/parent-watch.js'
 import { say } from '../output.js'
 import { readInput } from './read-input.js'
 
@@ -14,6 +15,8 @@ export interface CheckFlags extends ImportFlags {
   readonly group: string
   readonly done?: string
   readonly output?: string
+  readonly deadLetter?: readonly string[]
+  readonly stopWithParent?: boolean
   readonly exactlyOnce?: boolean
   readonly scenario?: readonly CheckScenario[]
   readonly randomSeed?: number
@@ -34,6 +37,12 @@ const INPUT_FLAGS = /^(format|encoding|startLine|keySeparator|delimiter|decimalM
 export async function runCheck(command: readonly string[], flags: CheckFlags): Promise<number> {
   const terminal = new Terminal(process)
   let status = 0
+  const interrupt = (): void => {
+    parent?.close()
+    process.emit('SIGTERM', 'SIGTERM')
+  }
+  process.once('SIGHUP', interrupt)
+  const parent = flags.stopWithParent ? new ParentWatch(interrupt) : null
   try {
     await interruptible(async signal => {
       const kafka = await start(flags)
@@ -52,9 +61,13 @@ export async function runCheck(command: readonly string[], flags: CheckFlags): P
     const message = (error as Error).message.replace(/^check\.(command: )?/, (_, isCommand) => (isCommand ? '' : '--'))
     return reportFailure(
       terminal,
-      isInterrupted ? error : usage(message.replace('--scenarios', '--scenario')),
+      isInterrupted
+        ? error
+        : usage(message.replace('--scenarios', '--scenario').replace('--deadLetters', '--dead-letter')),
       flags.json,
     )
+  } finally {
+    parent?.close()
   }
 }
 
@@ -87,5 +100,11 @@ function check(
 ): Promise<CheckReport> {
   const { topic, group, done, output, exactlyOnce, keys, partitions, timeout, grace } = flags
   const same = { command, topic, group, done, output, exactlyOnce, keys, partitions, timeout, grace }
-  return kafka.check({ ...same, ...rest, scenarios: flags.scenario, seed: flags.randomSeed })
+  return kafka.check({
+    ...same,
+    ...rest,
+    deadLetters: flags.deadLetter,
+    scenarios: flags.scenario,
+    seed: flags.randomSeed,
+  })
 }

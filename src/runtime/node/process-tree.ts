@@ -12,8 +12,10 @@ export interface TreeOptions {
 const IS_WINDOWS = process.platform === 'win32'
 /** All descendants inherit this variable, so we find them even after they have left the process group. */
 const MARK = 'OTTLA_PROCESS_TREE'
-/** Collects process group ids from standard input, and kills the groups when that ends. */
-const GUARD = 'while read id; do ids="$ids -$id"; done; kill -s KILL -- $ids'
+/** Collects process group ids from standard input. When that ends, it kills them and the processes with the mark $0. */
+const GUARD =
+  'while read id; do ids="$ids -$id"; done; kill -s KILL -- $ids; ' +
+  'kill -s KILL $(grep -ls "$0" /proc/[0-9]*/environ | cut -d / -f 3)'
 
 /** A command with all processes that it starts. They are killed even if this process dies first. */
 export class ProcessTree {
@@ -29,7 +31,7 @@ export class ProcessTree {
     this.#mark = mark
     this.#guard = IS_WINDOWS
       ? null
-      : spawn('sh', ['-c', GUARD], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
+      : spawn('sh', ['-c', GUARD, mark], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
     for (const emitter of [this.#guard, this.#guard?.stdin]) emitter?.on('error', () => {})
     this.#addGroup(child.pid!)
     child.on('close', (status, signal) => {

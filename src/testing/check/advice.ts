@@ -7,6 +7,10 @@ interface Client {
   readonly sign: RegExp
   /** How to commit a record only after it is finished. */
   readonly commit: string
+  /** True if the client's default, a commit every 5 s, covers the record that is in work. */
+  readonly commitsInBackground?: boolean
+  /** What to change if records are lost at a shutdown or rebalance. */
+  readonly stop?: string
   /** How to resume at the committed offset. */
   readonly resume?: string
 }
@@ -18,6 +22,7 @@ const CLIENTS: readonly Client[] = [
   {
     name: 'FastStream',
     sign: /^faststream/,
+    commitsInBackground: true,
     commit:
       'FastStream commits in the background by default (AckPolicy.ACK_FIRST). Pass ack_policy=AckPolicy.NACK_ON_ERROR ' +
       'to the subscriber, and await all work in the handler.',
@@ -33,6 +38,7 @@ const CLIENTS: readonly Client[] = [
   {
     name: 'confluent-kafka',
     sign: /^confluent-kafka-python/,
+    commitsInBackground: true,
     commit:
       `By default, confluent-kafka ${STORE_LATER} Set 'enable.auto.offset.store': False, and call ` +
       'consumer.store_offsets(message) after the work.',
@@ -47,11 +53,13 @@ const CLIENTS: readonly Client[] = [
   {
     name: 'librdkafka',
     sign: /^confluent-kafka-|rdkafka/,
+    commitsInBackground: true,
     commit: `By default, librdkafka ${STORE_LATER} Set enable.auto.offset.store=false, and store it after the work.`,
   },
   {
     name: 'aiokafka',
     sign: /^aiokafka/,
+    commitsInBackground: true,
     commit:
       `By default, aiokafka ${STORE_LATER} Pass enable_auto_commit=False, and call await consumer.commit() ` +
       'after the work on all records that you have taken.',
@@ -69,6 +77,7 @@ const CLIENTS: readonly Client[] = [
     commit:
       'kafkajs commits a record once eachMessage or eachBatch has resolved. Await all work in the handler, and let ' +
       'its errors propagate. If you call commitOffsets() or resolveOffset(), do so after the work.',
+    stop: 'If eachBatch can return early, pass eachBatchAutoResolve: false, and call resolveOffset() for each record.',
   },
   {
     name: 'the Java client',
@@ -90,6 +99,9 @@ const CLIENTS: readonly Client[] = [
   },
 ]
 
+/** A commit that follows a longer pause is taken for that of a timer. */
+const TIMER_MS_MIN = 1000
+
 const GENERAL = {
   commit: 'Commit an offset only when all records before it are finished. Turn off commits in the background.',
   share: 'Acknowledge a record only after the work. Use explicit acknowledgement if the work outlasts the next poll.',
@@ -98,7 +110,18 @@ const GENERAL = {
   flush: 'If the work was done, flush it before the commit: a crash loses what a process has only buffered.',
   repeated:
     'Kafka delivers a record again after a crash. Make the work idempotent, for example with a unique key in the ' +
-    'database, or write the results and the offsets in one Kafka transaction.',
+    'database, or write the results and the offsets in one Kafka transaction. Do not report a duplicate that you ' +
+    'skip as finished.',
+  dropped:
+    'If the consumer skips duplicates, it marks a record as seen before the work is done. Write the mark and the ' +
+    'result in one database transaction, or write the mark last.',
+  sigterm: 'At shutdown, finish the records in work, or commit only finished ones. Closing a consumer may commit too.',
+  rebalance: 'When partitions are revoked, finish the records in work, or commit only finished ones.',
+  parallel:
+    'Several records were unfinished, so the work probably continues in threads, tasks or a queue. Commit or store ' +
+    'an offset only when all records before it are finished.',
+  explicit: 'The commit seems to come from your code, not from a timer. Move it behind the work.',
+  grace: 'If the consumer saves records and finishes them later, allow more time with --grace.',
   order: 'Finish a record before you start the next one with the same key.',
   // https://github.com/confluentinc/librdkafka/issues/5511
   rebootstrap:
@@ -113,21 +136,36 @@ export function recognize(signs: ReadonlySet<string>): Client | undefined {
   return CLIENTS.find(({ sign }) => [...signs].some(text => sign.test(text)))
 }
 
-export function adviceFor({ ledger, watch, plan }: Trial): string[] {
-  const { counts, findings } = ledger
-  const client = recognize(watch.signs)
-  const lost = [...ledger.open].flatMap(({ passed }) => (counts.lost > 0 && passed) || [])
-  const early = lost.filter(({ isSkipped }) => !isSkipped)
-  const isTransactional = early.some(({ cause }) => cause.startsWith('Txn'))
-  const commit = watch.isShareGroup ? GENERAL.share : isTransactional ? GENERAL.transaction : client?.commit
+export function adviceFor(trial: Trial): string[] {
+  const { ledger, watch, plan } = trial
+  const { counts } = ledger
   const usesLibrdkafka = [...watch.signs].some(sign => /^confluent-kafka-|rdkafka/.test(sign))
   const mayHangInLibrdkafka = usesLibrdkafka && watch.producers.size > 0 && ledger.scenario === 'broker-restart'
   return [
-    early.length > 0 && (commit ?? GENERAL.commit),
-    early.length > 0 && (client === undefined || plan.output !== undefined) && GENERAL.flush,
-    early.length < lost.length && (client?.resume ?? GENERAL.resume),
+    ...(counts.lost > 0 ? adviceForLoss(trial) : []),
     counts.stalled > 0 && (mayHangInLibrdkafka ? GENERAL.rebootstrap : GENERAL.stalled),
     counts.repeated > 0 && plan.exactlyOnce === true && GENERAL.repeated,
-    findings.some(({ kind }) => kind === 'out of order') && GENERAL.order,
+    counts['out of order'] > 0 && GENERAL.order,
   ].filter(text => text !== false)
+}
+
+/** Puts first what the circumstances of the loss suggest, because the settings of the client may be right already. */
+function adviceForLoss({ ledger, watch, plan, earlyCommit }: Trial): string[] {
+  const client = recognize(watch.signs)
+  const passings = [...ledger.open].flatMap(({ passed }) => passed ?? [])
+  if (passings.some(({ kind }) => kind === 'skipped')) return [client?.resume ?? GENERAL.resume]
+  const { kind, scenario, cause = '' } = passings[0] ?? {}
+  if (kind === 'dropped') return [GENERAL.dropped]
+  if (watch.isShareGroup) return [GENERAL.share]
+  if (cause.startsWith('Txn')) return [GENERAL.transaction]
+
+  const settings = client?.commit ?? GENERAL.commit
+  let first: string | undefined
+  if (scenario === 'sigterm' || scenario === 'rebalance') first = `${GENERAL[scenario]} ${client?.stop ?? ''}`.trim()
+  else if (client?.commitsInBackground && earlyCommit !== null) {
+    if (earlyCommit.count > 1) first = GENERAL.parallel
+    else if (earlyCommit.gapMs < TIMER_MS_MIN) first = GENERAL.explicit
+  }
+  if (first !== undefined) return [first, `If you have not done so yet: ${settings}`]
+  return [settings, plan.output === undefined ? GENERAL.grace : GENERAL.flush]
 }

@@ -18,7 +18,7 @@ export const SCENARIO_NAMES: readonly CheckScenario[] = [
 ]
 const FIELDS = [
   ...['command', 'topic', 'group', 'done', 'output', 'finished', 'records', 'keys', 'partitions', 'scenarios'],
-  ...['seed', 'exactlyOnce', 'timeout', 'grace', 'env', 'cwd', 'onProgress', 'signal'],
+  ...['seed', 'exactlyOnce', 'timeout', 'grace', 'deadLetters', 'env', 'cwd', 'onProgress', 'signal'],
 ]
 const PARTITIONS_MAX = 100
 
@@ -54,8 +54,10 @@ export function planOf(options: CheckOptions): CheckPlan {
   if ([done, output, finished].filter(source => source !== undefined).length !== 1) {
     throw place.error('set exactly one of done, output and finished, to say when a record is finished')
   }
-  if (output !== undefined && parseTopicName(output, place.at('output')) === topic) {
-    throw place.at('output').error('expected another topic than the one that the consumer reads')
+  const deadLetters = place.at('deadLetters').list(options.deadLetters ?? [])
+  for (const [name, others] of Object.entries({ output: output === undefined ? [] : [output], deadLetters })) {
+    if (!others.some(other => parseTopicName(other, place.at(name)) === topic)) continue
+    throw place.at(name).error('expected another topic than the one that the consumer reads')
   }
   if (records !== undefined && keys !== undefined) throw place.at('keys').error('applies only to generated records')
   if (records !== undefined && typeof records !== 'function' && place.at('records').list(records).length === 0) {
@@ -68,7 +70,7 @@ export function planOf(options: CheckOptions): CheckPlan {
     done: done && resolve(cwd ?? '.', done),
     seed,
     scenarios: orderOf(options.scenarios, seed, place.at('scenarios')),
-    timeoutMs: parseDuration(options.timeout ?? '30s', 'timeout'),
+    timeoutMs: parseDuration(options.timeout ?? '40s', 'timeout'),
     graceMs: parseDuration(options.grace ?? '3s', 'grace'),
   }
 }
@@ -78,7 +80,10 @@ export function chance(seed: number, decision: string): number {
   return (murmur2(Buffer.from(`${seed} ${decision}`)) >>> 0) / 2 ** 32
 }
 
-/** Shuffles the scenarios. 'commit-crash' stays first, because it finds most losses. */
+/**
+ * Shuffles the scenarios. 'commit-crash' stays first, because it finds most losses. 'work-crash' follows it, because
+ * its many restarts are quick only while the consumer has little to repeat.
+ */
 function orderOf(given: unknown, seed: number, place: Place): CheckScenario[] {
   const usual = SCENARIO_NAMES.filter(name => name !== 'sigterm' || process.platform !== 'win32')
   const names = unique(place.list(given ?? usual)) as CheckScenario[]
@@ -87,5 +92,5 @@ function orderOf(given: unknown, seed: number, place: Place): CheckScenario[] {
     if (usual.includes(name)) continue
     throw place.error(`allowed are ${usual.join(', ')}${suggestion(String(name), usual)}`)
   }
-  return sortedBy(names, name => (name === 'commit-crash' ? -1 : chance(seed, name)))
+  return sortedBy(names, name => (name.endsWith('crash') ? usual.indexOf(name) - 2 : chance(seed, name)))
 }

@@ -16,6 +16,8 @@ export interface CheckOptions {
   readonly output?: string | undefined
   /** Returns the keys of all finished records, oldest first. A key appears twice if it was finished twice. */
   readonly finished?: (() => Iterable<string | number> | Promise<Iterable<string | number>>) | undefined
+  /** Retry and dead-letter topics. A record counts as finished once one of them has its key. */
+  readonly deadLetters?: readonly string[] | undefined
 
   /** The records to write: a list, which is reused with new keys, or a function that returns the record at an index. */
   readonly records?: readonly RecordToProduce[] | ((index: number) => RecordToProduce) | undefined
@@ -29,7 +31,7 @@ export interface CheckOptions {
   readonly seed?: number | undefined
   /** Fails the check if a record is finished twice. */
   readonly exactlyOnce?: boolean | undefined
-  /** How long to wait for a start, a commit or the next record: milliseconds, or text such as '1min'. Default: 30 s. */
+  /** How long to wait for a start, a commit or the next record: milliseconds, or text such as '1min'. Default: 40 s. */
   readonly timeout?: number | string | undefined
   /** How long an idle consumer may take to finish a record that it has already committed. Default: 3 s. */
   readonly grace?: number | string | undefined

@@ -1,10 +1,12 @@
 import { RefusedError } from '../../base/errors.js'
+import { unique } from '../../base/lists.js'
 import { shown } from '../../base/place.js'
 import { now } from '../../runtime/node/real-time.js'
 import { counted } from '../../runtime/text.js'
 import { type CheckPlan, planOf } from './check-plan.js'
 import { type CheckTarget, NotShown } from './check-target.js'
 import type { CheckOptions, CheckReport, CheckScenario } from './check-types.js'
+import { fromTopics } from './finished-keys.js'
 import type { Entry } from './ledger.js'
 import { type Outcome, reportOf } from './report.js'
 import { Missed, SCENARIOS, warmUp, workAwhile } from './scenarios.js'
@@ -34,9 +36,10 @@ export async function check(target: CheckTarget, options: CheckOptions): Promise
   }
 }
 
-async function createTopics({ topic, partitions, output }: CheckPlan, { kafka, inside }: CheckTarget): Promise<void> {
+async function createTopics(plan: CheckPlan, { kafka, inside }: CheckTarget): Promise<void> {
+  const { topic, partitions, output, deadLetters = [] } = plan
   await kafka.createTopics({ [topic]: partitions ?? inside.topic(topic)?.partitions ?? PARTITIONS })
-  if (output !== undefined) await kafka.createTopics([output])
+  await kafka.createTopics(unique([...deadLetters, ...(output === undefined ? [] : [output])]))
 }
 
 /** Runs the scenarios one after the other, and decides which records are lost. It stops at the first loss or stall. */
@@ -139,7 +142,7 @@ class Check {
     }
     for (let count = -1; count < ledger.finishedCount; ) {
       count = ledger.finishedCount
-      if (await trial.until('the last records', isSettled, plan.timeoutMs + graceMs)) break
+      if (await trial.until('the last records', isSettled, { timeoutMs: plan.timeoutMs + graceMs })) break
     }
     await this.#judge(`no progress for ${plan.timeoutMs / 1000} s`)
   }
@@ -152,36 +155,48 @@ class Check {
     )
     const committed = new Map(offsets.map(({ partition, offset }) => [partition, offset ?? 0]))
     return [...ledger.open].filter(
-      entry => entry.passed?.isSkipped || entry.offset < (committed.get(entry.partition) ?? 0),
+      entry => entry.passed?.kind === 'skipped' || entry.offset < (committed.get(entry.partition) ?? 0),
     )
   }
 
-  /** Reports each unfinished record as lost or stalled. Throws NotShown if the setup of the check may be the cause. */
+  /** Reports each unfinished record as lost or stalled. */
   async #judge(stall: string): Promise<void> {
-    const { ledger, finished } = this.trial
+    const { ledger } = this.trial
     const open = [...ledger.open]
     if (open.length === 0) return
-    if (ledger.finishedCount === 0) {
-      const found =
-        ledger.strangeLine === null
-          ? 'nothing new. Write whole lines, and flush each'
-          : `'${shown(ledger.strangeLine)}'`
-      const expected = `expected keys such as '${shown(open[0]!.key)}' in ${finished.name}, and found ${found}`
-      throw new NotShown(`no record was finished: ${expected}`)
-    }
-    if (open.every(({ key }) => this.#oldLines.has(key))) {
-      const records = counted(open.length, 'unfinished record')
-      throw new NotShown(`${finished.name} had the keys of the ${records} before the check began. Empty it`)
-    }
-    if (open.every(({ isCopy }) => isCopy) && !ledger.hasFinishedCopy) {
-      throw new NotShown("the input was reused with new keys, but none was finished. Report each record's Kafka key")
-    }
-
+    const mistake = await this.#findMistakeInSetup(open)
+    if (mistake !== null) throw new NotShown(mistake)
     const lost = new Set(await this.#undeliverable())
     for (const entry of open) {
       const cause = entry.passed?.cause ?? 'the group moved past it, although no commit covered it'
       if (lost.has(entry)) ledger.report('lost', entry, cause, entry.passed?.scenario)
       else ledger.report('stalled', entry, `it was neither finished nor committed: ${stall}`)
     }
+  }
+
+  /** Describes why the records may only seem unfinished; null if the consumer is to blame. */
+  async #findMistakeInSetup(open: readonly Entry[]): Promise<string | null> {
+    const { ledger, finished, target, plan } = this.trial
+    const records = counted(open.length, 'unfinished record')
+    const written = target.kafka.trace({ api: 'Produce' }).requests.flatMap(request => request.topics)
+    for (const topic of unique(written).filter(name => name !== plan.topic && name !== plan.output)) {
+      const keys = new Set(await fromTopics([topic], target).next())
+      if (!open.every(({ key, offset }) => keys.has(key) || keys.has(`${key} ${offset}`))) continue
+      return `the consumer wrote the ${records} to ${topic}. If that counts as finished, add --dead-letter ${topic}`
+    }
+    if (ledger.finishedCount === 0) {
+      const { strangeLine: line } = ledger
+      const found = line === null ? 'nothing new. Write whole lines, and flush each' : `'${shown(line)}'`
+      const expected = `expected keys such as '${shown(open[0]!.key)}' in ${finished.name}`
+      return `no record was finished: ${expected}, and found ${found}`
+    }
+    if (finished.hasShrunk) return `${finished.name} has lost lines. The consumer must open it for appending`
+    if (open.every(({ key }) => this.#oldLines.has(key))) {
+      return `${finished.name} had the keys of the ${records} before the check began. Empty it`
+    }
+    if (open.every(({ isCopy }) => isCopy) && !ledger.hasFinishedCopy) {
+      return "the input was reused with new keys, but none was finished. Report each record's Kafka key"
+    }
+    return null
   }
 }

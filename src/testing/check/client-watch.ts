@@ -1,4 +1,5 @@
 /** Reads the requests of the consumer, and finds the commits among them. */
+import { entryOf } from '../../base/lists.js'
 import type { ServerConnection } from '../../server/connection.js'
 import { type ApiBody, type ClientRequest, readRequestBody } from '../../services/trace/client-request.js'
 
@@ -17,7 +18,7 @@ export interface SeenRequest {
   readonly isProduce: boolean
   /** What the request commits for the topic and group. It is empty for other requests. */
   readonly ranges: readonly CommittedRange[]
-  /** The partitions that the client fetches for the first time since `forgetFetches`, with their offsets. */
+  /** The partitions that the client fetches for the first time since `fetched` was cleared, with their offsets. */
   readonly starts: readonly (readonly [partition: number, offset: number])[]
 }
 
@@ -31,8 +32,8 @@ export class ClientWatch {
   readonly groups = new Set<string>()
   readonly topics = new Set<string>()
   readonly fetched = new Set<number>()
-  /** The connections on which the group was named. */
-  readonly connections = new Set<ServerConnection>()
+  /** The connections on which a group was named, by group. */
+  readonly connections = new Map<string, Set<ServerConnection>>()
   /** The connections on which records were written. */
   readonly writers = new Set<ServerConnection>()
   /** The latest connection of each transactional id. */
@@ -56,7 +57,7 @@ export class ClientWatch {
     for (const sign of [request.clientId, body.clientSoftwareName, ...assignors]) remember(this.signs, sign)
     remember(this.groups, body.groupId)
     const isOwn = body.groupId === this.#group
-    if (isOwn) this.connections.add(connection)
+    if (body.groupId) entryOf(this.connections, body.groupId, () => new Set()).add(connection)
     if (body.transactionalId) this.producers.set(body.transactionalId, connection)
     this.hasMembers ||= isOwn && /^JoinGroup|GroupHeartbeat$/.test(api)
     this.isShareGroup ||= isOwn && api.startsWith('Share')

@@ -9,6 +9,8 @@ import type { CheckTarget } from './check-target.js'
 export interface FinishedKeys {
   /** Where the lines come from, for messages. */
   readonly name: string
+  /** True once a file has lost lines, because the consumer does not open it for appending. */
+  hasShrunk?: boolean
   /** Returns the lines that were added since the previous call. */
   next(): Promise<string[]>
   /** Returns the lines that `next` would return if the open transactions were committed. */
@@ -20,12 +22,11 @@ const RETRIES = { max: 60, pauseMs: 50 }
 
 export function finishedKeysOf({ done, output, finished }: CheckPlan, target: CheckTarget): FinishedKeys {
   if (done !== undefined) return fromFile(done)
-  return output === undefined ? fromFunction(finished!) : fromTopic(output, target)
+  return output === undefined ? fromFunction(finished!) : fromTopics([output], target)
 }
 
 function fromFile(path: string): FinishedKeys {
   let position = 0
-  let inode = 0
   const next = async (): Promise<string[]> => {
     let file: number
     try {
@@ -38,9 +39,10 @@ function fromFile(path: string): FinishedKeys {
     try {
       const stats = fstatSync(file)
       if (!stats.isFile()) throw new TypeError(`check.done: ${path} is not a regular file`)
-      // The consumer may empty the file when it starts. One that replaces the file usually keeps the old lines.
-      if (stats.size < position || (stats.ino !== inode && stats.size === 0)) position = 0
-      inode = stats.ino
+      if (stats.size < position) {
+        source.hasShrunk = true
+        position = 0
+      }
       const bytes = Buffer.alloc(Math.min(stats.size - position, READ_BYTES_MAX))
       const length = bytes.subarray(0, readSync(file, bytes, 0, bytes.length, position)).lastIndexOf(0x0a) + 1
       position += length
@@ -52,24 +54,29 @@ function fromFile(path: string): FinishedKeys {
       closeSync(file)
     }
   }
-  return { name: path, next }
+  const source: FinishedKeys = { name: path, next }
+  return source
 }
 
-function fromTopic(topic: string, { kafka, inside }: CheckTarget): FinishedKeys {
-  const positions = new Map<number, number>()
+export function fromTopics(topics: readonly string[], { kafka, inside }: CheckTarget): FinishedKeys {
+  const positions = new Map<string, number>()
   const read = async (uncommitted: boolean): Promise<string[]> => {
     const found = []
-    for (let partition = 0; partition < (inside.topic(topic)?.partitions ?? 0); partition++) {
-      const range = { partition, fromOffset: positions.get(partition) ?? 0, uncommitted }
-      found.push(await kafka.records(topic, { ...range, format: 'text', metadata: true, timeout: '30s' }))
+    for (const topic of topics) {
+      for (let partition = 0; partition < (inside.topic(topic)?.partitions ?? 0); partition++) {
+        const place = `${topic}-${partition}`
+        const range = { partition, fromOffset: positions.get(place) ?? 0, uncommitted }
+        const records = await kafka.records(topic, { ...range, format: 'text', metadata: true, timeout: '30s' })
+        found.push(records.map(record => ({ ...record, place })))
+      }
     }
     // Advance only now, because a failed read must not drop the records of the other partitions.
-    return found.flat().map(({ key, headers, partition, offset }) => {
-      if (!uncommitted) positions.set(partition, offset + 1)
+    return found.flat().map(({ key, headers, place, offset }) => {
+      if (!uncommitted) positions.set(place, offset + 1)
       return headers?.offset ? `${key} ${headers.offset}` : `${key}`
     })
   }
-  return { name: `the topic ${topic}`, next: () => read(false), pending: () => read(true) }
+  return { name: `the topic ${topics.join()}`, next: () => read(false), pending: () => read(true) }
 }
 
 function fromFunction(finished: NonNullable<CheckPlan['finished']>): FinishedKeys {

@@ -8,6 +8,7 @@ import type { ClientWatch } from './client-watch.js'
 
 const OUTPUT_LENGTH_MAX = 8192
 const DISCONNECT_MS_MAX = 10_000
+const OTHER_GROUPS_MS_MAX = 200
 
 /** The running instances of the consumer. */
 export class Instances {
@@ -56,26 +57,29 @@ export class Instances {
   }
 
   /**
-   * Does at once what Kafka does when the timeouts of dead instances expire: it removes their members from the group,
+   * Does at once what Kafka does when the timeouts of dead instances expire: it removes their members from all groups,
    * and aborts their transactions. If an instance still runs, it is evicted too, and joins again.
    */
   async expire(): Promise<void> {
     const { connections, producers } = this.#watch
-    const isClosed = () => [...connections].every(({ closed }) => closed)
-    if (this.running.length === 0) {
-      if (!(await poll(DISCONNECT_MS_MAX, 5, isClosed))) {
-        throw new NotShown(
-          'a member of the group is still connected after the command was killed. Stop other consumers of the ' +
-            'group, and run the consumer itself, not a container or service that outlives the command',
-        )
-      }
-      connections.clear()
+    const [plan, target] = [this.#plan, this.#target]
+    const isGone = (group: string) => [...(connections.get(group) ?? [])].every(({ closed }) => closed)
+    if (this.running.length === 0 && !(await poll(DISCONNECT_MS_MAX, 5, () => isGone(plan.group)))) {
+      throw new NotShown(
+        'a member of the group is still connected after the command was killed. Stop other consumers of the ' +
+          'group, and run the consumer itself, not a container or service that outlives the command',
+      )
     }
+    // The command may have more groups, such as one for retries. A group that stays connected belongs to the test.
+    await poll(OTHER_GROUPS_MS_MAX, 5, () => [...connections.keys()].every(isGone))
     for (const [transactionalId, { closed }] of producers) {
       if (!closed && this.running.length > 0) continue
       producers.delete(transactionalId)
-      await this.#target.inside.fence(transactionalId)
+      await target.inside.fence(transactionalId)
     }
-    await this.#target.kafka.evict(this.#plan.group, { timeout: '30s' })
+    for (const group of [...connections.keys()].filter(each => each === plan.group || isGone(each))) {
+      if (isGone(group)) connections.delete(group)
+      await target.kafka.evict(group, { timeout: '30s' })
+    }
   }
 }

@@ -1,4 +1,4 @@
-import { entryOf } from '../../base/lists.js'
+import { entryOf, groupBy } from '../../base/lists.js'
 import { shown } from '../../base/place.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { RecordPosition } from '../controls/data/data-types.js'
@@ -12,7 +12,16 @@ export interface Entry extends RecordPosition {
   readonly isCopy: boolean
   readonly writtenAt: Millis
   /** Set once the consumer has moved past the record without finishing it. Kafka will not deliver it again. */
-  passed?: { readonly scenario: CheckScenario; readonly cause: string; readonly isSkipped: boolean }
+  passed?: Passing
+  /** True if the record was the next of its partition when the consumer crashed, so its work may have begun. */
+  wasInterrupted?: boolean
+}
+
+export interface Passing {
+  /** 'dropped' is a commit of an interrupted record, which the restarted consumer probably took for a duplicate. */
+  readonly kind: 'early' | 'dropped' | 'skipped'
+  readonly scenario: CheckScenario
+  readonly cause: string
 }
 
 const FINDINGS_MAX = 1000
@@ -34,12 +43,16 @@ export class Ledger {
   fastestMs = Infinity
   hasFinishedCopy = false
   hasSkipped = false
+  /** True if the consumer starts at the end of a partition without a commit. */
+  startsAtEnd = false
   /** The first line that names no record of this check. */
   strangeLine: string | null = null
   /** Describes the first record that was finished before an older one of its partition, with another key. */
   overtaking: string | null = null
   readonly #byKey = new Map<string, Entry[]>()
   readonly #repeated = new Set<Entry>()
+  /** The records that are finished only in that a retry or dead-letter topic has them. */
+  readonly #handedOver = new Set<Entry>()
   readonly #commits = new Map<number, string>()
   #fault: { readonly text: string; readonly commits: ReadonlyMap<number, string> } | null = null
 
@@ -64,6 +77,11 @@ export class Ledger {
     this.#fault = { text, commits: new Map(this.#commits) }
   }
 
+  /** Remembers which records may have been in work when the consumer was killed. */
+  onCrash(): void {
+    for (const [oldest] of groupBy(this.backlog, entry => entry.partition).values()) oldest!.wasInterrupted = true
+  }
+
   /** Returns the record that a line names. Throws NotShown if several records have its key. */
   entryOf(line: string): Entry | undefined {
     const entries = this.#byKey.get(line)
@@ -83,12 +101,20 @@ export class Ledger {
     const entry = this.entryOf(line)
     if (entry === undefined) this.strangeLine ??= line
     else if (this.open.delete(entry)) this.#onFirstFinish(entry, nowMs)
-    else if (!this.#repeated.has(entry)) {
+    else if (!this.#handedOver.delete(entry) && !this.#repeated.has(entry)) {
       this.#repeated.add(entry)
       const commit = this.#fault?.commits.get(entry.partition)
       const after = `after ${this.#fault?.text}; the last commit before that was ${commit ?? 'none'}`
       this.report('repeated', entry, `it was finished again ${this.#fault === null ? 'without any fault' : after}`)
     }
+  }
+
+  /** Records that a retry or dead-letter topic has a line. The consumer may still finish its record later. */
+  handOver(line: string): void {
+    const entry = this.entryOf(line)
+    if (entry === undefined || !this.open.delete(entry)) return
+    this.#handedOver.add(entry)
+    this.finishedCount++
   }
 
   #onFirstFinish(entry: Entry, nowMs: Millis): void {
@@ -110,21 +136,35 @@ export class Ledger {
     return ranges.flatMap(({ partition, from, to, text }) => {
       this.#commits.set(partition, text)
       this.uncommitted.delete(partition)
-      return this.#pass(partition, from, to, `${text} arrived before the record was finished`, false)
+      const entries = this.#within(partition, from, to)
+      const isDropped = entries.length === 1 && entries[0]!.wasInterrupted === true
+      const cause = isDropped
+        ? `it was in work during a crash; then ${text} arrived, but the record was never finished`
+        : `${text} arrived before the record was finished`
+      for (const entry of entries)
+        entry.passed = { kind: isDropped ? 'dropped' : 'early', scenario: this.scenario, cause }
+      return entries
     })
   }
 
-  /** Applies the first fetch of a restarted consumer, which should begin at or before the oldest unfinished record. */
+  /** Applies the first fetch of a new process, which should begin at or before the oldest unfinished record. */
   resume(partition: number, offset: number): void {
-    const commit = this.#commits.get(partition) ?? 'none'
+    const commit = this.#commits.get(partition)
     const cause = `the restarted consumer began at offset ${offset}; its last commit was ${commit}`
-    this.hasSkipped = this.#pass(partition, 0, offset, cause, true).length > 0 || this.hasSkipped
+    for (const entry of this.#within(partition, 0, offset)) {
+      if (commit === undefined) {
+        // A group without an offset may be meant to start at the end, so the record does not count.
+        this.startsAtEnd = true
+        this.open.delete(entry)
+      } else {
+        this.hasSkipped = true
+        entry.passed = { kind: 'skipped', scenario: this.scenario, cause }
+      }
+    }
   }
 
-  #pass(partition: number, from: number, to: number, cause: string, isSkipped: boolean): Entry[] {
-    const entries = this.backlog.filter(each => each.partition === partition && each.offset >= from && each.offset < to)
-    for (const entry of entries) entry.passed = { scenario: this.scenario, cause, isSkipped }
-    return entries
+  #within(partition: number, from: number, to: number): Entry[] {
+    return this.backlog.filter(each => each.partition === partition && each.offset >= from && each.offset < to)
   }
 
   report(kind: CheckFinding['kind'], { key, partition, offset }: Entry, cause: string, scenario = this.scenario): void {

@@ -13,6 +13,10 @@ export interface Outcome {
 }
 
 const KINDS: readonly CheckFinding['kind'][] = ['lost', 'stalled', 'repeated', 'out of order']
+const STARTS_AT_END =
+  'The consumer starts at the end of a partition that has no committed offset. So it loses records if it crashes ' +
+  'before its first commit, if partitions are added, or if its offsets expire. Set auto.offset.reset=earliest ' +
+  "(kafkajs: fromBeginning: true; @platformatic/kafka: fallbackMode: 'earliest')."
 const NOT_RUN = 'not run'
 const FINDINGS_SHOWN = 3
 const OUTPUT_LINES_SHOWN = 15
@@ -45,6 +49,7 @@ export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outc
 
 function warningsOf({ warnings, ledger, target, waits, watch }: Trial, durationMs: Millis): string[] {
   const all = [...warnings, ...target.kafka.trace({ api: 'Produce' }).warnings]
+  if (ledger.startsAtEnd) all.push(STARTS_AT_END)
   // A share group promises no order.
   if (ledger.overtaking !== null && !watch.isShareGroup) {
     const advice = 'To check the order within a key, let the records share a few keys (--keys).'
@@ -60,8 +65,8 @@ function warningsOf({ warnings, ledger, target, waits, watch }: Trial, durationM
 
 function textOf(report: Omit<CheckReport, 'text'>, topic: string): string {
   const { verdict, counts, findings, scenarios } = report
-  // After a failure, the scenarios that did not run would only hide the cause.
-  const rows = scenarios.filter(({ note }) => verdict !== 'fail' || note !== NOT_RUN)
+  // The scenarios that did not run would only hide the cause.
+  const rows = scenarios.filter(({ note }) => note !== NOT_RUN)
   const blocks = [rows.map(each => `${each.verdict.padEnd(9)}  ${each.name.padEnd(14)}  ${each.note}`)]
   for (const kind of KINDS.filter(each => counts[each] > 0)) {
     const first = findings.filter(finding => finding.kind === kind).slice(0, FINDINGS_SHOWN)

@@ -13,28 +13,39 @@ export class Missed extends Error {}
 /** Clients commit in the background every 5 s by default, even if the application also commits. We watch two turns. */
 const COMMITS_WATCHED_MS = 11_000
 const COMMITS_WATCHED_MIN = 3
+const TRIES_MAX = 8
+/** The accepted chance that all tries miss the right moment. */
+const MISS_CHANCE_MAX = 0.001
 /** If a record takes less time, it is often finished while an early commit is still on its way to the broker. */
 const RECORD_MS_MIN = 25
 /** How long a consumer may take to end after SIGTERM. `docker stop` allows the same. */
 const STOP_MS_MAX = 10_000
 const DOWNTIME_MS = 500
+/** A scenario repeats its faults for this time, so a consumer that starts quickly gets more of them. */
+const REPEAT_MS = 4000
+/** The records that are added for each stop, so that the next process begins with a large batch. */
+const BURST = 12
+/** How long we look for the best moment of a crash. Then any moment will do. */
+const AIMING = { tickMs: 1, timeoutMs: 3000 }
+const FRESH_MS = 5
+const RARE = 'If it commits rarely, shorten its commit interval, or raise the timeout'
 
 export const SCENARIOS: Readonly<Record<CheckScenario, (trial: Trial) => Promise<string>>> = {
   'commit-crash': crashDuringCommit,
-  'work-crash': crashBeforeCommit,
+  'work-crash': crashDuringWork,
   rebalance,
   sigterm,
   'broker-restart': restartBrokers,
   'lost-response': loseResponses,
 }
 
-/**
- * Starts the consumer, and waits until it has committed each partition. A group without offsets may rightly start at
- * the end of the log, so we write nothing before the consumer fetches, and cause no fault before its first commits.
- */
+/** Starts the consumer, and waits until it has committed each partition. */
 export async function warmUp(trial: Trial): Promise<void> {
   const { plan, watch, ledger, target } = trial
   const { partitions } = target.inside.topic(plan.topic)!
+  // A share group ignores the client's auto.offset.reset. For other groups, the first record shows where they start.
+  await target.kafka.configureGroup(plan.group, { 'share.auto.offset.reset': 'earliest' })
+  await trial.write(1)
   await trial.instances.launch()
   if (!(await trial.until('the consumer to start', () => watch.fetched.size >= partitions))) {
     const fetched = `it fetched ${watch.fetched.size} of the ${counted(partitions, 'partition')} of ${plan.topic}`
@@ -45,38 +56,47 @@ export async function warmUp(trial: Trial): Promise<void> {
   if (watch.groups.size > 0 && !watch.groups.has(plan.group)) {
     throw new NotShown(`the consumer uses the group ${listed([...watch.groups])}, not ${shown(plan.group)}`)
   }
-  if (watch.isShareGroup) await target.kafka.configureGroup(plan.group, { 'share.auto.offset.reset': 'earliest' })
 
   trial.isFeeding = true
   trial.startedAt = now()
-  if (await trial.until('commits', () => ledger.counts.written > 0 && ledger.uncommitted.size === 0)) return
-  const missing = trial.busyCommits === 0 ? '' : ` for partition ${listed([...ledger.uncommitted].map(String))}`
-  throw new NotShown(`${within(trial)}, no commit of the group ${shown(plan.group)} was seen${missing}`)
+  if (await trial.until('commits', () => ledger.counts.written > 1 && ledger.uncommitted.size === 0)) return
+  const missing = trial.commitCount === 0 ? '' : ` for partition ${listed([...ledger.uncommitted].map(String))}`
+  throw new NotShown(`${within(trial)}, no commit of the group ${shown(plan.group)} was seen${missing}. ${RARE}`)
 }
 
 /** Lets the consumer work for a time that the seed chooses. */
 export async function workAwhile(trial: Trial): Promise<void> {
-  await trial.until('work', () => false, 400 * chance(trial.plan.seed, `before ${trial.ledger.scenario}`))
+  await trial.until('work', () => false, {
+    timeoutMs: 400 * chance(trial.plan.seed, `before ${trial.ledger.scenario}`),
+  })
 }
 
 async function crashDuringCommit(trial: Trial): Promise<string> {
   const { instances, ledger } = trial
-  const isDue = () => trial.busyCommits + 1 >= COMMITS_WATCHED_MIN && now() - trial.startedAt >= COMMITS_WATCHED_MS
+  const isDue = () =>
+    trial.commitCount + 1 >= triesNeeded(trial, COMMITS_WATCHED_MIN) && now() - trial.startedAt >= COMMITS_WATCHED_MS
   trial.strike = ({ ranges }) => (ranges.length > 0 && isDue() ? 'crash' : null)
   while (instances.running.length > 0) {
-    const before = trial.busyCommits
-    const hasCommitted = () => trial.busyCommits > before || instances.running.length === 0
-    if (await trial.until('commits', hasCommitted)) continue
-    if (ledger.fastestMs < RECORD_MS_MIN) throw tooFast()
-    throw new Missed(`${within(trial)}, no commit arrived while the consumer had work`)
+    const before = trial.commitCount
+    const hasCommitted = () => trial.commitCount > before || instances.running.length === 0
+    if (!(await trial.until('commits', hasCommitted))) throw new Missed(`${within(trial)}, no commit arrived. ${RARE}`)
   }
-  const isRare = trial.busyCommits < (now() - trial.startedAt) / 1000
-  const note = `killed during a commit, after ${counted(trial.busyCommits, 'commit')} were examined`
+  const isRare = trial.commitCount < (now() - trial.startedAt) / 1000
+  const note = `killed during a commit, after ${counted(trial.commitCount, 'commit')} were examined`
   await trial.restart('a crash during a commit')
   if (ledger.fastestMs >= RECORD_MS_MIN) return note
   if (isRare) throw tooFast()
   trial.warnings.add(`A commit in the background could go unnoticed, because ${tooFast().message}.`)
   return note
+}
+
+/**
+ * We miss the right moment if the consumer has moved on before we have frozen or killed it. On the way, about four
+ * threads must wake up, and each is as late as we are. So on a busy machine, we try more often than `min`.
+ */
+function triesNeeded({ lagMs, ledger }: Trial, min: number): number {
+  const missChance = Math.min(0.9, (4 * lagMs) / Math.min(ledger.fastestMs, 2 * RECORD_MS_MIN))
+  return Math.min(Math.max(Math.ceil(Math.log(MISS_CHANCE_MAX) / Math.log(missChance)), min), TRIES_MAX)
 }
 
 function tooFast(): Missed {
@@ -86,7 +106,50 @@ function tooFast(): Missed {
   )
 }
 
-async function crashBeforeCommit(trial: Trial): Promise<string> {
+/** Consumers that remove duplicates lose or repeat a record only if they crash at the right point of its work. */
+async function crashDuringWork(trial: Trial): Promise<string> {
+  const aims = trial.plan.exactlyOnce ? [untilMiddleOfWork, untilEndOfWork] : [untilMiddleOfWork]
+  let crashes = 0
+  for (
+    const startedAt = now();
+    crashes < triesNeeded(trial, 2) * aims.length || now() - startedAt < REPEAT_MS;
+    crashes++
+  ) {
+    await trial.restart(await aims[crashes % aims.length]!(trial))
+    // A share group gives up a record after a few deliveries, so there no record may be caught in crash after crash.
+    await trial.recover(trial.watch.isShareGroup ? trial.ledger.backlog : [])
+  }
+  await crashBeforeCommit(trial)
+  return `killed ${crashes} times during its work, and once before the commit`
+}
+
+/** Waits until the consumer has neither reported nor committed for a part of the time that a record takes. */
+async function untilMiddleOfWork(trial: Trial): Promise<string> {
+  const { ledger, plan } = trial
+  await trial.nextReport()
+  const before = trial.reportedAt
+  await trial.nextReport()
+  const share = 0.25 + 0.2 * chance(plan.seed, `record ${ledger.finishedCount}`)
+  const workedMs = share * (trial.reportedAt - before)
+  const commitsEach = trial.commitCount > ledger.finishedCount / 2
+  const isWorking = () =>
+    now() - Math.max(trial.reportedAt, trial.committedAt) >= workedMs &&
+    !(commitsEach && ledger.finishedSinceCommit > 0)
+  await trial.until('work', isWorking, AIMING)
+  return 'a crash during its work'
+}
+
+/** Waits for a report that is only a moment old, or crashes the consumer when its output arrives. */
+async function untilEndOfWork(trial: Trial): Promise<string> {
+  trial.strike = ({ isProduce }) => (isProduce && trial.plan.output !== undefined ? 'crash' : null)
+  const isFresh = () => trial.instances.running.length === 0 || now() - trial.reportedAfter < FRESH_MS
+  if (!(await trial.until('work', isFresh, AIMING))) {
+    trial.warnings.add(`A crash came more than ${FRESH_MS} ms after a record was finished, so it may miss a repeat.`)
+  }
+  return 'a crash right after its work'
+}
+
+async function crashBeforeCommit(trial: Trial): Promise<void> {
   const { instances, ledger } = trial
   const startedAt = now()
   trial.strike = ({ ranges }) => (ranges.length > 0 ? 'crash before' : null)
@@ -94,35 +157,42 @@ async function crashBeforeCommit(trial: Trial): Promise<string> {
   const isDue = () => instances.running.length === 0 || (ledger.finishedSinceCommit > 0 && now() - startedAt > 500)
   if (!(await trial.until('work', isDue))) throw new Missed(`${within(trial)}, no record was finished or committed`)
   await trial.restart('a crash between work and commit')
-  return 'killed after its work, before the commit'
 }
 
 async function rebalance(trial: Trial): Promise<string> {
   const { instances, plan, target } = trial
   if (!trial.watch.hasMembers) throw new Missed('the consumer assigns its partitions itself, and never joins the group')
+  // The second instance may rightly start at the end of a partition without a commit.
+  await trial.until('commits', () => trial.ledger.uncommitted.size === 0)
   trial.ledger.onFault('a rebalance')
   await instances.launch()
   const second = instances.running.at(-1)!
   const isShared = () => target.kafka.groupStable(plan.group, { members: 2, timeout: 0 }).then(Boolean, () => false)
   const hasEnded = await trial.until('the rebalance', async () => instances.running.length < 2 || (await isShared()))
+  const hint = 'If each instance needs its own port or group.instance.id, derive it from OTTLA_CHECK_INSTANCE'
   if (!instances.running.includes(second)) {
-    throw new Missed(
-      `the second instance ended with ${second.outcome}. If it needs a port or id of its own, use OTTLA_CHECK_INSTANCE`,
-    )
+    throw new Missed(`the second instance ended with ${second.outcome}. ${hint}`)
   }
-  if (!hasEnded) throw new Missed(`${within(trial)}, the group did not become stable with two members`)
+  if (!hasEnded) throw new Missed(`${within(trial)}, the group did not become stable with two members. ${hint}`)
   return instances.running.length === 2 ? 'a second instance joined' : 'a second instance took over; the first ended'
 }
 
+/** Stops the consumer at any moment, and then twice at the start of a batch, where a careless shutdown loses most. */
 async function sigterm(trial: Trial): Promise<string> {
   const { instances } = trial
-  trial.isSupervising = false
-  instances.signal('SIGTERM')
   const isStopped = () => instances.running.every(({ outcome }) => outcome !== null)
-  const hasStopped = await trial.until('the stop after SIGTERM', isStopped, STOP_MS_MAX)
-  if (!hasStopped) trial.warnings.add(`The consumer still ran ${STOP_MS_MAX / 1000} s after SIGTERM, and was killed.`)
-  await trial.restart('a stop by SIGTERM')
-  return 'stopped by SIGTERM'
+  for (let stops = 1, startedAt = now(); ; stops++) {
+    trial.isSupervising = false
+    instances.signal('SIGTERM')
+    const hasStopped = await trial.until('the stop after SIGTERM', isStopped, { timeoutMs: STOP_MS_MAX })
+    if (!hasStopped) trial.warnings.add(`The consumer still ran ${STOP_MS_MAX / 1000} s after SIGTERM, and was killed.`)
+    const isLast = !hasStopped || stops === 3 || (stops === 2 && now() - startedAt > REPEAT_MS)
+    if (!isLast) await trial.write(BURST)
+    await trial.restart('a stop by SIGTERM')
+    trial.isSupervising = true
+    if (isLast) return `stopped by SIGTERM ${counted(stops, 'time')}`
+    await trial.nextReport()
+  }
 }
 
 async function restartBrokers(trial: Trial): Promise<string> {

@@ -1,3 +1,4 @@
+import { OperationError, TimeoutError } from '../../base/errors.js'
 import { listed, shown } from '../../base/place.js'
 import { now, pause, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -7,7 +8,7 @@ import type { RequestWatcher } from '../controls/faults/tapped-connection.js'
 import type { CheckPlan } from './check-plan.js'
 import { type CheckTarget, NotShown } from './check-target.js'
 import { ClientWatch, type SeenRequest } from './client-watch.js'
-import { type FinishedKeys, finishedKeysOf } from './finished-keys.js'
+import { type FinishedKeys, finishedKeysOf, fromTopics } from './finished-keys.js'
 import { Instances } from './instances.js'
 import { Ledger } from './ledger.js'
 import { type WorkRecord, workloadOf } from './workload.js'
@@ -36,6 +37,11 @@ export class Interrupted extends Error {
   }
 }
 
+interface UntilOptions {
+  readonly timeoutMs?: Millis
+  readonly tickMs?: Millis
+}
+
 /** What a scenario does to a request. 'crash' lets the broker process it, and 'crash before' does not. */
 export type Blow = 'crash' | 'crash before' | 'lose response' | null
 
@@ -56,12 +62,17 @@ export class Trial {
   isSupervising = true
   /** Whether a commit that runs ahead of the work crashes the consumer. */
   isTrapSet = false
-  /** The number of commits that arrived while the consumer had work. */
-  busyCommits = 0
-  /** When the consumer last reported a line. */
+  commitCount = 0
+  /** When the latest commit was examined, or a new process began to fetch. */
+  committedAt = now()
+  /** The latest early commit: how many unfinished records it covered, and the time since the commit or start before. */
+  earlyCommit: { readonly count: number; readonly gapMs: Millis } | null = null
+  /** The consumer's latest line was written between these two times. */
+  reportedAfter = 0
   reportedAt = 0
-  /** When the first record was written. */
+  /** When the consumer first fetched all partitions; 0 before that. */
   startedAt = 0
+  readonly #deadLetters: FinishedKeys
   readonly #recordAt: (index: number) => WorkRecord
   readonly #faults: Fault[] = []
   /** The tail of the queue of tasks that use the ledger. They run one at a time. */
@@ -69,8 +80,9 @@ export class Trial {
   #failure: unknown = null
   #freezes = 0
   #earlyCrashes = 0
-  #isRestarted = false
+  #lag = { totalMs: 0, count: 0 }
   #exits = { count: 0, finishedCount: 0 }
+  #collectedAt = 0
   #fedAt = 0
   /** The number of records that were committed but unfinished at the last restart. They may be lost. */
   #openAtRestart = 0
@@ -84,22 +96,37 @@ export class Trial {
     this.ledger = new Ledger(plan.scenarios[0]!)
     this.instances = new Instances(plan, target, this.watch)
     this.finished = finishedKeysOf(plan, target)
+    this.#deadLetters = fromTopics(plan.deadLetters ?? [], target)
     this.#recordAt = workloadOf(plan)
   }
 
+  /** How late this process wakes up on average. It grows when the machine is busy. */
+  get lagMs(): Millis {
+    return this.#lag.totalMs / Math.max(1, this.#lag.count)
+  }
+
   /** Keeps the consumer busy until `isDone` returns true. Resolves with false if that takes longer than `timeoutMs`. */
-  async until(what: string, isDone: () => boolean | Promise<boolean>, timeoutMs = this.plan.timeoutMs) {
+  async until(what: string, isDone: () => boolean | Promise<boolean>, options: UntilOptions = {}): Promise<boolean> {
+    const { timeoutMs = this.plan.timeoutMs, tickMs = TICK_MS } = options
     const startedAt = now()
     try {
       for (;;) {
         await this.#inTurn(() => this.#tick())
         if (await isDone()) return true
         if (now() - startedAt >= timeoutMs) return false
-        await pause(TICK_MS)
+        const wakeAt = now() + tickMs
+        await pause(tickMs)
+        this.#lag = { totalMs: this.#lag.totalMs + Math.max(0, now() - wakeAt), count: this.#lag.count + 1 }
       }
     } finally {
       this.waits.set(what, (this.waits.get(what) ?? 0) + now() - startedAt)
     }
+  }
+
+  /** Waits until the consumer reports a line. Throws Interrupted if it stalls. */
+  async nextReport(): Promise<void> {
+    const { reportedAt } = this
+    if (!(await this.until('the consumer to start', () => this.reportedAt > reportedAt))) throw this.#stall()
   }
 
   /** Kills all instances, and starts a new one. */
@@ -110,19 +137,28 @@ export class Trial {
     await this.#inTurn(() => this.#replace(cause))
   }
 
-  /** Waits until the consumer has finished its backlog and a new record. Throws Interrupted if it stalls. */
-  async recover(): Promise<void> {
+  /** Waits until the consumer has finished `backlog` and one more record. Throws Interrupted if it stalls. */
+  async recover(backlog = this.ledger.backlog): Promise<void> {
     const { ledger } = this
     const { finishedCount } = ledger
-    let awaited = ledger.backlog
+    let awaited = backlog
     while (awaited.length > 0 || ledger.finishedCount === finishedCount) {
       const [count, before] = [awaited.length, ledger.finishedCount]
       const hasProgressed = await this.until('the consumer to catch up', () => {
         awaited = awaited.filter(entry => ledger.open.has(entry) && entry.passed === undefined)
         return count === 0 ? ledger.finishedCount > before : awaited.length < count
       })
-      if (!hasProgressed) throw new Interrupted(`no progress for ${this.plan.timeoutMs / 1000} s`, true)
+      if (!hasProgressed) throw this.#stall()
     }
+  }
+
+  #stall(): Interrupted {
+    return new Interrupted(`no progress for ${this.plan.timeoutMs / 1000} s`, true)
+  }
+
+  /** Writes more records than the backlog needs. */
+  write(count: number): Promise<void> {
+    return this.#inTurn(() => this.#write(count))
   }
 
   /** Delays writes to the output topic until the next restart, so that a commit that does not await them is early. */
@@ -181,21 +217,23 @@ export class Trial {
     let pending: string[]
     try {
       await this.#collect()
-      pending = (await this.finished.pending?.()) ?? []
+      pending = [...((await this.finished.pending?.()) ?? []), ...(await this.#deadLetters.pending!())]
     } catch (error) {
-      // The output topic cannot be read while the broker restarts. A later commit covers the same records.
-      if (this.plan.output !== undefined && !(error instanceof NotShown)) return
+      // Topics cannot be read while the broker restarts. A later commit covers the same records.
+      if (error instanceof OperationError || error instanceof TimeoutError) return
       throw error
     }
-    for (const [partition, offset] of this.#isRestarted ? starts : []) ledger.resume(partition, offset)
+    for (const [partition, offset] of starts) ledger.resume(partition, offset)
+    if (starts.length > 0) this.committedAt = now()
     if (ranges.length === 0) return
 
-    if (ledger.backlog.length > 0) this.busyCommits++
+    this.commitCount++
+    const gapMs = now() - this.committedAt
+    this.committedAt = now()
     const inTransactions = new Set(pending.map(line => ledger.entryOf(line)))
     const early = ledger.commit(ranges).filter(entry => !inTransactions.has(entry))
+    if (early.length > 0 && this.isTrapSet) this.earlyCommit = { count: early.length, gapMs }
     if (early.length === 0 || !wasAlive || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
-    // After a crash, a partition without a commit may rightly start at the end of its log.
-    if (ledger.uncommitted.size > 0) return
     this.#earlyCrashes++
     this.isTrapSet = false
     this.instances.kill()
@@ -222,23 +260,31 @@ export class Trial {
   }
 
   async #collect(): Promise<void> {
+    const previous = this.#collectedAt
+    this.#collectedAt = now()
     for (const line of await this.finished.next()) {
+      this.reportedAfter = previous
       const before = this.ledger.finishedCount
       this.reportedAt = now()
       this.ledger.finish(line, this.reportedAt)
       if (this.ledger.finishedCount > before) this.#finishTimes.push(this.reportedAt)
     }
+    for (const line of await this.#deadLetters.next()) this.ledger.handOver(line)
   }
 
   async #feed(): Promise<void> {
-    const { ledger, plan } = this
-    const writtenAt = now()
-    this.#finishTimes = this.#finishTimes.filter(time => time > writtenAt - 1000)
+    const { ledger } = this
+    this.#finishTimes = this.#finishTimes.filter(time => time > now() - 1000)
     const wanted = Math.min(Math.max(this.#finishTimes.length, BACKLOG.min), BACKLOG.max)
     const length = wanted - ledger.backlog.length
     if (length < wanted / 2) return
     // A consumer that commits early has no backlog, but must not get records faster than it finishes them.
-    if (ledger.open.size - this.#openAtRestart >= BACKLOG.max) return
+    if (ledger.open.size - this.#openAtRestart < BACKLOG.max) await this.#write(length)
+  }
+
+  async #write(length: number): Promise<void> {
+    const { ledger, plan } = this
+    const writtenAt = now()
     if (ledger.counts.written >= RECORDS_MAX) throw new NotShown(`the check has written ${RECORDS_MAX} records`)
     this.#fedAt = writtenAt
     const work = Array.from({ length }, (_, index) => this.#recordAt(ledger.counts.written + index))
@@ -256,7 +302,7 @@ export class Trial {
     if (ended === undefined) return
     instances.kill([ended])
     const exit = `the command ended with ${ended.outcome}`
-    if (ledger.counts.written === 0) {
+    if (this.startedAt === 0) {
       const others = watch.topics.size > 0 ? `. It has fetched ${listed([...watch.topics])}` : ''
       throw new NotShown(`${exit} before it began to consume ${shown(this.plan.topic)}${others}`)
     }
@@ -272,9 +318,9 @@ export class Trial {
     await this.instances.expire()
     await this.#collect()
     this.ledger.onFault(cause)
+    this.ledger.onCrash()
     this.#openAtRestart = this.ledger.open.size - this.ledger.backlog.length
     this.watch.fetched.clear()
-    this.#isRestarted = true
     await this.instances.launch()
   }
 }

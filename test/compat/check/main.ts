@@ -10,7 +10,7 @@ export const suite = defineSuite({
   parts: { verdicts: 'each consumer gets the right verdict and fix', situations: 'unusual consumers and setups' },
   flags: {
     runs: number('how often each consumer of `verdicts` is checked', 1),
-    jobs: number('checks that run at the same time', 8),
+    jobs: number('checks that run at the same time', 6),
     match: MATCH,
   },
   install: installTools,

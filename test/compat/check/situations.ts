@@ -10,7 +10,7 @@ import { OTTLA, type Project } from './project.js'
 
 type Situation = (create: (files?: Readonly<Record<string, string>>) => Project) => Promise<void>
 
-const QUICK = '--done done.txt --scenario work-crash'
+const QUICK = '--done done.txt --scenario lost-response'
 const AVRO = '{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}'
 
 /** A kafkajs consumer with these options for `run`. */
@@ -46,9 +46,9 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
 
   async 'lines that are no keys are not taken for a loss'(create) {
     const project = create(consumerWith('eachMessage: ({ message }) => work(message.value)'))
-    const { verdict, text } = await project.check(project.commandOf('app.mjs'))
+    const { verdict, text } = await project.check(project.commandOf('app.mjs'), '--done done.txt --timeout 15s')
     assert.equal(verdict, 'not shown', text)
-    assert.match(text, /no record was finished: expected keys such as '\w+-0' in .*done\.txt, and found '\{"id"/)
+    assert.match(text, /no record was finished: expected keys such as '\w+-\d' in .*done\.txt, and found '\{"id"/)
   },
 
   async 'records of one key that overtake each other are out of order'(create) {
@@ -100,6 +100,31 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     assert.match(warnings.join(), /writes to receipts with acks=1/)
   },
 
+  async 'a retry topic with a group of its own is named, and counts once it is declared'(create) {
+    const files = {
+      ...consumerWith(`eachMessage: ({ message: { key, offset } }) =>
+        offset % 7 === 3 ? globalThis.producer.send({ topic: 'later', messages: [{ key, value: '' }] }) : work(key)`),
+      'main.mjs': `
+        import { Kafka } from 'kafkajs'
+        import { brokers } from './work.mjs'
+        const client = new Kafka({ brokers })
+        globalThis.producer = client.producer()
+        await producer.connect()
+        const retries = client.consumer({ groupId: 'retries' })
+        await retries.subscribe({ topic: 'later' })
+        await retries.run({ eachMessage: async () => {} })
+        await import('./app.mjs')`,
+    }
+    const flags = '--done done.txt --scenario work-crash --timeout 20s'
+    const [first, second] = [create(files), create(files)]
+    const unknown = await first.check(first.commandOf('main.mjs'), flags)
+    assert.equal(unknown.verdict, 'not shown', unknown.text)
+    assert.match(unknown.text, /add --dead-letter later/)
+    const declared = await second.check(second.commandOf('main.mjs'), `${flags} --dead-letter later`)
+    assert.equal(declared.verdict, 'pass', declared.text)
+    assert.match(declared.warnings.join(), /starts at the end of a partition/)
+  },
+
   async 'an input of three records with a schema is reused with new ids'(create) {
     const project = create({
       // The value is a schema id of five bytes, a length and the id.
@@ -124,7 +149,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
   async 'nothing remains if the check itself is killed'(create) {
     const project = create()
     const flags = 'check --topic orders --group billing --done done.txt --'.split(' ')
-    const args = [OTTLA, ...flags, ...project.commandOf('kafkajs.mjs default')]
+    const args = [OTTLA, ...flags, 'sh', '-c', 'setsid "$@" & wait', 'sh', ...project.commandOf('kafkajs.mjs default')]
     const checker = spawn(process.execPath, args, { cwd: project.folder, stdio: 'ignore' })
     const ended = once(checker, 'exit')
     await until(() => existsSync(join(project.folder, 'done.txt')), Boolean).finally(() => checker.kill('SIGKILL'))

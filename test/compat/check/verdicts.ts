@@ -10,6 +10,8 @@ export interface Case {
 }
 
 const PIPELINE = '--output receipts --exactly-once'
+const STOPS = '--done done.txt --scenario sigterm'
+const CRASHES = '--done done.txt --scenario work-crash'
 const EARLY = /^OffsetCommit of offset \d+ arrived before/
 
 /** Consumers that pass take longer, so they come first. */
@@ -23,6 +25,16 @@ export const CASES: readonly Case[] = [
   { consumer: 'pipeline.py default', flags: PIPELINE },
   { consumer: 'share.mjs default' },
   { consumer: 'pipeline.py outside', flags: PIPELINE, fix: /one Kafka transaction/, cause: /finished again after/ },
+  { consumer: 'batches.mjs default', flags: STOPS },
+  { consumer: 'batches.mjs auto-resolve', flags: STOPS, fix: /eachBatchAutoResolve: false/, cause: /OffsetCommit/ },
+  {
+    consumer: 'deduplicating.py before',
+    flags: CRASHES,
+    fix: /marks a record as seen/,
+    cause: /in work during a crash/,
+  },
+  { consumer: 'deduplicating.py after', flags: `${CRASHES} --exactly-once`, fix: /idempotent/, cause: /right after/ },
+  { consumer: 'deduplicating.py early', fix: /from your code/, cause: EARLY },
   { consumer: 'with_confluent.py default', fix: /store_offsets/, cause: EARLY },
   { consumer: 'with_confluent.py kip848-default', fix: /store_offsets/, cause: EARLY },
   { consumer: 'with_aiokafka.py default', fix: /enable_auto_commit=False/, cause: EARLY },
@@ -40,8 +52,8 @@ export async function expectVerdict(project: Project, { consumer, flags, fix, ca
   assert.equal(report.verdict, fix === undefined ? 'pass' : 'fail', shown)
   assert.equal(report.counts.stalled + report.counts['out of order'], 0, shown)
   if (fix !== undefined) {
-    assert.match(report.advice[0]!, fix, shown)
-    const kind = flags === PIPELINE ? 'repeated' : 'lost'
+    assert.match(report.advice.join(), fix, shown)
+    const kind = flags?.includes('--exactly-once') ? 'repeated' : 'lost'
     assert.match(report.findings.find(finding => finding.kind === kind)?.cause ?? '', cause!, shown)
   }
   if (report.durationMs > 60_000) assert.match(report.warnings.join(), /took more than a minute\. It waited \d+ s for/)

@@ -22,6 +22,7 @@ test('invalid options are refused with their name', () => {
     [{ done: undefined, finished: [] }, /finished: expected a function/],
     [{ exactlyonce: true }, /did you mean exactlyOnce/],
     [{ scenarios: ['rebalanse'] }, /did you mean rebalance/],
+    [{ deadLetters: ['t'] }, /deadLetters: expected another topic/],
     [{ scenarios: [] }, /at least one scenario/],
     [{ records: [] }, /at least one record/],
     [{ records: [{ value: '' }], keys: 2 }, /only to generated records/],

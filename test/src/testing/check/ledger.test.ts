@@ -61,12 +61,33 @@ test('with unique keys, overtaking is only noted', () => {
   assert.deepEqual([ledger.findings, ledger.overtaking], [[], 'offset 1 of partition 0 before offset 0'])
 })
 
-test('a consumer that resumes behind an unfinished record has skipped it', () => {
+test('a consumer that resumes behind an unfinished record has skipped it, unless it had no commit', () => {
   const ledger = ledgerOf('abc')
   ledger.resume(0, 0)
-  assert.equal(ledger.hasSkipped, false)
+  assert.deepEqual([ledger.hasSkipped, ledger.startsAtEnd], [false, false])
+  ledger.resume(0, 1)
+  assert.deepEqual([ledger.hasSkipped, ledger.startsAtEnd, keysOf([...ledger.open])], [false, true, 'bc'])
+  ledger.commit(upTo(1))
   ledger.resume(0, 2)
-  assert.deepEqual([ledger.hasSkipped, keysOf(ledger.backlog)], [true, 'c'])
+  assert.deepEqual([ledger.hasSkipped, keysOf(ledger.backlog), keysOf([...ledger.open])], [true, 'c', 'bc'])
+})
+
+test('a record that was in work during a crash, and then only committed, was dropped', () => {
+  const ledger = ledgerOf('abc')
+  ledger.onCrash()
+  ledger.finish('b', 1)
+  const kinds = [2, 3].map(offset => ledger.commit(upTo(offset))[0]!.passed!.kind)
+  assert.deepEqual(kinds, ['dropped', 'early'])
+})
+
+test('a record in a retry topic is finished, and may be finished once more', () => {
+  const ledger = ledgerOf('a')
+  ledger.handOver('a')
+  ledger.handOver('a')
+  ledger.finish('a', 1)
+  assert.deepEqual([ledger.open.size, ledger.finishedCount, ledger.counts.repeated], [0, 1, 0])
+  ledger.finish('a', 2)
+  assert.equal(ledger.counts.repeated, 1)
 })
 
 test('findings beyond the first thousand are counted, and still fail their scenario', () => {
