@@ -81,6 +81,14 @@ class Broker:
 
     def produce(self, topic: str, *records: Any, **options: Unpack[t.ProduceOptions]) -> list[t.Position]:
         """Writes values or Records. Anything but text, bytes and None becomes JSON."""
+        if misplaced := options.keys() & t.Record.__annotations__:
+            raise t.OttlaError(f"{min(misplaced)} belongs to a record: produce(topic, Record({min(misplaced)}=...))")
+        if len(records) == 1 and isinstance(records[0], list | tuple):
+            if any(isinstance(one, t.Record) for one in records[0]):
+                records = tuple(records[0])
+            else:
+                advice = "Pass *values for a record of each item, or Record(values) for one record"
+                warnings.warn(f"ottla: the list is written as one JSON value. {advice}", stacklevel=2)
         positions = self._call("produce", topic=topic, records=[encode_record(one) for one in records], **options)
         return [decode(t.Position, position) for position in positions]
 

@@ -87,7 +87,8 @@ class FaultOptions(RequestFilter, total=False):
 class Record:
     value: Any
     key: Any = None
-    headers: Mapping[str, str | bytes | None | Sequence[str | bytes | None]] = field(default_factory=dict)
+    # Any admits the clients' list of pairs, while the headers of a result can still be indexed by name.
+    headers: Mapping[str, str | bytes | None | Sequence[str | bytes | None]] | Any = field(default_factory=dict)
     partition: int | None = None
     timestamp: int | datetime | None = None
     offset: int | None = None

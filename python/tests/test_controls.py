@@ -1,3 +1,4 @@
+import json
 import time
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
@@ -77,6 +78,46 @@ def test_bytes_can_be_copied(ottla):
 
     copies = [(one.value, one.key, one.headers) for one in ottla.records("orders", format="bytes")]
     assert copies == [(b"\xff\x00", b"", {"a": [b"\xfe", b"b"]}), (None, None, {})]
+
+
+def test_headers_can_be_the_pairs_of_a_client(ottla, consumer):
+    pairs = [("trace-id", b"\xff"), ("source", None), ("trace-id", b"2")]
+    ottla.produce("orders", *(Record("ink", headers=headers) for headers in (pairs, [], None)))
+    assert [poll(consumer).headers() for _ in range(5)][2:] == [pairs, None, None]
+
+    for headers in (("id", "42"), [("id",)], [(b"id", b"42")], "id"):
+        with pytest.raises(TypeError, match="headers must be like"):
+            ottla.produce("orders", Record("ink", headers=headers))
+
+
+def test_a_schema_can_be_a_file_and_its_fields_can_be_bytes(ottla, tmp_path):
+    files = {
+        "blob.avsc": json.dumps({"type": "record", "name": "Blob", "fields": [{"name": "data", "type": "bytes"}]}),
+        "blob.proto": 'syntax = "proto3"; message Blob { bytes data = 1; }',
+        "key.avsc": '\ufeff{"type": "string"}',
+    }
+    for name, text in files.items():
+        (tmp_path / name).write_text(text, "utf-8")
+    record = Record({"data": b"\xff\x00"}, key="a")
+    for schema in (str(tmp_path / "blob.avsc"), tmp_path / "blob.proto", files["blob.proto"]):
+        ottla.produce("orders", record, key_schema=tmp_path / "key.avsc", value_schema=schema)
+
+    stored = [(one.key, one.value) for one in ottla.records("orders", format="bytes")]
+    assert stored == [(b"\x02a", b"\x04\xff\x00")] + [(b"\x02a", b"\x0a\x02\xff\x00")] * 2
+    assert values_of(ottla, value_schema=tmp_path / "blob.proto", from_offset=2) == [{"data": {"hex": "ff00"}}]
+    with pytest.raises(FileNotFoundError, match="missing.avsc"):
+        ottla.produce("orders", record, value_schema="missing.avsc")
+
+
+def test_produce_explains_the_forms_of_other_libraries(ottla):
+    with pytest.warns(UserWarning, match=r"one JSON value. Pass \*values"):
+        ottla.produce("orders", [1, 2])
+    ottla.produce("orders", Record([3]))
+    ottla.produce("orders", [Record("ink"), "paper"])
+    for name in ("key", "value", "headers", "partition", "timestamp"):
+        with pytest.raises(OttlaError, match=rf"Record\({name}="):
+            ottla.produce("orders", "pen", **{name: 1})
+    assert values_of(ottla) == ["[1,2]", "[3]", "ink", "paper"]
 
 
 def test_errors_have_the_message_of_the_broker(ottla):
