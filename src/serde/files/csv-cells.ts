@@ -113,9 +113,9 @@ export function untypedReader(
 }
 
 /** Creates a cell reader for a column typed by the schema. Invalid cells stay text, so the encoder reports them. */
-export function typedReader(type: FieldType, mark: DecimalMark | undefined, sample: readonly string[]): CellReader {
+export function typedReader(type: FieldType, mark: DecimalMark | undefined, sample: string[], note?: Note): CellReader {
   const { kind, isNullable, items } = type
-  const readBytes = kind === 'bytes' ? bytesReader(sample) : undefined
+  const readBytes = kind === 'bytes' ? bytesReader(sample, note) : undefined
   const readItem = items && typedReader(items, '.', [])
   return given => {
     if (given === null) return isNullable ? 'null' : kind === 'text' ? '""' : undefined

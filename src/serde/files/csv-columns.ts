@@ -86,8 +86,8 @@ export function rowReader(table: Table, options: ColumnOptions): (cells: readonl
     const hasNulls = options.nullCells !== undefined
     const missing = hasNulls && type?.isNullable !== false ? null : ''
     if (textColumns.includes(name)) return cell => JSON.stringify(cell ?? missing)
-    if (type !== undefined) return typedReader(type, mark, sampleOf(column))
     const note: Note = text => options.note(`the column ${shown(name)} ${text}`)
+    if (type !== undefined) return typedReader(type, mark, sampleOf(column), note)
     const read = untypedReader(sampleOf(column), mark, hasNulls, note)
     return paths === undefined ? read : cell => (cell && /^[[{]/.test(cell) && isJson(cell) ? cell : read(cell))
   }

@@ -4,6 +4,7 @@ import { ID_HEADERS, readSchemaId, type SchemaId } from '../framing.js'
 import { plainBytes } from '../plain.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { Part, PlainFormat, RecordBytes } from '../types.js'
+import { hasEscapedBytes } from './database-cells.js'
 import { isJson, isSameJson } from './json-parts.js'
 import type { PartInput, RecordInput, TextInput } from './record-input.js'
 import { decodesTo, hashSchema, idHeaderOf, storedBytes } from './stored-schema.js'
@@ -15,6 +16,9 @@ const WITHOUT_ID = {
   key: "keys are written without a schema id, which Confluent's deserializers need",
   value: "values are written without a schema id, which Confluent's deserializers need",
 }
+const ESCAPED_BYTES =
+  'a string for Avro bytes has \\x, which is written as these two characters. ' +
+  'If it is a blob of DuckDB or PostgreSQL, export CSV, or write it as {"hex": "00ff"}'
 const CONTAINER_START = /^\s*[[{]/
 
 /**
@@ -140,6 +144,7 @@ export class RecordEncoder {
     const isContainer = !isString && CONTAINER_START.test(text) && (kind === 'text' || isJson(text))
     // Treat input that starts with `{` or `[` as JSON, unless the schema expects a plain string.
     if (kind === 'json' || (isContainer && this.#defaults[part]?.fieldType([], message)?.kind !== 'text')) {
+      if (!this.#warned.has(ESCAPED_BYTES) && hasEscapedBytes(this.#defaults[part], text)) this.#warnOnce(ESCAPED_BYTES)
       return encode(text)
     }
     try {

@@ -106,6 +106,15 @@ test("a column of bytes is read in DuckDB's notation if a cell shows it, and Pyt
   assert.match((await bytes("b'\\x00'"))[0], /^line 2: a: .*Python's notation/)
 })
 
+test('a column of bytes gets one note if PostgreSQL and DuckDB would mean different bytes', async () => {
+  const schema = avro(record('R', { n: 'int', a: 'bytes' }))
+  const notesOf = async (...cells: string[]) =>
+    (await read(`n,a\n1,${cells.join('\n1,')}`, { format: 'csv', schema })).notes.join('\n')
+  assert.match(await notesOf('\\x0112', '\\x22ab'), /^the column a is read as PostgreSQL's .* DuckDB.*$/)
+  for (const proof of ['\\xff', '\\x4142', '\\x', '\\x00\\xFF']) assert.equal(await notesOf('\\x0112', proof), '')
+  assert.equal(await notesOf('\\x01'), '')
+})
+
 test('intervals of DuckDB and pandas are durations, but negative ones are refused', async () => {
   const fields = { n: 'int', a: DURATION }
   const rows = await stored('n,a\n1,2 months 3 days\n2,1 days 02:00:00', fields)

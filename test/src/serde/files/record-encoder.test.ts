@@ -151,3 +151,21 @@ test('a long number that a tool has rounded is refused, and one that someone has
   const edit = (text: string) => text.replace('"id":9007199254740993', '"id":5').replace('9007199254740992.0', '1')
   assert.equal(await importedValue(codecOf('plain'), edit(line)), hex(Buffer.from(edit(json))))
 })
+
+test("a database's notation for bytes in JSON gets one note, but other text with \\x gets none", async () => {
+  const item = { type: 'record', name: 'Item', fields: [{ name: 'data', type: ['null', 'bytes'] }] }
+  const fields = [
+    { name: 'path', type: 'string' },
+    { name: 'items', type: { type: 'array', items: item } },
+  ]
+  const schema = (await loadFormat('AVRO')).parse(JSON.stringify({ type: 'record', name: 'R', fields }))
+  const notesOf = async (data: unknown) => {
+    const notes: string[] = []
+    const encoder = await RecordEncoder.open(codecOf('plain', { value: { schema } }), note => notes.push(note))
+    const input = parseRecord(JSON.stringify({ value: { path: 'C:\\x00', items: [{ data }] } }))
+    await Promise.all([encoder.encode(input), encoder.encode(input)])
+    return notes.filter(note => note.includes('DuckDB')).length
+  }
+  for (const data of ['\\x00\\xFFA', 'A\\x00', '\\x00ff41']) assert.equal(await notesOf(data), 1, data)
+  for (const data of ['abc', '\0ÿ', { text: '\\x00' }, { hex: '00' }, null]) assert.equal(await notesOf(data), 0)
+})
