@@ -40,19 +40,23 @@ export async function fetchOffsets(client: Client, groupId: string) {
   return response.groups[0] ?? response
 }
 
+/** Commits offsets for a group that has no members. Rejects if a partition has an error that is not in `ignored`. */
+export async function commitOffsets<T extends Committed>(
+  client: Client,
+  groupId: string,
+  offsets: readonly T[],
+  metadataOf?: (offset: T) => string,
+  ignored: readonly number[] = [],
+): Promise<void> {
+  await client.toCoordinator(groupId, OffsetCommit, buildOffsetCommit(groupId, offsets, metadataOf), response =>
+    partitionsOf(response.topics).filter(({ errorCode }) => !ignored.includes(errorCode)),
+  )
+}
+
 function committedOffsets(client: Client, groupId: string): GroupOffsetStore {
   return {
     read: async () => committedOf(await fetchOffsets(client, groupId)),
-    async write(offsets) {
-      const topics = byTopic(offsets, ({ partition, offset }) => ({
-        partitionIndex: partition,
-        committedOffset: offset,
-        committedMetadata: '',
-      }))
-      await client.toCoordinator(groupId, OffsetCommit, { groupId, memberId: '', topics }, response =>
-        partitionsOf(response.topics),
-      )
-    },
+    write: offsets => commitOffsets(client, groupId, offsets),
     async remove(partitions) {
       const topics = byTopic(partitions, ({ partition }) => ({ partitionIndex: partition }))
       await client.toCoordinator(groupId, OffsetDelete, { groupId, topics }, response => [
@@ -73,9 +77,8 @@ function startOffsets(client: Client, groupId: string): GroupOffsetStore {
       return startOffsetsOf(groups[0]!)
     },
     async write(offsets) {
-      const named = byTopic(offsets, ({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset }))
-      const topics = named.map(({ name, partitions }) => ({ topicName: name, partitions }))
-      await client.toCoordinator(groupId, AlterShareGroupOffsets, { groupId, topics }, response => [
+      const request = buildAlterStartOffsets(groupId, offsets)
+      await client.toCoordinator(groupId, AlterShareGroupOffsets, request, response => [
         response,
         ...partitionsOf(response.responses),
       ])
@@ -93,6 +96,25 @@ function startOffsets(client: Client, groupId: string): GroupOffsetStore {
 /** Builds an OffsetFetch request for any version. Versions before 8 send only the first group. */
 export function buildOffsetFetch(names: readonly string[]) {
   return { groupId: names[0]!, topics: null, groups: names.map(groupId => ({ groupId, topics: null })) }
+}
+
+/** Builds an OffsetCommit request of a client that is not a member. It has no leader epochs. */
+export function buildOffsetCommit<T extends Committed>(
+  groupId: string,
+  offsets: readonly T[],
+  metadataOf: (offset: T) => string = () => '',
+) {
+  const topics = byTopic(offsets, one => ({
+    partitionIndex: one.partition,
+    committedOffset: one.offset,
+    committedMetadata: metadataOf(one),
+  }))
+  return { groupId, memberId: '', topics }
+}
+
+export function buildAlterStartOffsets(groupId: string, offsets: readonly Committed[]) {
+  const named = byTopic(offsets, ({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset }))
+  return { groupId, topics: named.map(({ name, partitions }) => ({ topicName: name, partitions })) }
 }
 
 export function outcomesOf(group: ApiOutcome & { readonly topics: Parameters<typeof partitionsOf>[0] }): ApiOutcome[] {

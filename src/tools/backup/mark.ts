@@ -1,7 +1,6 @@
 /** Records a completed backup in the cluster, as offsets of a group. See kafka-client/admin/backup-groups.ts. */
 
 import { ErrorCode } from '#protocol/errors.js'
-import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { batches, unique } from '../../base/lists.js'
 import {
   type BackupMark,
@@ -9,10 +8,9 @@ import {
   decodeBackupMark,
   encodeBackupMark,
 } from '../../kafka-client/admin/backup-groups.js'
-import { fetchOffsets } from '../../kafka-client/admin/group-offsets.js'
+import { commitOffsets, fetchOffsets } from '../../kafka-client/admin/group-offsets.js'
 import type { Client } from '../../kafka-client/client.js'
 import { nullIfFailure } from '../../kafka-client/failure.js'
-import { byTopic } from '../../kafka-client/partitions.js'
 import type { BackupManifest } from './format/manifest.js'
 
 /** The most offsets to commit per request, so that they fit into one `__consumer_offsets` batch. */
@@ -29,15 +27,10 @@ export async function commitMark(
   const groupId = backupGroupOf(name)
   const committedMetadata = encodeBackupMark(mark)
   const offsets = topics.flatMap(({ name: topic, partitions }) =>
-    partitions.map(({ endOffset }, partition) => ({ topic, partition, endOffset })),
+    partitions.map(({ endOffset }, partition) => ({ topic, partition, offset: endOffset })),
   )
   for (const some of batches(offsets, PARTITIONS_PER_REQUEST)) {
-    const topics = byTopic(some, ({ partition, endOffset }) => {
-      return { partitionIndex: partition, committedOffset: endOffset, committedMetadata }
-    })
-    await client.toCoordinator(groupId, OffsetCommit, { groupId, memberId: '', topics }, response =>
-      response.topics.flatMap(({ partitions }) => partitions).filter(({ errorCode }) => !HARMLESS.includes(errorCode)),
-    )
+    await commitOffsets(client, groupId, some, () => committedMetadata, HARMLESS)
   }
 }
 

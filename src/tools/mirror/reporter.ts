@@ -1,5 +1,5 @@
-import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { groupBy } from '../../base/lists.js'
+import { commitOffsets } from '../../kafka-client/admin/group-offsets.js'
 import { encodeMirrorMark, mirrorGroupOf, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { nameOf } from '../../kafka-client/partitions.js'
@@ -64,17 +64,9 @@ export async function commitMark({ job, target }: MirrorSession): Promise<void> 
     problems: problems.length,
     firstProblem: problems[0] ?? null,
   })
-  const { id, endOffset: committedOffset } = target.staging
-  const topics = [
-    {
-      name: mirrorTopicOf(job.name),
-      partitions: [{ partitionIndex: id.partition, committedOffset, committedMetadata }],
-    },
-  ]
-  const groupId = mirrorGroupOf(job.name)
-  await target.client.toCoordinator(groupId, OffsetCommit, { groupId, memberId: '', topics }, response =>
-    response.topics.flatMap(one => one.partitions),
-  )
+  const { id, endOffset } = target.staging
+  const offsets = [{ topic: mirrorTopicOf(job.name), partition: id.partition, offset: endOffset }]
+  await commitOffsets(target.client, mirrorGroupOf(job.name), offsets, () => committedMetadata)
 }
 
 function progressOf(log: SourceLog, nowMs: number): ProgressRow {

@@ -1,11 +1,10 @@
 /** Reads and writes the offsets of groups in a running target cluster. */
 import { ErrorCode } from '#protocol/errors.js'
-import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { batches } from '../../base/lists.js'
-import { fetchOffsets, groupOffsets } from '../../kafka-client/admin/group-offsets.js'
+import { commitOffsets, fetchOffsets, groupOffsets } from '../../kafka-client/admin/group-offsets.js'
 import type { Client } from '../../kafka-client/client.js'
 import { fallback } from '../../kafka-client/failure.js'
-import { byTopic, inOrder } from '../../kafka-client/partitions.js'
+import { inOrder } from '../../kafka-client/partitions.js'
 import type { GroupName, SavedOffset } from './saved.js'
 
 /** The coordinator stores a commit as one batch, which may have 1 MiB by default. */
@@ -58,15 +57,7 @@ async function commit(client: Client, groupId: string, offsets: readonly SavedOf
     0,
   )
   for (const some of batches(offsets, Math.ceil(COMMIT_BYTES_MAX / (RECORD_BYTES + textBytes)))) {
-    const topics = byTopic(some, ({ partition, offset, metadata }) => ({
-      partitionIndex: partition,
-      committedOffset: offset,
-      // Drop the source's leader epoch. A consumer would wait until the target's leader has reached it.
-      committedLeaderEpoch: -1,
-      committedMetadata: metadata,
-    }))
-    await client.toCoordinator(groupId, OffsetCommit, { groupId, memberId: '', topics }, response =>
-      response.topics.flatMap(({ partitions }) => partitions),
-    )
+    // Drop the source's leader epoch. A consumer would wait until the target's leader has reached it.
+    await commitOffsets(client, groupId, some, ({ metadata }) => metadata)
   }
 }

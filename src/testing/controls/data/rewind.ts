@@ -4,9 +4,8 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { mapConcurrently } from '../../../base/concurrency.js'
 import { unique } from '../../../base/lists.js'
 import { kindOf, type Place, suggestion } from '../../../base/place.js'
-import type { Committed } from '../../../kafka-client/admin/group-offsets.js'
+import { buildAlterStartOffsets, buildOffsetCommit, type Committed } from '../../../kafka-client/admin/group-offsets.js'
 import type { ApiOutcome } from '../../../kafka-client/failure.js'
-import { byTopic } from '../../../kafka-client/partitions.js'
 import { parseTime } from '../../../serde/files/record-input.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { evict } from './evict.js'
@@ -78,19 +77,15 @@ async function findOffset(partition: PartitionRequests, target: RewindTarget): P
 }
 
 async function commit(operation: Operation, groupId: string, offsets: Committed[]): Promise<ApiOutcome[]> {
-  const topics = byTopic(offsets, ({ partition, offset }) => ({
-    partitionIndex: partition,
-    committedOffset: offset,
-    committedMetadata: '',
-  })).map(topic => ({ ...topic, topicId: operation.image.topics.byName(topic.name)?.id }))
-  const response = await callCoordinator(operation, groupId, OffsetCommit, { groupId, memberId: '', topics })
+  const request = buildOffsetCommit(groupId, offsets)
+  const topics = request.topics.map(topic => ({ ...topic, topicId: operation.image.topics.byName(topic.name)?.id }))
+  const response = await callCoordinator(operation, groupId, OffsetCommit, { ...request, topics })
   return response!.topics.flatMap(({ partitions }) => partitions)
 }
 
 async function alterStartOffsets(operation: Operation, groupId: string, offsets: Committed[]): Promise<ApiOutcome[]> {
-  const named = byTopic(offsets, ({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset }))
-  const topics = named.map(({ name, partitions }) => ({ topicName: name, partitions }))
-  const response = (await callCoordinator(operation, groupId, AlterShareGroupOffsets, { groupId, topics }))!
+  const request = buildAlterStartOffsets(groupId, offsets)
+  const response = (await callCoordinator(operation, groupId, AlterShareGroupOffsets, request))!
   // An evicted member may have gone on fetching, which keeps the old state in the memory of the leaders.
   for (const { parts } of operation.nodes) parts!.broker?.shareDelivery.leader().unload(groupId)
   return [response, ...response.responses.flatMap(({ partitions }) => partitions)]
