@@ -1,4 +1,4 @@
-/** Reads and writes the offsets of groups in a running target cluster. */
+/** Reads and writes the offsets of groups in a running cluster. */
 import { ErrorCode } from '#protocol/errors.js'
 import { batches } from '../../base/lists.js'
 import { commitOffsets, fetchOffsets, groupOffsets } from '../../kafka-client/admin/group-offsets.js'
@@ -38,8 +38,12 @@ async function readStartOffsets(client: Client, groupId: string): Promise<SavedO
 }
 
 async function readCommitted(client: Client, groupId: string): Promise<SavedOffset[]> {
-  const { topics } = await fetchOffsets(client, groupId)
-  const all = topics.flatMap(({ name, partitions }) =>
+  return inOrder(savedOffsetsOf(await fetchOffsets(client, groupId)).filter(({ offset }) => offset >= 0))
+}
+
+/** Converts one group of an OffsetFetch response. A partition without a committed offset has the offset -1. */
+export function savedOffsetsOf({ topics }: Awaited<ReturnType<typeof fetchOffsets>>): SavedOffset[] {
+  return topics.flatMap(({ name, partitions }) =>
     partitions.map(one => ({
       topic: name,
       partition: one.partitionIndex,
@@ -48,7 +52,6 @@ async function readCommitted(client: Client, groupId: string): Promise<SavedOffs
       metadata: one.metadata ?? '',
     })),
   )
-  return inOrder(all.filter(({ offset }) => offset >= 0))
 }
 
 async function commit(client: Client, groupId: string, offsets: readonly SavedOffset[]): Promise<void> {

@@ -10,6 +10,7 @@ import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import { leaderless, nameOf } from '../../../kafka-client/partitions.js'
+import { savedOffsetsOf } from '../group-offsets.js'
 import type { Report } from '../report.js'
 import type { GroupName, SavedGroup, SavedOffset } from '../saved.js'
 
@@ -44,7 +45,7 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
     }
     for (const group of some) {
       const found = response.groups.find(({ groupId }) => groupId === group.id) ?? response
-      await addGroup(groups, report, group, () => savedOffsetsOf(group, found))
+      await addGroup(groups, report, group, () => checkedOffsetsOf(group, found))
     }
   }
   const byKind = groupBy(listed, ({ type }) => type === 'share')
@@ -64,7 +65,7 @@ export function askForGroup(
   earlierEnds: ReadonlyMap<string, number> = new Map(),
 ) {
   return addGroup(groups, report, group, async () => {
-    if (group.type !== 'share') return savedOffsetsOf(group, await fetchOffsets(client, group.id))
+    if (group.type !== 'share') return checkedOffsetsOf(group, await fetchOffsets(client, group.id))
     const offsets = await groupOffsets(client, group.id, 'share').read()
     return offsets.map(({ lag, ...position }) => {
       const finishedEnd = lag === 0 ? earlierEnds.get(nameOf(position)) : undefined
@@ -89,15 +90,7 @@ async function addGroup(
   }
 }
 
-function savedOffsetsOf({ id }: GroupName, found: Awaited<ReturnType<typeof fetchOffsets>>): SavedOffset[] {
+function checkedOffsetsOf({ id }: GroupName, found: Awaited<ReturnType<typeof fetchOffsets>>): SavedOffset[] {
   for (const outcome of outcomesOf(found)) checked(outcome, `group '${id}'`)
-  return found.topics.flatMap(({ name, partitions }) =>
-    partitions.map(one => ({
-      topic: name,
-      partition: one.partitionIndex,
-      offset: one.committedOffset,
-      leaderEpoch: one.committedLeaderEpoch,
-      metadata: one.metadata ?? '',
-    })),
-  )
+  return savedOffsetsOf(found)
 }
