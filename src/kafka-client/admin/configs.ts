@@ -57,7 +57,7 @@ const SOURCES: Readonly<Record<number, string>> = {
   8: 'group',
 }
 const Operation = { SET: 0, DELETE: 1 } as const
-const TOPICS_PER_REQUEST = 500
+export const RESOURCES_PER_REQUEST = 500
 const NO_STORE = /Tiered Storage functionality is disabled/
 const STORE_HINT =
   'Start all nodes with remote.log.storage.system.enable=true and an object store, which for Ottla is ' +
@@ -141,13 +141,24 @@ async function topicEntries(
   configurationKeys: readonly string[] | null,
 ) {
   const found: [topic: string, entries: readonly ConfigEntry[]][] = []
-  for (const batch of batches(topics, TOPICS_PER_REQUEST)) {
-    const resourceType = RESOURCE_TYPES.topic
-    const resources = batch.map(({ name }) => ({ resourceType, resourceName: name, configurationKeys }))
-    const { results } = await client.toAny(DescribeConfigs, { resources })
-    for (const result of results) found.push([result.resourceName, entriesOf(result)])
+  const names = topics.map(({ name }) => name)
+  for await (const result of describeConfigs(client, RESOURCE_TYPES.topic, names, configurationKeys)) {
+    found.push([result.resourceName, entriesOf(result)])
   }
   return found
+}
+
+/** Describes any number of resources of one type, with one request at a time. The caller checks the error codes. */
+export async function* describeConfigs(
+  sender: Pick<Transport, 'toAny'>,
+  resourceType: number,
+  names: readonly string[],
+  configurationKeys: readonly string[] | null,
+): AsyncGenerator<Described> {
+  for (const some of batches(names, RESOURCES_PER_REQUEST)) {
+    const resources = some.map(resourceName => ({ resourceType, resourceName, configurationKeys }))
+    yield* (await sender.toAny(DescribeConfigs, { resources })).results
+  }
 }
 
 /** Parses a retention option. Returns null for no limit, written as -1 or as the largest 64-bit number. */

@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
-import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { batches, unique } from '../../base/lists.js'
 import { OPERATIONS } from '../../config/alter.js'
@@ -16,6 +15,7 @@ import {
 import { ResourceType } from '../../metadata/image.js'
 import { type CopiesResponse, WriteCopies } from '../../replication/copies/write-copies.js'
 import { COPY_FENCE_TAG } from '../../request/copy-fence.js'
+import { describeConfigs, RESOURCES_PER_REQUEST } from '../admin/configs.js'
 import type { Client } from '../client.js'
 import { checked, Failure, fallback, refusal, Status } from '../failure.js'
 
@@ -29,7 +29,6 @@ export interface NewCopy {
 /** The writers that one broker shows. An ordinary topic has null, and an unknown topic has no entry. */
 type ShownWriters = Map<string, CopyWriter | null>
 
-const TOPICS_PER_REQUEST = 500
 const NONCE_BYTES = 9
 
 /** Makes the writer that follows `previous`, or the first writer of new copies. */
@@ -99,7 +98,7 @@ export function releaseCopies(client: Client, names: readonly string[]): Promise
 }
 
 async function changeWriter(client: Client, names: readonly string[], writer: CopyWriter | null): Promise<void> {
-  for (const some of batches(unique(names), TOPICS_PER_REQUEST)) {
+  for (const some of batches(unique(names), RESOURCES_PER_REQUEST)) {
     const failure = await client.retrying(() => tryChange(client, some, writer))
     if (failure !== null) throw failure
   }
@@ -134,16 +133,12 @@ async function readFromAllBrokers(client: Client, names: readonly string[]): Pro
   return Promise.all(brokers.map(broker => readShown((api, request) => client.toAddress(broker, api, request), names)))
 }
 
-async function readShown(send: Client['toAny'], names: readonly string[]): Promise<ShownWriters> {
+async function readShown(toAny: Client['toAny'], names: readonly string[]): Promise<ShownWriters> {
   const shown: ShownWriters = new Map()
-  const configurationKeys = [COPY_WRITER_OPTION]
-  for (const some of batches(names, TOPICS_PER_REQUEST)) {
-    const resources = some.map(resourceName => ({ resourceType: ResourceType.TOPIC, resourceName, configurationKeys }))
-    for (const result of (await send(DescribeConfigs, { resources })).results) {
-      if (result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
-      const { resourceName, configs } = checked(result, `topic '${result.resourceName}'`)
-      shown.set(resourceName, parseCopyWriter(configs.find(({ name }) => name === COPY_WRITER_OPTION)?.value))
-    }
+  for await (const result of describeConfigs({ toAny }, ResourceType.TOPIC, names, [COPY_WRITER_OPTION])) {
+    if (result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
+    const { resourceName, configs } = checked(result, `topic '${result.resourceName}'`)
+    shown.set(resourceName, parseCopyWriter(configs.find(({ name }) => name === COPY_WRITER_OPTION)?.value))
   }
   return shown
 }

@@ -1,10 +1,10 @@
 /** Reads and changes selected options of topics, of a node, or of the cluster. */
 import { ErrorCode } from '#protocol/errors.js'
-import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { batches } from '../../base/lists.js'
 import type { ConfigOperation } from '../../config/alter.js'
 import type { ConfigMap } from '../../config/layers.js'
+import { describeConfigs, RESOURCES_PER_REQUEST } from '../../kafka-client/admin/configs.js'
 import type { Client } from '../../kafka-client/client.js'
 import { checked, refusal } from '../../kafka-client/failure.js'
 
@@ -16,7 +16,6 @@ const SCOPES = {
 } as const
 type Scope = keyof typeof SCOPES
 
-const RESOURCES_PER_REQUEST = 500
 const HIDDEN: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
 
 export interface ResourceOptions {
@@ -33,15 +32,12 @@ export interface ResourceOptions {
 export async function readOptions(client: Client, scope: Scope, names: readonly string[], keys: readonly string[]) {
   const { resourceType, source } = SCOPES[scope]
   const found = new Map<string, ResourceOptions>()
-  for (const batch of batches(names, RESOURCES_PER_REQUEST)) {
-    const resources = batch.map(resourceName => ({ resourceType, resourceName, configurationKeys: keys }))
-    for (const result of (await senderFor(client, scope, batch)(DescribeConfigs, { resources })).results) {
-      if (HIDDEN.includes(result.errorCode)) continue
-      const { configs } = checked(result, subjectOf(scope, result.resourceName))
-      const mapOf = (some: typeof configs) => new Map(some.map(({ name, value }) => [name, value ?? '']))
-      const own = mapOf(configs.filter(({ configSource }) => configSource === source))
-      found.set(result.resourceName, { effective: mapOf(configs), own })
-    }
+  for await (const result of describeConfigs({ toAny: senderFor(client, scope, names) }, resourceType, names, keys)) {
+    if (HIDDEN.includes(result.errorCode)) continue
+    const { configs } = checked(result, subjectOf(scope, result.resourceName))
+    const mapOf = (some: typeof configs) => new Map(some.map(({ name, value }) => [name, value ?? '']))
+    const own = mapOf(configs.filter(({ configSource }) => configSource === source))
+    found.set(result.resourceName, { effective: mapOf(configs), own })
   }
   return found
 }

@@ -1,9 +1,9 @@
 /** Reads and compares the configs of topics and groups. */
 import { ErrorCode } from '#protocol/errors.js'
 import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartbeat.js'
-import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
-import { batches, unique } from '../../../base/lists.js'
+import { unique } from '../../../base/lists.js'
 import { COPY_WRITER_OPTION } from '../../../config/copy-writer.js'
+import { describeConfigs } from '../../../kafka-client/admin/configs.js'
 import { refusal } from '../../../kafka-client/failure.js'
 import type { Reading } from './findings.js'
 
@@ -16,7 +16,6 @@ export interface LiveConfigs {
 }
 
 export const RESOURCES = { topic: { resourceType: 2, source: 1 }, group: { resourceType: 32, source: 8 } } as const
-const RESOURCES_PER_REQUEST = 500
 const ABSENT: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.GROUP_ID_NOT_FOUND]
 
 /** Reads topic or group configs. A failure marks the comparison as incomplete if `isNeeded(name)` is true. */
@@ -30,17 +29,14 @@ export async function readLiveConfigs(
   const found = new Map<string, LiveConfigs>()
   // Brokers before Kafka 4.0 have no group configs, and log an error for each request.
   if (kind === 'group' && !(await client.supports(ConsumerGroupHeartbeat, 1))) return found
-  for (const some of batches(names, RESOURCES_PER_REQUEST)) {
-    const resources = some.map(resourceName => ({ resourceType, resourceName, configurationKeys: null }))
-    for (const result of (await client.toAny(DescribeConfigs, { resources })).results) {
-      const { resourceName: name, errorCode, configs } = result
-      if (ABSENT.includes(errorCode)) continue
-      const values = (list: typeof configs) =>
-        Object.fromEntries(list.flatMap(one => (one.value === null ? [] : [[one.name, one.value]])))
-      if (errorCode === ErrorCode.NONE) {
-        found.set(name, { own: values(configs.filter(one => one.configSource === source)), all: values(configs) })
-      } else findings.unreadable('Options', refusal(result, `${kind} '${name}'`), isNeeded(name))
-    }
+  for await (const result of describeConfigs(client, resourceType, names, null)) {
+    const { resourceName: name, errorCode, configs } = result
+    if (ABSENT.includes(errorCode)) continue
+    const values = (list: typeof configs) =>
+      Object.fromEntries(list.flatMap(one => (one.value === null ? [] : [[one.name, one.value]])))
+    if (errorCode === ErrorCode.NONE) {
+      found.set(name, { own: values(configs.filter(one => one.configSource === source)), all: values(configs) })
+    } else findings.unreadable('Options', refusal(result, `${kind} '${name}'`), isNeeded(name))
   }
   return found
 }
