@@ -7,9 +7,10 @@ import type { Committed } from '../../../kafka-client/admin/group-offsets.js'
 import { isToolGroup } from '../../../kafka-client/admin/tool-groups.js'
 import { checked, hasCode } from '../../../kafka-client/failure.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
-import { RESOURCES, readLiveConfigs } from '../../transfer/compare/configs.js'
+import { readLiveConfigs } from '../../transfer/compare/configs.js'
 import { offsetsText, survey } from '../../transfer/compare/findings.js'
 import type { SavedPartition } from '../../transfer/saved.js'
+import { KINDS } from '../../transfer/source/options.js'
 import type { Context } from './context.js'
 import { optionDifferences, type TopicPair } from './topics.js'
 
@@ -63,7 +64,7 @@ export async function compareGroups(context: Context, pairs: readonly TopicPair[
 
 /** Lists the groups that have options, even if they do not exist. The list is empty before Kafka 4.1. */
 async function configuredGroups({ client, findings }: Context): Promise<string[]> {
-  const { resourceType } = RESOURCES.group
+  const { resourceType } = KINDS.group
   try {
     const response = checked(await client.toAny(ListConfigResources, { resourceTypes: [resourceType] }), 'the list')
     return response.configResources.filter(one => one.resourceType === resourceType).map(one => one.resourceName)

@@ -1,10 +1,10 @@
 /** Reads and compares the configs of topics and groups. */
 import { ErrorCode } from '#protocol/errors.js'
-import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartbeat.js'
 import { unique } from '../../../base/lists.js'
 import { COPY_WRITER_OPTION } from '../../../config/copy-writer.js'
 import { describeConfigs } from '../../../kafka-client/admin/configs.js'
 import { refusal } from '../../../kafka-client/failure.js'
+import { GONE, isKafka4, KINDS } from '../source/options.js'
 import type { Reading } from './findings.js'
 
 type Values = Readonly<Record<string, string>>
@@ -15,27 +15,24 @@ export interface LiveConfigs {
   readonly all: Values
 }
 
-export const RESOURCES = { topic: { resourceType: 2, source: 1 }, group: { resourceType: 32, source: 8 } } as const
-const ABSENT: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.GROUP_ID_NOT_FOUND]
-
 /** Reads topic or group configs. A failure marks the comparison as incomplete if `isNeeded(name)` is true. */
 export async function readLiveConfigs(
   { client, findings }: Reading,
-  kind: keyof typeof RESOURCES,
+  kind: 'topic' | 'group',
   names: readonly string[],
   isNeeded: (name: string) => boolean,
 ): Promise<Map<string, LiveConfigs>> {
-  const { resourceType, source } = RESOURCES[kind]
+  const { resourceType, ownSource } = KINDS[kind]
   const found = new Map<string, LiveConfigs>()
   // Brokers before Kafka 4.0 have no group configs, and log an error for each request.
-  if (kind === 'group' && !(await client.supports(ConsumerGroupHeartbeat, 1))) return found
+  if (kind === 'group' && !(await isKafka4(client))) return found
   for await (const result of describeConfigs(client, resourceType, names, null)) {
     const { resourceName: name, errorCode, configs } = result
-    if (ABSENT.includes(errorCode)) continue
+    if (GONE.includes(errorCode)) continue
     const values = (list: typeof configs) =>
       Object.fromEntries(list.flatMap(one => (one.value === null ? [] : [[one.name, one.value]])))
     if (errorCode === ErrorCode.NONE) {
-      found.set(name, { own: values(configs.filter(one => one.configSource === source)), all: values(configs) })
+      found.set(name, { own: values(configs.filter(one => one.configSource === ownSource)), all: values(configs) })
     } else findings.unreadable('Options', refusal(result, `${kind} '${name}'`), isNeeded(name))
   }
   return found

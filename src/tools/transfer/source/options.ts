@@ -12,12 +12,12 @@ import { checked, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import type { SavedTopic } from '../saved.js'
 
 const DAY_MS = 86_400_000
-const KINDS = {
+export const KINDS = {
   topic: { resourceType: 2, ownSource: 1 },
   group: { resourceType: 32, ownSource: 8 },
   subscription: { resourceType: 16, ownSource: 7 },
 } as const
-const GONE: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.GROUP_ID_NOT_FOUND]
+export const GONE: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.GROUP_ID_NOT_FOUND]
 
 export type SavedOptions = Pick<SavedTopic, 'options' | 'inherited'>
 
