@@ -1,9 +1,10 @@
 import { createPrivateKey, type KeyObject, randomUUID } from 'node:crypto'
 import { SignJWT } from 'jose'
+import { isObject } from '../../../base/objects.js'
 import type { SaslPorts } from '../mechanism.js'
 import type { SaslSettings } from '../settings.js'
 import { readSmallFile } from '../small-file.js'
-import { isObject, type JoseObject, parseObject } from './claims.js'
+import { type JoseObject, parseObject } from './claims.js'
 
 const CLAIM_OPTIONS = {
   iss: 'sasl.oauthbearer.assertion.claim.iss',

@@ -1,4 +1,5 @@
 import { countOutsideStrings } from '../../../base/json-scanner.js'
+import { isObject } from '../../../base/objects.js'
 import { trimText } from '../../../config/java-text.js'
 import type { Millis } from '../../../runtime/ports.js'
 
@@ -6,10 +7,6 @@ export type JoseObject = Readonly<Record<string, unknown>>
 
 /** The maximum length of a user name, so that it always fits into a Kafka protocol string. */
 const USER_LENGTH_MAX = 4096
-
-export function isObject(value: unknown): value is JoseObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
 
 /** Parses a JSON object, or returns null. The parser's error is dropped, because it could quote a secret. */
 export function parseObject(text: string): JoseObject | null {

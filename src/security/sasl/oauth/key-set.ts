@@ -1,8 +1,9 @@
+import { isObject } from '../../../base/objects.js'
 import { pauseUntil } from '../../../runtime/pause.js'
 import type { Millis, Timer } from '../../../runtime/ports.js'
 import { quoted } from '../login-steps.js'
 import { SaslConfigError, type SaslPorts } from '../mechanism.js'
-import { hasRepeatedMember, isObject, type JoseObject, parseObject, withoutTrailingCommas } from './claims.js'
+import { hasRepeatedMember, type JoseObject, parseObject, withoutTrailingCommas } from './claims.js'
 import type { ProviderEndpoint } from './endpoint.js'
 import { type Algorithm, type ProviderKey, readKey, selectKey } from './keys.js'
 

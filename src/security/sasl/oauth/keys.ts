@@ -4,8 +4,9 @@
  */
 import { constants, createHash, createPublicKey, type KeyObject, verify, X509Certificate } from 'node:crypto'
 import { promisify } from 'node:util'
+import { isObject } from '../../../base/objects.js'
 import { quoted } from '../login-steps.js'
-import { isAbsentOrText, isObject, type JoseObject } from './claims.js'
+import { isAbsentOrText, type JoseObject } from './claims.js'
 
 export interface Algorithm {
   readonly keyType: string

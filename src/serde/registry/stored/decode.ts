@@ -1,4 +1,6 @@
 /** Reads the records of Confluent's registry in any version, and those of Karapace. */
+
+import { isObject } from '../../../base/objects.js'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { SchemaReference } from '../types.js'
 import { USED_ID_PREFIX } from './encode.js'
@@ -197,9 +199,7 @@ function mapOf<T>(read: Read<T>): Read<Record<string, T>> {
 }
 
 function object(value: unknown): Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? (value as Fields)
-    : expected('an object')
+  return isObject(value) ? value : expected('an object')
 }
 
 function text(value: unknown): string {

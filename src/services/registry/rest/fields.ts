@@ -1,4 +1,6 @@
 /** Reads JSON bodies as leniently as Confluent's registry: unknown fields are no error, and scalars are converted. */
+
+import { isObject } from '../../../base/objects.js'
 import {
   type Fields,
   isEmptyList,
@@ -80,9 +82,7 @@ export class BodyField {
   }
 
   #object(): Record<string, unknown> {
-    const value = this.#value
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) this.#fail('an object')
-    return value as Record<string, unknown>
+    return isObject(this.#value) ? this.#value : this.#fail('an object')
   }
 
   #counted<T>(items: T[]): T[] {

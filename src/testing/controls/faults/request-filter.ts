@@ -1,3 +1,4 @@
+import { isObject } from '../../../base/objects.js'
 import { closestName } from '../../../config/closest-name.js'
 import { printable } from '../../../runtime/text.js'
 import { CLIENT_APIS } from '../../../services/trace/client-apis.js'
@@ -22,12 +23,10 @@ export function unknownName(what: string, name: unknown, names: Iterable<string>
 
 /** Checks that the argument of `call` is an object with only these options. */
 export function checkOptions(call: string, given: unknown, names: readonly string[]): Record<string, unknown> {
-  if (typeof given !== 'object' || given === null || Array.isArray(given)) {
-    throw new TypeError(`${call}: the options must be an object, not ${shown(given)}`)
-  }
+  if (!isObject(given)) throw new TypeError(`${call}: the options must be an object, not ${shown(given)}`)
   const unknown = Object.keys(given).find(name => !names.includes(name))
   if (unknown !== undefined) throw unknownName(`${call}: unknown option`, unknown, names, `use ${names.join(', ')}`)
-  return given as Record<string, unknown>
+  return given
 }
 
 export function knownNodeId(call: string, nodeId: unknown, nodeIds: ReadonlySet<number>): number {

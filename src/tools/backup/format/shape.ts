@@ -1,5 +1,7 @@
 /** Type guards for parsed JSON. They allow unknown fields, so that a format can gain optional fields. */
 
+import { isObject } from '../../../base/objects.js'
+
 export type Guard<T> = (value: unknown) => value is T
 
 export const text: Guard<string> = value => typeof value === 'string'
@@ -27,8 +29,4 @@ export function mapOf<T>(shape: Guard<T>): Guard<Record<string, T>> {
 export function recordOf<T>(fields: { readonly [K in keyof T]-?: Guard<T[K]> }): Guard<T> {
   const entries = Object.entries<Guard<unknown>>(fields)
   return (value): value is T => isObject(value) && entries.every(([name, shape]) => shape(value[name]))
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
