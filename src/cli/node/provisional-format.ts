@@ -2,6 +2,7 @@ import { lockName } from '#storage/directory/log-directory.js'
 import { metaPropertiesName, readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { logSuffix } from '#storage/file-names.js'
+import { withMethods } from '../../base/objects.js'
 import type { NodeConfig } from '../../config/broker-config.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import { quorumStateName } from '../../raft/log/quorum-state.js'
@@ -43,13 +44,10 @@ export class ProvisionalFormat {
     this.#metadataDirectory = metadataDirectory
     const stored = (path: string): string =>
       this.#isPending && path.endsWith(`/${metaPropertiesName}`) ? `${path}.provisional` : path
-    const own: Partial<Disk> = {
+    this.disk = withMethods(disk, {
       exists: path => disk.exists(stored(path)),
       readFile: path => disk.readFile(stored(path)),
       replaceFile: (path, content) => disk.replaceFile(stored(path), content),
-    }
-    this.disk = new Proxy(disk, {
-      get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target),
     })
   }
 

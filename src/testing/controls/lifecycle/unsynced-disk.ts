@@ -1,4 +1,5 @@
 import type { Disk, DiskThreads, File } from '#storage/disk.js'
+import { withMethods } from '../../../base/objects.js'
 
 const skip = (): void => {}
 const skipAsync = async (): Promise<void> => {}
@@ -9,10 +10,7 @@ function unsyncedFile(file: File): File {
 
 function unsyncedThreads(threads: DiskThreads | null): DiskThreads | null {
   if (threads === null) return null
-  const own: Partial<DiskThreads> = { open: (path, options) => threads.open(path, options).then(unsyncedFile) }
-  return new Proxy(threads, {
-    get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target),
-  })
+  return withMethods(threads, { open: (path, options) => threads.open(path, options).then(unsyncedFile) })
 }
 
 /** Wraps a disk so that it skips every fsync. Use it only for data that is deleted when the process ends. */

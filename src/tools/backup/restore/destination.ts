@@ -26,6 +26,7 @@ import {
 import type { Disk, Lock } from '#storage/disk.js'
 import { epochCheckpointName, offsetOfName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
 import { generationName } from '#storage/log/log-generation.js'
+import { withMethods } from '../../../base/objects.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { HISTORY_NAME } from '../../../raft/history/history-files.js'
 import { expectUnfinishedRestore } from '../invariants.js'
@@ -68,7 +69,7 @@ export class RestoreDirectories {
     this.#directories = directories
     this.#folder = folder
     const isHeld = (path: string): boolean => path.endsWith(`/${metaPropertiesName}`)
-    const own: Partial<Disk> = {
+    this.disk = withMethods(disk, {
       exists: path => (isHeld(path) ? this.#held.has(path) : disk.exists(path)),
       readFile: path => this.#held.get(path) ?? disk.readFile(path),
       replaceFile: (path, content) => {
@@ -76,9 +77,6 @@ export class RestoreDirectories {
         else disk.replaceFile(path, content)
       },
       lock: () => ({ release: () => {} }),
-    }
-    this.disk = new Proxy(disk, {
-      get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target),
     })
   }
 
