@@ -1,7 +1,7 @@
 import { hostname } from 'node:os'
 import type { NodeConfig } from '../../config/broker-config.js'
 import { lookUpAllAddresses, nameOfAddress } from '../../runtime/node/name-lookups.js'
-import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
+import { keepProcessAlive, withTimeout } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 
 /** The timeout for looking up the host name. Without it, a dead DNS server would delay the start by 10 s. */
@@ -30,19 +30,15 @@ export async function advertisedHostName(
   const advertised = [...node.advertisedListeners, ...node.advertisedControllerListeners]
   if (advertised.every(({ host }) => host !== null)) return ownName
   const service = given ?? { ownName, lookup: lookUpAllAddresses, lookupService: nameOfAddress }
-  let cancel = (): void => {}
-  const late = new Promise<never>((_, reject) => {
-    cancel = startTimer(LOOKUP_MS_MAX, () => reject(new Error(`no answer within ${LOOKUP_MS_MAX} ms`)))
-  })
+  const late = () => new Error(`no answer within ${LOOKUP_MS_MAX} ms`)
   const release = keepProcessAlive()
   try {
-    return await Promise.race([canonicalName(service), late])
+    return await withTimeout(LOOKUP_MS_MAX, canonicalName(service), late)
   } catch (error) {
     const problem = `cannot find the full name of this machine (${(error as Error).message})`
     warn(`${problem}, so listeners without a host advertise ${ownName}. Set advertised.listeners to choose a name`)
     return ownName
   } finally {
-    cancel()
     release()
   }
 }

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches } from '../../base/lists.js'
-import { startTimer } from '../../runtime/node/real-time.js'
+import { withTimeout } from '../../runtime/node/real-time.js'
 import type { Client } from '../client.js'
 import { type ApiOutcome, Failure, hasCode, isOutage, Status } from '../failure.js'
 import { listFromLeader } from '../leader-requests.js'
@@ -69,18 +69,12 @@ export class Survey {
 
   /** Awaits `reading`. After a timeout or a temporary error, records the message `gap` and returns null. */
   async wait<T>(reading: Promise<T>, gap: string): Promise<T | null> {
-    let cancel = () => {}
-    const timeout = new Promise<never>((_resolve, reject) => {
-      cancel = startTimer(this.#waitMs, () => reject(new Failure(gap, Status.UNREACHABLE)))
-    })
     try {
-      return await Promise.race([reading, timeout])
+      return await withTimeout(this.#waitMs, reading, () => new Failure(gap, Status.UNREACHABLE))
     } catch (error) {
       if (!isOutage(error)) throw error
       this.addGap(gap)
       return null
-    } finally {
-      cancel()
     }
   }
 

@@ -132,3 +132,16 @@ export function pause(delayMs: Millis, signal?: AbortSignal): Promise<void> {
     signal?.addEventListener('abort', end)
   })
 }
+
+/** Waits for `work`. After `timeoutMs` of real time, rejects with the result of `late`, without cancelling the work. */
+export function withTimeout<T>(
+  timeoutMs: Millis,
+  work: Promise<T>,
+  late = (): Error => new Error(`no result within ${timeoutMs} ms`),
+): Promise<T> {
+  let cancel = (): void => {}
+  const timeout = new Promise<never>((_, reject) => {
+    cancel = startTimer(timeoutMs, () => reject(late()))
+  })
+  return Promise.race([work, timeout]).finally(cancel)
+}

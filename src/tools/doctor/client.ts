@@ -1,6 +1,5 @@
 import type { ConfigMap } from '../../config/layers.js'
 import type { DialSecurity } from '../../peers/dialer.js'
-import { startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
 
 export const CLIENT_ID = 'ottla-doctor'
@@ -27,12 +26,4 @@ export interface Visit extends ExaminedClient {
   readonly stepMs: Millis
   /** Aborts when the examination ends, which closes all connections. */
   readonly signal: AbortSignal
-}
-
-/** Waits for `work`, and rejects after the timeout without cancelling it. */
-export function within<T>(timeoutMs: Millis, work: Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const cancel = startTimer(timeoutMs, () => reject(new Error(`no result within ${timeoutMs} ms`)))
-    work.then(resolve, reject).finally(cancel)
-  })
 }

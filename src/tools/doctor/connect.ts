@@ -6,9 +6,10 @@ import { UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-pe
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
+import { withTimeout } from '../../runtime/node/real-time.js'
 import type { Connection, Network } from '../../runtime/ports.js'
 import { abridged } from '../../runtime/text.js'
-import { CLIENT_ID, type Visit, within } from './client.js'
+import { CLIENT_ID, type Visit } from './client.js'
 import { type Finding, newError } from './finding.js'
 import { codeOf, explainFailure, type FailedStep } from './handshake.js'
 import type { Resolved } from './probe.js'
@@ -27,7 +28,7 @@ export async function connect(address: Address, visit: Visit): Promise<BrokerLin
   const { host, port } = address
   let ips: readonly string[]
   try {
-    ips = (await within(visit.stepMs, visit.resolve(host))).slice(0, IPS_MAX)
+    ips = (await withTimeout(visit.stepMs, visit.resolve(host))).slice(0, IPS_MAX)
   } catch (error) {
     return unknownHost(address, error as Error)
   }

@@ -7,7 +7,8 @@ import { ErrorCode, ProtocolError } from '#protocol/errors.js'
 import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
 import type { Address } from '../../runtime/host-addresses.js'
-import { CLIENT_ID, type Visit, within } from './client.js'
+import { withTimeout } from '../../runtime/node/real-time.js'
+import { CLIENT_ID, type Visit } from './client.js'
 
 /** A host and port, plus the resolved IP address that accepted a connection. */
 export interface Resolved extends Address {
@@ -49,7 +50,7 @@ export async function probe(target: Resolved, visit: Visit): Promise<Probed> {
 export async function fetchCertificate(target: Resolved, visit: Visit): Promise<X509Certificate | null> {
   const socket = openTls(target, visit).on('error', () => {})
   try {
-    await within(visit.stepMs, once(socket, 'secureConnect'))
+    await withTimeout(visit.stepMs, once(socket, 'secureConnect'))
     return socket.getPeerX509Certificate() ?? null
   } catch {
     return null
@@ -77,7 +78,7 @@ async function ask(socket: net.Socket, { stepMs }: Visit): Promise<Reply> {
     socket.on('close', () => resolve({ kind: 'closed', code: '' }))
   })
   socket.write(Buffer.concat(encodeRequest(SaslHandshake, header, { mechanism: 'OTTLA-DOCTOR' })))
-  const reply = await within(stepMs, replied).catch((): Reply => ({ kind: 'silent' }))
+  const reply = await withTimeout(stepMs, replied).catch((): Reply => ({ kind: 'silent' }))
   socket.destroy()
   return reply
 }
