@@ -39,6 +39,11 @@ export interface NodeConfig {
   readonly rack: string | null
 }
 
+/** The log directories and the metadata log directory, each once. */
+export function directoriesOf({ logDirs, metadataLogDir }: NodeConfig): string[] {
+  return [...new Set([...logDirs, metadataLogDir])]
+}
+
 /** The configuration after a change of dynamic options, and the options that were ignored. */
 export interface AppliedConfig {
   readonly config: BrokerConfig

@@ -4,7 +4,7 @@ import { deferred } from '#storage/control-flow.js'
 import { metaPropertiesName } from '#storage/directory/meta-properties.js'
 import { ConfigError, OperationError, toStartError } from '../base/errors.js'
 import type { BrokerPorts } from '../broker/ports.js'
-import type { BrokerConfig } from '../config/broker-config.js'
+import { type BrokerConfig, directoriesOf } from '../config/broker-config.js'
 import { clusterProfile } from '../config/profiles.js'
 import { brokerConfigFrom } from '../config/start.js'
 import { format, type InitialQuorum } from '../metadata/format/bootstrap.js'
@@ -17,7 +17,7 @@ import { withCheck } from './check/check-target.js'
 import { type ClusterFile, REPLICAS_MAX, readClusterFile, writeClusterFile } from './cluster-file.js'
 import { httpProfile } from './control-options.js'
 import { Controls } from './controls/controls.js'
-import { directoriesOf, type NodeSet } from './controls/lifecycle/node-set.js'
+import type { NodeSet } from './controls/lifecycle/node-set.js'
 import { unsyncedDisk } from './controls/lifecycle/unsynced-disk.js'
 import { applySeed, expectRegistry } from './controls/seed/apply-seed.js'
 import type { Seed } from './controls/seed/seed.js'
@@ -328,7 +328,7 @@ export class Cluster {
 
   #portsOf(node: EmbeddedNode, config: BrokerConfig): BrokerPorts {
     const isTemporary =
-      this.#temporary !== null && directoriesOf(config).every(path => path === this.#directoryOf(node))
+      this.#temporary !== null && directoriesOf(config.node).every(path => path === this.#directoryOf(node))
     const disk = isTemporary ? unsyncedDisk(this.#ports.disk) : this.#ports.disk
     return { ...this.#ports, disk, logger: toLogger(this.#options.logger).child({ node: node.nodeId }) }
   }
@@ -372,7 +372,7 @@ export class Cluster {
     const config = configOf(0)
     if (node.nodeId === 1) expectRegistry(this.#seed, config)
     const controls = this.#controls
-    controls.lifecycle.protectKeptData(directoriesOf(config))
+    controls.lifecycle.protectKeptData(directoriesOf(config.node))
     const ports = this.#portsOf(node, config)
     const replaceDisk = (): void => {
       this.#expectMember(node)

@@ -1,14 +1,13 @@
 import { OperationError, toStartError } from '../base/errors.js'
 import { type Broker, readyLine } from '../broker/create-broker.js'
 import type { BrokerPorts } from '../broker/ports.js'
-import type { BrokerConfig } from '../config/broker-config.js'
+import { type BrokerConfig, directoriesOf } from '../config/broker-config.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { now } from '../runtime/node/real-time.js'
 import type { RegistryAccess } from '../serde/registry/registry-calls.js'
 import { NodeServers } from '../services/node-servers.js'
 import type { Controls } from './controls/controls.js'
 import { KillableDisk } from './controls/lifecycle/killable-disk.js'
-import { directoriesOf } from './controls/lifecycle/node-set.js'
 import type { Roles } from './option-texts.js'
 import type { ClusterNode } from './start-cluster.js'
 
@@ -92,7 +91,7 @@ export class EmbeddedNode implements ClusterNode {
       own.expectNotEnded()
       const { configOf, ports, controls, fail } = this.#expectSetup()
       const config = configOf(this.#brokerPort)
-      this.logDirectories = directoriesOf(config)
+      this.logDirectories = directoriesOf(config.node)
       this.#servers ??= this.#startServers(config)
       const { onRun } = await this.#servers
       own.expectNotEnded()

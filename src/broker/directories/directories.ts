@@ -4,7 +4,7 @@ import { expectOwner, readMetaProperties, restoringClusterId } from '#storage/di
 import type { BufferSource, IoMode } from '#storage/directory-io.js'
 import { type Disk, isDiskError } from '#storage/disk.js'
 import { LogError } from '#storage/log/log-error.js'
-import type { BrokerConfig } from '../../config/broker-config.js'
+import { type BrokerConfig, directoriesOf } from '../../config/broker-config.js'
 import { isReservedDirectoryId } from '../../metadata/directory-id.js'
 import { format } from '../../metadata/format/bootstrap.js'
 import { StorageFormatError } from '../../metadata/format/format-error.js'
@@ -37,7 +37,7 @@ export function openDirectories(
   onFailure: (directory: LogDirectory, error: Error) => void,
 ): NodeDirectories {
   const { node } = config
-  const paths = [...new Set([...node.logDirs, node.metadataLogDir])]
+  const paths = directoriesOf(node)
   const mode = chooseIoMode(config, ports)
   const clusterId = formatIfNew(config, ports, paths)
   const { disk, clock, logger } = ports

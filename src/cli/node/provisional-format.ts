@@ -3,7 +3,7 @@ import { metaPropertiesName, readMetaProperties } from '#storage/directory/meta-
 import type { Disk } from '#storage/disk.js'
 import { logSuffix } from '#storage/file-names.js'
 import { withMethods } from '../../base/objects.js'
-import type { NodeConfig } from '../../config/broker-config.js'
+import { directoriesOf, type NodeConfig } from '../../config/broker-config.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import { quorumStateName } from '../../raft/log/quorum-state.js'
 
@@ -31,11 +31,11 @@ export class ProvisionalFormat {
   #isPending = true
 
   /** Opens the directories without changing them. Returns null if their cluster id is already final. */
-  static of(disk: Disk, { logDirs, metadataLogDir }: NodeConfig): ProvisionalFormat | null {
-    const directories = [...new Set([...logDirs, metadataLogDir])]
+  static of(disk: Disk, node: NodeConfig): ProvisionalFormat | null {
+    const directories = directoriesOf(node)
     const has = (name: string): boolean => directories.some(directory => disk.exists(`${directory}/${name}`))
     if (has(metaPropertiesName) && !has(PROVISIONAL_NAME)) return null
-    return new ProvisionalFormat(disk, directories, metadataLogDir)
+    return new ProvisionalFormat(disk, directories, node.metadataLogDir)
   }
 
   private constructor(disk: Disk, directories: readonly string[], metadataDirectory: string) {

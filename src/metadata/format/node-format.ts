@@ -1,6 +1,6 @@
 import type { Disk } from '#storage/disk.js'
 import { logSuffix, parseFolderName } from '#storage/file-names.js'
-import type { BrokerConfig } from '../../config/broker-config.js'
+import { type BrokerConfig, directoriesOf } from '../../config/broker-config.js'
 import type { InitialQuorum, StorageFormatOptions } from './bootstrap.js'
 import { StorageFormatError, unusableDirectory } from './format-error.js'
 
@@ -20,7 +20,7 @@ export interface FormatChoices {
 /** The format options for the directories of a node. */
 export function buildFormatOptions(config: BrokerConfig, choices: FormatChoices): StorageFormatOptions {
   const { node } = config
-  const directories = [...new Set([...node.logDirs, node.metadataLogDir])]
+  const directories = directoriesOf(node)
   return {
     releaseVersion: null,
     features: new Map(),

@@ -2,11 +2,11 @@ import { deferred } from '#storage/control-flow.js'
 import { toStartError } from '../../base/errors.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
-import type { BrokerConfig } from '../../config/broker-config.js'
+import { type BrokerConfig, directoriesOf } from '../../config/broker-config.js'
 import { Controls, type ControlsOptions } from './controls.js'
 import { KillableDisk } from './lifecycle/killable-disk.js'
 import type { NodeSwitch } from './lifecycle/lifecycle-types.js'
-import { directoriesOf, type NodeSet } from './lifecycle/node-set.js'
+import type { NodeSet } from './lifecycle/node-set.js'
 import { SamePorts } from './lifecycle/same-ports.js'
 import { unsyncedDisk } from './lifecycle/unsynced-disk.js'
 
@@ -28,10 +28,10 @@ export class SingleNode implements NodeSet {
 
   constructor(config: BrokerConfig, ports: BrokerPorts, { temporary, ...options }: SingleNodeOptions) {
     this.#config = config
-    const isTemporary = directoriesOf(config).every(directory => directory === temporary)
+    const isTemporary = directoriesOf(config.node).every(directory => directory === temporary)
     this.#ports = isTemporary ? { ...ports, disk: unsyncedDisk(ports.disk) } : ports
     this.controls = new Controls(this, ports, options)
-    this.controls.lifecycle.protectKeptData(directoriesOf(config))
+    this.controls.lifecycle.protectKeptData(directoriesOf(config.node))
     this.#run = this.#create()
   }
 
@@ -67,7 +67,7 @@ export class SingleNode implements NodeSet {
   }
 
   directories(): readonly string[] {
-    return directoriesOf(this.#config)
+    return directoriesOf(this.#config.node)
   }
 
   kill(): Promise<void> {

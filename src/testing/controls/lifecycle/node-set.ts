@@ -1,5 +1,4 @@
 import type { Broker } from '../../../broker/create-broker.js'
-import type { BrokerConfig } from '../../../config/broker-config.js'
 import type { NodeSwitch } from './lifecycle-types.js'
 
 /** The nodes that the controls work on: one, or those of an embedded cluster. */
@@ -14,8 +13,4 @@ export interface NodeSet {
   kill(): Promise<void>
   /** Remembers the current set of nodes. The returned function starts that set again; call it after `kill`. */
   save(): () => Promise<void>
-}
-
-export function directoriesOf({ node }: BrokerConfig): readonly string[] {
-  return [...new Set([...node.logDirs, node.metadataLogDir])]
 }

@@ -3,7 +3,7 @@
 import type { Disk } from '#storage/disk.js'
 import { maxTimestampAt } from '#storage/segment/any-batch.js'
 import { sum, unique } from '../../../base/lists.js'
-import type { BrokerConfig } from '../../../config/broker-config.js'
+import { type BrokerConfig, directoriesOf } from '../../../config/broker-config.js'
 import { EMPTY_CONFIG } from '../../../config/layers.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { BackupManifest } from '../format/manifest.js'
@@ -41,7 +41,7 @@ export class Restore {
   /** Chooses the backup, plans the restore and checks the directories, without changing any file. */
   static async prepare(options: RestoreOptions): Promise<Restore> {
     const { store, disk, nodes, folder = null, signal } = options
-    const directories = unique(nodes.flatMap(({ config: { node } }) => [...node.logDirs, node.metadataLogDir]))
+    const directories = unique(nodes.flatMap(({ config }) => directoriesOf(config.node)))
     const destination = new RestoreDirectories(disk, directories, folder)
     destination.expectNoData()
     const source = await readSource(store, options, nodes[0]!.config.get('registry.topic')!, signal)
