@@ -16,6 +16,11 @@ export function lacksPreferredLeader({ leader, replicas }: PartitionInfo): boole
   return leader !== replicas[0]
 }
 
+/** Whether the preferred replica is in sync but not the leader. */
+export function isElectable(partition: PartitionInfo): boolean {
+  return lacksPreferredLeader(partition) && partition.isr.includes(partition.replicas[0]!)
+}
+
 /** Elects leaders for the partitions. Resolves with the failures, keyed by partition name. */
 export async function runElection(
   client: Client,

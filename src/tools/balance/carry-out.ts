@@ -8,7 +8,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { sum } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import { inSlices } from '../../base/slices.js'
-import { runElection } from '../../kafka-client/admin/elections.js'
+import { isElectable, runElection } from '../../kafka-client/admin/elections.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode } from '../../kafka-client/failure.js'
 import { findTopics, nameOf, type PartitionInfo } from '../../kafka-client/partitions.js'
@@ -223,10 +223,6 @@ async function cancelMovesToLeaving(
   if (cancelled.length > 0) onNote(`Cancelled the moves of ${partitionsText(cancelled)} to what is being drained.`)
   const names = new Set(cancelled.map(nameOf))
   return moving.filter(state => !names.has(nameOf(state)))
-}
-
-export function isElectable({ leader, replicas, isr }: PartitionInfo): boolean {
-  return leader !== replicas[0] && isr.includes(replicas[0]!)
 }
 
 /** Elects preferred leaders and returns their number. Failed elections are left to the controller. */

@@ -1,12 +1,13 @@
 /** `ottla cluster balance`, `drain`, `uncordon` and `cancel`. */
 
 import { groupBy, unique } from '../../../base/lists.js'
+import { isElectable } from '../../../kafka-client/admin/elections.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { getTopics } from '../../../kafka-client/partitions.js'
 import type { Location } from '../../../planner/goal.js'
 import { balancing } from '../../../tools/balance/balance.js'
 import { cancelAll, needsItsMove } from '../../../tools/balance/cancel.js'
-import { carryOut, isElectable } from '../../../tools/balance/carry-out.js'
+import { carryOut } from '../../../tools/balance/carry-out.js'
 import { isClaimed, removeThrottles, unlessDenied } from '../../../tools/balance/claim.js'
 import { knownPlaces, placeText, uncordon as uncordonPlace } from '../../../tools/balance/cordon.js'
 import { drain as drainPlaces, drainPlan, expectAllVisible, placesToCordon } from '../../../tools/balance/drain.js'

@@ -3,7 +3,7 @@ import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { allFinished } from '../../../../base/concurrency.js'
 import { groupBy } from '../../../../base/lists.js'
 import { readLogDirs, summarizeBrokers, summarizeLogDir } from '../../../../kafka-client/admin/brokers.js'
-import { lacksPreferredLeader } from '../../../../kafka-client/admin/elections.js'
+import { isElectable } from '../../../../kafka-client/admin/elections.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { hasCode } from '../../../../kafka-client/failure.js'
@@ -36,10 +36,6 @@ export async function brokerListing(client: Client): Promise<BrokerListing> {
     }),
   )
   return { brokers, electable: partitions.filter(isElectable).length, gaps: survey.gaps }
-}
-
-export function isElectable(partition: PartitionInfo): boolean {
-  return lacksPreferredLeader(partition) && partition.isr.includes(partition.replicas[0]!)
 }
 
 /** Lists the partitions of the topics, or of all topics if `topics` is null. */
