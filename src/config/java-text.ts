@@ -62,3 +62,8 @@ export function inHashOrder(names: readonly string[]): readonly string[] {
   const keyed = names.map(name => ({ name, bucket: bucketHash(name) & mask }))
   return keyed.sort((a, b) => a.bucket - b.bucket).map(entry => entry.name)
 }
+
+/** Quotes a text as a string in JAAS syntax. */
+export function jaasString(text: string): string {
+  return `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`
+}

@@ -6,6 +6,7 @@ import { ConfigError, OperationError } from '../base/errors.js'
 import { batches } from '../base/lists.js'
 import type { Broker } from '../broker/create-broker.js'
 import { STANDARD_AUTHORIZER } from '../config/authorizer.js'
+import { jaasString } from '../config/java-text.js'
 import type { ConfigMap } from '../config/layers.js'
 import { USER_RECORDS_MAX } from '../controller/command.js'
 import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS, textSalt } from '../metadata/scram-keys.js'
@@ -59,7 +60,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
     if (!this.#isUsed) return
     const password = randomUUID()
     const users = [[NODE_USER, password], ...(this.#users ?? [])].map(
-      ([name, secret]) => `${quoted(`user_${name}`)}=${quoted(secret!)}`,
+      ([name, secret]) => `${jaasString(`user_${name}`)}=${jaasString(secret!)}`,
     )
     const module = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
     const jaas = `${module} username="${NODE_USER}" password="${password}" ${users.join(' ')};`
@@ -167,11 +168,6 @@ function checkedUsers(users: Readonly<Record<string, string>>): [string, string]
     if (typeof password !== 'string' || password === '') throw new TypeError(`users: ${name} needs a password`)
   }
   return Object.entries(users)
-}
-
-/** Quotes a text as a string in JAAS syntax. */
-function quoted(text: string): string {
-  return `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`
 }
 
 interface Results {

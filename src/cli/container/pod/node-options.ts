@@ -1,5 +1,6 @@
 /** Writes the properties files of a pod: one for its node, and others for commands that connect to the cluster. */
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { jaasString } from '../../../config/java-text.js'
 import { renderProperties } from '../../../config/properties.js'
 import { addressText } from '../../../runtime/host-addresses.js'
 import type { PodPlacement } from './placement.js'
@@ -150,8 +151,6 @@ function withoutLastNewline(text: string): string {
 }
 
 function plainModule(options: Options): string {
-  const quoted = (text: string): string =>
-    `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`
-  const pairs = Object.entries(options).map(([name, value]) => `${name}=${quoted(value)}`)
+  const pairs = Object.entries(options).map(([name, value]) => `${name}=${jaasString(value)}`)
   return `${PLAIN} ${pairs.join(' ')};`
 }
