@@ -64,6 +64,12 @@ export function compareSnapshots(a: SnapshotId, b: SnapshotId): number {
   return a.epoch - b.epoch || a.endOffset - b.endOffset
 }
 
+/** Finds the newest complete snapshot among the file names of a folder. */
+export function newestSnapshotOf(names: readonly string[]): SnapshotId | undefined {
+  const ids = names.map(parseSnapshotFileName).flatMap(file => (file?.state === 'complete' ? [file.id] : []))
+  return ids.sort(compareSnapshots).at(-1)
+}
+
 export function sameSnapshot(a: SnapshotId, b: SnapshotId): boolean {
   return a.epoch === b.epoch && a.endOffset === b.endOffset
 }

@@ -2,13 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
 import { logSuffix, offsetOfName } from '#storage/file-names.js'
 import type { MetadataImage } from './image.js'
-import {
-  compareSnapshots,
-  decodeMetadataRecords,
-  openSnapshot,
-  parseSnapshotFileName,
-  readBatches,
-} from './snapshot-file.js'
+import { decodeMetadataRecords, newestSnapshotOf, openSnapshot, readBatches } from './snapshot-file.js'
 import { MetadataState } from './state/metadata-state.js'
 
 /**
@@ -19,8 +13,7 @@ export function readStoredImage(disk: Disk, folder: string): MetadataImage {
   const state = new MetadataState()
   try {
     const names = disk.list(folder).map(({ name }) => name)
-    const snapshots = names.map(parseSnapshotFileName).flatMap(file => (file?.state === 'complete' ? [file.id] : []))
-    const newest = snapshots.sort(compareSnapshots).at(-1)
+    const newest = newestSnapshotOf(names)
     const start = newest?.endOffset ?? 0
     // Skip the snapshot at offset 0. It holds the bootstrap records, which are also in the log.
     for (const records of newest === undefined || start === 0 ? [] : openSnapshot(disk, folder, newest).batches()) {

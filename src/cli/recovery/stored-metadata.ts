@@ -7,11 +7,10 @@ import { folderName, logSuffix, offsetOfName } from '#storage/file-names.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { METADATA_TOPIC, type SnapshotId } from '../../metadata/metadata-log.js'
 import {
-  compareSnapshots,
   decodeControlRecords,
   decodeMetadataRecords,
+  newestSnapshotOf,
   openSnapshot,
-  parseSnapshotFileName,
   readBatches,
 } from '../../metadata/snapshot-file.js'
 import { MetadataState } from '../../metadata/state/metadata-state.js'
@@ -55,8 +54,7 @@ export function readStoredMetadata(disk: Disk, logDirectory: string): StoredMeta
   const end = { endOffset: 0, epoch: 0 }
   const read: Reading = { folder, image, end, timestamp: null, voters: null, leaderVoters: [], damage: null }
   const names = disk.exists(folder) ? disk.list(folder).map(({ name }) => name) : []
-  const snapshots = names.map(parseSnapshotFileName).flatMap(file => (file?.state === 'complete' ? [file.id] : []))
-  const newest = snapshots.sort(compareSnapshots).at(-1)
+  const newest = newestSnapshotOf(names)
   // Skip a snapshot at offset 0: it holds the bootstrap records, which the log repeats.
   const snapshot = newest !== undefined && newest.endOffset > 0 ? openSnapshot(disk, folder, newest) : null
   const history = new HistoryReader(disk, folder, snapshot)
