@@ -19,7 +19,7 @@ import { PermissionType } from '../../../metadata/acl/acl-codes.js'
 import { DirectoryId } from '../../../metadata/directory-id.js'
 import { bootstrapFeatureRecords } from '../../../metadata/format/bootstrap-records.js'
 import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
-import { brokerRecord, partitionRecord } from '../../../metadata/image-to-records.js'
+import { brokerRecord, configRecord, partitionRecord } from '../../../metadata/image-to-records.js'
 import { METADATA_VERSION, METADATA_VERSION_MAX } from '../../../metadata/metadata-version.js'
 import { ownRangeStart } from '../../../metadata/producer-id-range.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
@@ -79,13 +79,7 @@ export function topicRecords(topic: RestoredTopic, broker: BrokerConfig): Metada
 }
 
 export function configRecords(resourceType: number, resourceName: string, options: ReadonlyMap<string, string>) {
-  return [...options].map(
-    ([name, value]): MetadataRecord => ({
-      type: 'ConfigRecord',
-      version: 0,
-      value: { resourceType, resourceName, name, value },
-    }),
-  )
+  return [...options].map(([name, value]) => configRecord(resourceType, resourceName, name, value))
 }
 
 /** Builds the records for ACLs and quotas. A temporary controller validates them, and invalid ones are dropped. */
