@@ -1,4 +1,4 @@
-import { entryOf } from '../base/lists.js'
+import { bisect, entryOf } from '../base/lists.js'
 import { isPause, type Steps } from '../base/slices.js'
 import { FULL_PERCENT, type Goal, HEADROOM_PERCENT } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
@@ -63,12 +63,7 @@ function* bySize(partitions: readonly PartitionLayout[]): Steps<PartitionLayout[
   for (let at = 0; at < sizes.length; at++) {
     if (isPause(at)) yield
     const partition = partitions[at]!
-    let first = 0
-    for (let end = sizes.length; first < end; ) {
-      const middle = (first + end) >> 1
-      if (sizes[middle]! < partition.bytes) first = middle + 1
-      else end = middle
-    }
+    const first = bisect(0, sizes.length, index => sizes[index]! < partition.bytes)
     sorted[first + taken[first]!++] = partition
   }
   return sorted
