@@ -2,6 +2,7 @@ import { type ErrorCode, isAlias, isMap, isScalar, isSeq, type ParsedNode, parse
 import { DEPTH_MAX, DocumentError, type ParsedDocument } from '../../../base/document.js'
 import { kindOf, type Path, Place } from '../../../base/place.js'
 import { JSON_NUMBER, RawJson } from '../data/json-input.js'
+import { digitsOf } from '../schemas/js-values.js'
 
 /** The size limit after expanding YAML aliases. A value's size is its length plus the overhead VALUE_SIZE. */
 const EXPANDED_SIZE_MAX = 64 * 1024 * 1024
@@ -122,7 +123,6 @@ class YamlValues {
 function isExact(value: number, source: string): boolean {
   if (!Number.isFinite(value) || /^[+-]?0\d/.test(source)) return false
   if (/^([+-]?\d+$|0[xo])/.test(source)) return Number.isSafeInteger(value)
-  const digitsOf = (text: string) => /[1-9](\d*[1-9])?/.exec(text.replace(/\.|e.*/gi, ''))?.[0]
   return digitsOf(source) === digitsOf(String(value))
 }
 
