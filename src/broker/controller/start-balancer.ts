@@ -1,5 +1,5 @@
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { usesSasl, usesTls } from '../../config/listeners.js'
+import { SECURITY_PROTOCOLS, usesSasl, usesTls } from '../../config/listeners.js'
 import { BalancerDriver } from '../../controller/balancer/balancer-driver.js'
 import type { MoveCounts } from '../../controller/balancer/journal.js'
 import type { ControllerRequests } from '../../controller/controller-driver.js'
@@ -14,8 +14,6 @@ import type { BrokerPorts } from '../ports.js'
 /** The timeout of the balancer's requests to brokers. */
 const ANSWER_MS_MAX: Millis = 5000
 const CALLS_MAX = 1000
-/** The security protocols, indexed by their id in a broker registration. */
-const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
 
 export interface BalancerParts {
   readonly ports: BrokerPorts
@@ -68,7 +66,8 @@ function connectToBrokers(parts: BalancerParts, image: MetadataImage, config: Br
   return {
     call: async (id, api, minVersion, request) => {
       const endpoints = image.cluster.broker(id)?.endpoints
-      if (endpoints?.every(one => one.name !== listener || PROTOCOLS[one.securityProtocol] !== protocol) === true) {
+      const protocolId = SECURITY_PROTOCOLS.indexOf(protocol)
+      if (endpoints?.every(one => one.name !== listener || one.securityProtocol !== protocolId) === true) {
         throw new PeerError(
           `broker ${id} has no listener ${listener} with ${protocol}: give this controller the ` +
             'inter.broker.listener.name of the brokers, with its protocol, stores and login',

@@ -1,6 +1,6 @@
 import type { ListenerKind } from '#protocol/schema.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import type { Endpoint, SecurityProtocol } from '../../config/listeners.js'
+import { type Endpoint, SECURITY_PROTOCOLS } from '../../config/listeners.js'
 import type { RegisteredEndpoint } from '../../metadata/image.js'
 
 export interface BoundListener {
@@ -10,8 +10,6 @@ export interface BoundListener {
   readonly host: string
   readonly port: number
 }
-
-const SECURITY_PROTOCOL_IDS: Record<SecurityProtocol, number> = { PLAINTEXT: 0, SSL: 1, SASL_PLAINTEXT: 2, SASL_SSL: 3 }
 
 /** The advertised addresses of a node. Ports are known once its listeners are open. */
 export class NodeIdentity {
@@ -59,7 +57,7 @@ export class NodeIdentity {
       name,
       host: host ?? this.#hostname,
       port: port === 0 ? (this.#ports.get(name) ?? 0) : port,
-      securityProtocol: SECURITY_PROTOCOL_IDS[securityProtocol],
+      securityProtocol: SECURITY_PROTOCOLS.indexOf(securityProtocol),
     }
   }
 }
