@@ -2,7 +2,8 @@ import { lockName } from '#storage/directory/log-directory.js'
 import { metaPropertiesName, readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { logSuffix } from '#storage/file-names.js'
-import type { NodeConfig } from '../../config/broker-config.js'
+import { withMethods } from '../../base/objects.js'
+import { directoriesOf, type NodeConfig } from '../../config/broker-config.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import { quorumStateName } from '../../raft/log/quorum-state.js'
 
@@ -30,11 +31,11 @@ export class ProvisionalFormat {
   #isPending = true
 
   /** Opens the directories without changing them. Returns null if their cluster id is already final. */
-  static of(disk: Disk, { logDirs, metadataLogDir }: NodeConfig): ProvisionalFormat | null {
-    const directories = [...new Set([...logDirs, metadataLogDir])]
+  static of(disk: Disk, node: NodeConfig): ProvisionalFormat | null {
+    const directories = directoriesOf(node)
     const has = (name: string): boolean => directories.some(directory => disk.exists(`${directory}/${name}`))
     if (has(metaPropertiesName) && !has(PROVISIONAL_NAME)) return null
-    return new ProvisionalFormat(disk, directories, metadataLogDir)
+    return new ProvisionalFormat(disk, directories, node.metadataLogDir)
   }
 
   private constructor(disk: Disk, directories: readonly string[], metadataDirectory: string) {
@@ -43,13 +44,10 @@ export class ProvisionalFormat {
     this.#metadataDirectory = metadataDirectory
     const stored = (path: string): string =>
       this.#isPending && path.endsWith(`/${metaPropertiesName}`) ? `${path}.provisional` : path
-    const own: Partial<Disk> = {
+    this.disk = withMethods(disk, {
       exists: path => disk.exists(stored(path)),
       readFile: path => disk.readFile(stored(path)),
       replaceFile: (path, content) => disk.replaceFile(stored(path), content),
-    }
-    this.disk = new Proxy(disk, {
-      get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target),
     })
   }
 
