@@ -154,8 +154,8 @@ function adviceForLoss({ ledger, watch, plan, earlyCommit }: Trial): string[] {
   const client = recognize(watch.signs)
   const passings = [...ledger.open].flatMap(({ passed }) => passed ?? [])
   if (passings.some(({ kind }) => kind === 'skipped')) return [client?.resume ?? GENERAL.resume]
-  const { kind, scenario, cause = '' } = passings[0] ?? {}
-  if (kind === 'dropped') return [GENERAL.dropped]
+  const { scenario, cause = '' } = passings[0] ?? {}
+  if (passings.length > 0 && passings.every(({ kind }) => kind === 'dropped')) return [GENERAL.dropped]
   if (watch.isShareGroup) return [GENERAL.share]
   if (cause.startsWith('Txn')) return [GENERAL.transaction]
 
@@ -166,6 +166,6 @@ function adviceForLoss({ ledger, watch, plan, earlyCommit }: Trial): string[] {
     if (earlyCommit.count > 1) first = GENERAL.parallel
     else if (earlyCommit.gapMs < TIMER_MS_MIN) first = GENERAL.explicit
   }
-  if (first !== undefined) return [first, `If you have not done so yet: ${settings}`]
-  return [settings, plan.output === undefined ? GENERAL.grace : GENERAL.flush]
+  const last = plan.output === undefined ? GENERAL.grace : GENERAL.flush
+  return first === undefined ? [settings, last] : [first, `If you have not done so yet: ${settings}`, last]
 }

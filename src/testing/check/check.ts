@@ -134,9 +134,11 @@ class Check {
     const { trial } = this
     const { ledger, plan } = trial
     trial.isFeeding = false
-    const graceMs = Math.max(plan.graceMs, 3 * ledger.fastestMs)
+    const startedAt = now()
+    // A consumer that has survived an early commit saves its records, and may look at them only now and then.
+    const graceMs = Math.max(plan.graceMs, 3 * ledger.fastestMs, trial.warnings.has(SURVIVED) ? plan.timeoutMs / 2 : 0)
     const isSettled = async (): Promise<boolean> => {
-      const quietMs = now() - trial.reportedAt
+      const quietMs = now() - Math.max(trial.reportedAt, startedAt)
       if (ledger.open.size === 0) return quietMs > QUIET_MS
       return quietMs > graceMs && (await this.#undeliverable()).length === ledger.open.size
     }

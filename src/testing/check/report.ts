@@ -22,6 +22,7 @@ const FINDINGS_SHOWN = 3
 const OUTPUT_LINES_SHOWN = 15
 /** A check that takes longer says why. */
 const USUAL_MS_MAX = 60_000
+const BUSY_LAG_MS = 2
 
 export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outcome>, durationMs: Millis): CheckReport {
   const { plan, ledger } = trial
@@ -47,7 +48,7 @@ export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outc
   return { ...report, text: textOf(report, plan.topic) }
 }
 
-function warningsOf({ warnings, ledger, target, waits, watch }: Trial, durationMs: Millis): string[] {
+function warningsOf({ warnings, ledger, target, waits, watch, lagMs }: Trial, durationMs: Millis): string[] {
   const all = [...warnings, ...target.kafka.trace({ api: 'Produce' }).warnings]
   if (ledger.startsAtEnd) all.push(STARTS_AT_END)
   // A share group promises no order.
@@ -58,7 +59,8 @@ function warningsOf({ warnings, ledger, target, waits, watch }: Trial, durationM
   if (durationMs > USUAL_MS_MAX) {
     const longest = sortedBy(waits, ([, ms]) => -ms).slice(0, 3)
     const reasons = longest.map(([what, ms]) => `${Math.round(ms / 1000)} s for ${what}`)
-    all.push(`The check took more than a minute. It waited ${reasons.join(', ')}.`)
+    const busy = lagMs > BUSY_LAG_MS ? ' The machine was busy, so the check tried more often.' : ''
+    all.push(`The check took more than a minute. It waited ${reasons.join(', ')}.${busy}`)
   }
   return all
 }

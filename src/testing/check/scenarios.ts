@@ -12,8 +12,8 @@ export class Missed extends Error {}
 
 /** Clients commit in the background every 5 s by default, even if the application also commits. We watch two turns. */
 const COMMITS_WATCHED_MS = 11_000
-const COMMITS_WATCHED_MIN = 3
-const TRIES_MAX = 8
+const COMMITS_WATCHED = { min: 3, max: 8 }
+const WORK_CRASHES = { min: 2, max: 5 }
 /** The accepted chance that all tries miss the right moment. */
 const MISS_CHANCE_MAX = 0.001
 /** If a record takes less time, it is often finished while an early commit is still on its way to the broker. */
@@ -28,6 +28,9 @@ const BURST = 12
 /** How long we look for the best moment of a crash. Then any moment will do. */
 const AIMING = { tickMs: 1, timeoutMs: 3000 }
 const FRESH_MS = 5
+const FEW_COMMITS =
+  'The consumer finishes records out of order, and commits rarely. So the check may have missed a commit that ' +
+  'passes an unfinished record. Check again with a commit interval of 100 ms.'
 const RARE = 'If it commits rarely, shorten its commit interval, or raise the timeout'
 
 export const SCENARIOS: Readonly<Record<CheckScenario, (trial: Trial) => Promise<string>>> = {
@@ -73,8 +76,9 @@ export async function workAwhile(trial: Trial): Promise<void> {
 
 async function crashDuringCommit(trial: Trial): Promise<string> {
   const { instances, ledger } = trial
-  const isDue = () =>
-    trial.commitCount + 1 >= triesNeeded(trial, COMMITS_WATCHED_MIN) && now() - trial.startedAt >= COMMITS_WATCHED_MS
+  // A consumer that finishes records out of order may run ahead in only a few of its commits.
+  const needed = () => (ledger.overtaking === null ? triesNeeded(trial, COMMITS_WATCHED) : COMMITS_WATCHED.max)
+  const isDue = () => trial.commitCount + 1 >= needed() && now() - trial.startedAt >= COMMITS_WATCHED_MS
   trial.strike = ({ ranges }) => (ranges.length > 0 && isDue() ? 'crash' : null)
   while (instances.running.length > 0) {
     const before = trial.commitCount
@@ -83,6 +87,7 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
   }
   const isRare = trial.commitCount < (now() - trial.startedAt) / 1000
   const note = `killed during a commit, after ${counted(trial.commitCount, 'commit')} were examined`
+  if (isRare && ledger.overtaking !== null) trial.warnings.add(FEW_COMMITS)
   await trial.restart('a crash during a commit')
   if (ledger.fastestMs >= RECORD_MS_MIN) return note
   if (isRare) throw tooFast()
@@ -91,12 +96,12 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
 }
 
 /**
- * We miss the right moment if the consumer has moved on before we have frozen or killed it. On the way, about four
+ * We miss the right moment if the consumer has moved on before we have frozen or killed it. On the way, about three
  * threads must wake up, and each is as late as we are. So on a busy machine, we try more often than `min`.
  */
-function triesNeeded({ lagMs, ledger }: Trial, min: number): number {
-  const missChance = Math.min(0.9, (4 * lagMs) / Math.min(ledger.fastestMs, 2 * RECORD_MS_MIN))
-  return Math.min(Math.max(Math.ceil(Math.log(MISS_CHANCE_MAX) / Math.log(missChance)), min), TRIES_MAX)
+function triesNeeded({ lagMs, ledger }: Trial, { min, max }: typeof WORK_CRASHES): number {
+  const missChance = Math.min(0.9, (3 * lagMs) / Math.min(ledger.fastestMs, 2 * RECORD_MS_MIN))
+  return Math.min(Math.max(Math.ceil(Math.log(MISS_CHANCE_MAX) / Math.log(missChance)), min), max)
 }
 
 function tooFast(): Missed {
@@ -112,7 +117,7 @@ async function crashDuringWork(trial: Trial): Promise<string> {
   let crashes = 0
   for (
     const startedAt = now();
-    crashes < triesNeeded(trial, 2) * aims.length || now() - startedAt < REPEAT_MS;
+    crashes < triesNeeded(trial, WORK_CRASHES) * aims.length || now() - startedAt < REPEAT_MS;
     crashes++
   ) {
     await trial.restart(await aims[crashes % aims.length]!(trial))
