@@ -127,6 +127,12 @@ def test_only_a_pass_is_true(fake_node, verdict, status):
     assert bool(ottla.check(["app"], topic="t", group="g")) == (status == 0)
 
 
+def test_check_runs_the_real_command(tmp_path):
+    report = ottla.check([sys.executable, "-c", "print('bye')"], topic="t", group="g", done="done.txt", cwd=tmp_path)
+    assert (report.verdict, report.output, report.counts["lost"]) == ("not shown", "bye\n", 0)
+    assert "ended with status 0" in report.scenarios[0].note
+
+
 def test_check_reports_bad_usage(fake_node):
     fake_node("echo 'name --done or --output' >&2; exit 2")
     with pytest.raises(ottla.OttlaError, match="status 2: name --done or --output"):

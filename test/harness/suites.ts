@@ -317,8 +317,8 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Does `ottla check` give real consumers the right verdict?',
       short: [''],
       long: ['--runs 20'],
-      budget: 120,
-      load: 'cpu',
+      budget: 180,
+      load: 'all-cpus',
     },
     controls: {
       question: 'Do faults work from JavaScript, Python and Java, and do the fixtures for pytest and JUnit run?',

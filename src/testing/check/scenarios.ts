@@ -114,13 +114,10 @@ function tooFast(): Missed {
 /** Consumers that remove duplicates lose or repeat a record only if they crash at the right point of its work. */
 async function crashDuringWork(trial: Trial): Promise<string> {
   const aims = trial.plan.exactlyOnce ? [untilMiddleOfWork, untilEndOfWork] : [untilMiddleOfWork]
+  const startedAt = now()
   let crashes = 0
-  for (
-    const startedAt = now();
-    crashes < triesNeeded(trial, WORK_CRASHES) * aims.length || now() - startedAt < REPEAT_MS;
-    crashes++
-  ) {
-    await trial.restart(await aims[crashes % aims.length]!(trial))
+  while (crashes < triesNeeded(trial, WORK_CRASHES) * aims.length || now() - startedAt < REPEAT_MS) {
+    await trial.restart(await aims[crashes++ % aims.length]!(trial))
     // A share group gives up a record after a few deliveries, so there no record may be caught in crash after crash.
     await trial.recover(trial.watch.isShareGroup ? trial.ledger.backlog : [])
   }
