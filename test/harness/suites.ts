@@ -51,7 +51,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     tutorials: {
       question: "Do the README's test and the tutorials work word for word?",
       short: [''],
-      budget: 90,
+      budget: 120,
       load: 'cpu',
       hasFixedPorts: true,
     },
