@@ -33,7 +33,12 @@ export const CASES: readonly Case[] = [
     fix: /marks a record as seen/,
     cause: /in work during a crash/,
   },
-  { consumer: 'deduplicating.py after', flags: `${CRASHES} --exactly-once`, fix: /idempotent/, cause: /again after a crash/ },
+  {
+    consumer: 'deduplicating.py after',
+    flags: `${CRASHES} --exactly-once`,
+    fix: /idempotent/,
+    cause: /again after a crash/,
+  },
   { consumer: 'deduplicating.py early', fix: /from your code/, cause: EARLY },
   { consumer: 'with_confluent.py default', fix: /store_offsets/, cause: EARLY },
   { consumer: 'with_confluent.py kip848-default', fix: /store_offsets/, cause: EARLY },
