@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { after, test } from 'node:test'
 import { type CompiledScript, CompiledScripts } from '#src/cli/compiled-scripts.js'
 import { scratchFolder } from '../../support/system/scratch-folder.js'
@@ -65,7 +65,10 @@ test('bytecode belongs to one script: that of another is not read', () => {
   const other = `// ${'0'.repeat(16)}${source.slice(19)}`
   assert.equal(other.length, source.length)
   writeFileSync(path, other)
-  const isFromCache = loaded(folder).map(script => [script.cachePath.includes('broker.'), script.isFromCache])
+  const isFromCache = loaded(folder).map(script => [
+    basename(script.cachePath).startsWith('broker.'),
+    script.isFromCache,
+  ])
   for (const [isBroker, isCached] of isFromCache) assert.equal(isCached, !isBroker)
 })
 
