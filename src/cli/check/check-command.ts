@@ -1,10 +1,9 @@
 /** The flags of `ottla check`. */
 import { type Command, Option } from 'commander'
+import { PORT_MAX } from '../../kafka-client/address.js'
 import { addImportOptions } from '../admin/records/import-options.js'
 import { duration, integer, listed, nonEmpty, once, timeout } from '../flag-values.js'
 import type { CheckFlags } from './run-check.js'
-
-const PORT_MAX = 65_535
 
 export function addCheck(program: Command): void {
   const text = once(nonEmpty)

@@ -33,7 +33,7 @@ export interface CheckFlags extends ImportFlags {
 const STATUSES: Readonly<Record<CheckReport['verdict'], number>> = { pass: 0, fail: 1, 'not shown': 3 }
 const INPUT_FLAGS = /^(format|encoding|startLine|keySeparator|delimiter|decimalMark|headerLine|\w+Columns?)$/
 
-/** Runs `ottla check`, and returns its exit status. Status 1 always means that the consumer has failed the check. */
+/** Runs `ottla check`, and returns its exit status. If the check cannot run, that is 2, because 1 is a verdict. */
 export async function runCheck(command: readonly string[], flags: CheckFlags): Promise<number> {
   const terminal = new Terminal(process)
   let status = 0
