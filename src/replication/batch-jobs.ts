@@ -30,8 +30,9 @@ async function attemptOnLoop(job: BatchJob, isHuge: boolean, budget: WorkBudget)
     }
     return null
   }
+  const source = {}
   for (;;) {
-    const outcome = await budget.later(job, job.bytes.length, slice)
+    const outcome = await budget.later(source, job.bytes.length, slice)
     if (outcome !== null) return outcome
   }
 }

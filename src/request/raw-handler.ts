@@ -1,5 +1,6 @@
 import type { Api } from '#protocol/schema.js'
 import type { FileRange } from '../runtime/ports.js'
+import type { WorkSource } from '../runtime/work-budget.js'
 import type { Throttle } from '../security/quota/throttle.js'
 import type { Session } from '../security/session.js'
 import type { RequestContext } from './request-context.js'
@@ -46,7 +47,7 @@ export interface RawRequest {
 }
 
 /** The connection of a request, as a raw handler sees it. */
-export interface Channel {
+export interface Channel extends WorkSource {
   readonly id: number
   readonly listenerName: string
   readonly session: Session

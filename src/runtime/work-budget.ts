@@ -1,13 +1,21 @@
 import type { Clock, Millis } from './ports.js'
 
-/** The CPU time for new requests per event loop round. Deferred requests have a separate budget of the same size. */
+/** The CPU time for new requests per event loop round. Waiting work has a separate budget of the same size. */
 const BUDGET_MS: Millis = 8
-/** Work shorter than this is negligible: it neither lowers its connection's priority nor schedules a budget reset. */
+/** Work shorter than this is negligible: it neither makes its connection heavy nor schedules a budget reset. */
 const NOTED_MS: Millis = 1
+/** A request of this size makes its connection heavy too. */
+export const HEAVY_BYTES = 32 * 1024
+
+/** A connection, or another source of work. */
+export interface WorkSource {
+  /** Stops reading until the returned function is called. Returns null if reading is stopped in this way already. */
+  yieldReading?(): (() => void) | null
+}
 
 interface Waiter {
-  readonly start: Millis
-  readonly bytes: number
+  /** When the last heavy request of the connection ended. */
+  readonly servedAt: Millis
   readonly resume: () => void
 }
 
@@ -16,10 +24,11 @@ interface Waiter {
  * calls `admit` before each costly step, and `end` after its last one. If a step is not admitted, the request continues
  * with `later`. A round has these phases, of which the first two may each overrun their budget by one step:
  *
- *   | new requests, until the budget is spent | waiting requests, with a budget of their own | timers, input | ...
+ *   | new requests, until the budget is spent | waiting work, with a budget of its own | timers, input | ...
  *
- * Waiting requests are served by start-time fair queueing. Work advances its connection's virtual time, and the
- * connection with the lowest virtual time goes first. So light clients overtake those that have used much CPU time.
+ * Under overload, heavy connections take turns: each stops reading after its request, and the one that was served
+ * longest ago goes on first. So no connection overtakes another twice, and the next requests wait in their sockets,
+ * which costs no copy. Light connections always read, and their waiting requests alternate with those of heavy ones.
  */
 export class WorkBudget {
   readonly #clock: Clock
@@ -27,12 +36,12 @@ export class WorkBudget {
   /** When the current request began its first step; -1 outside of requests. */
   #since: Millis = -1
   #isScheduled = false
-  /** The virtual start time of the request that was resumed last. */
-  #virtualNow: Millis = 0
-  /** For each connection, the virtual time at which its latest work ended. */
-  readonly #ends = new WeakMap<object, Millis>()
-  /** The deferred requests, at most one per connection. The last element runs next. */
-  readonly #waiters: Waiter[] = []
+  /** The connections whose last request was heavy, each with the time at which it ended. */
+  readonly #servedAt = new WeakMap<WorkSource, Millis>()
+  /** The waiting work of light and of heavy connections. The first element of each runs next. */
+  readonly #light: Waiter[] = []
+  readonly #heavy: Waiter[] = []
+  #wasLight = false
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -42,25 +51,39 @@ export class WorkBudget {
   admit(): boolean {
     if (this.#since >= 0) return this.#spentMs + this.#clock.now() - this.#since < BUDGET_MS
     if (this.#spentMs >= BUDGET_MS) return false
-    this.#since = this.#clock.now()
+    this.begin()
     return true
   }
 
-  /** Ends the current request, and charges the time since its first admitted step to the connection. */
-  end(connection: object): void {
-    if (this.#since < 0) return
-    const elapsedMs = this.#clock.now() - this.#since
-    this.#since = -1
-    this.#spentMs += elapsedMs
-    if (elapsedMs >= NOTED_MS) this.#ends.set(connection, this.#startOf(connection) + elapsedMs)
-    if (this.#spentMs >= NOTED_MS) this.#schedule()
+  /** Like `admit`, for a request that goes on in any case, because waiting would cost more than its work. */
+  begin(): void {
+    if (this.#since < 0) this.#since = this.#clock.now()
   }
 
-  /**
-   * Queues `work` for a later round of the event loop, in which its first `admit` call will succeed. The connection
-   * with the lowest virtual time runs first. On a tie, the smaller request (`bytes`) does.
-   */
-  later<T>(connection: object, bytes: number, work: () => T): Promise<T> {
+  /** Ends the current request, which has `bytes`, and charges the time since its first admitted step. */
+  end(source: WorkSource, bytes: number): void {
+    if (this.#since < 0) return
+    const now = this.#clock.now()
+    const elapsedMs = now - this.#since
+    this.#since = -1
+    this.#spentMs += elapsedMs
+    if (this.#spentMs >= NOTED_MS) this.#schedule()
+    if (elapsedMs < NOTED_MS && bytes < HEAVY_BYTES) return void this.#servedAt.delete(source)
+
+    this.#servedAt.set(source, now)
+    const isOverloaded = this.#spentMs >= BUDGET_MS || this.#heavy.length > 0
+    const readOn = isOverloaded ? source.yieldReading?.() : null
+    if (readOn == null) return
+    const resume = (): void => {
+      // Count the next request twice, so that it still fits the budget for new requests if it takes longer.
+      this.#spentMs += 2 * elapsedMs
+      readOn()
+    }
+    this.#heavy.push({ servedAt: now, resume })
+  }
+
+  /** Queues `work` for a later round of the event loop, in which its first `admit` call will succeed. */
+  later<T>(source: WorkSource, bytes: number, work: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       const resume = (): void => {
         try {
@@ -68,17 +91,13 @@ export class WorkBudget {
         } catch (error) {
           reject(error)
         }
-        this.end(connection)
+        this.end(source, bytes)
       }
-      const start = this.#startOf(connection)
-      const isAfter = (other: Waiter): boolean => other.start > start || (other.start === start && other.bytes > bytes)
-      this.#waiters.splice(this.#waiters.findLastIndex(isAfter) + 1, 0, { start, bytes, resume })
+      const servedAt = this.#servedAt.get(source) ?? this.#clock.now()
+      const waiters = bytes < HEAVY_BYTES && !this.#servedAt.has(source) ? this.#light : this.#heavy
+      waiters.splice(waiters.findLastIndex(other => other.servedAt <= servedAt) + 1, 0, { servedAt, resume })
       this.#schedule()
     })
-  }
-
-  #startOf(connection: object): Millis {
-    return Math.max(this.#virtualNow, this.#ends.get(connection) ?? 0)
   }
 
   #schedule(): void {
@@ -88,17 +107,16 @@ export class WorkBudget {
   }
 
   #nextRound(): void {
-    const waiters = this.#waiters
+    const [light, heavy] = [this.#light, this.#heavy]
     const until = this.#clock.now() + BUDGET_MS
     this.#spentMs = 0
-    for (let left = waiters.length; left > 0; left--) {
-      const waiter = waiters.pop()!
-      this.#virtualNow = waiter.start
-      waiter.resume()
+    for (let left = light.length + heavy.length; left > 0; left--) {
+      this.#wasLight = heavy.length === 0 || (light.length > 0 && !this.#wasLight)
+      ;(this.#wasLight ? light : heavy).shift()!.resume()
       if (this.#spentMs >= BUDGET_MS || this.#clock.now() >= until) break
     }
     this.#spentMs = 0
     this.#isScheduled = false
-    if (waiters.length > 0) this.#schedule()
+    if (light.length + heavy.length > 0) this.#schedule()
   }
 }

@@ -136,6 +136,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   readonly #held = new HeldInput()
   /** True while the socket is not read because the next request must wait. Only `resume` clears it. */
   #paused = false
+  /** True while the socket is not read because other connections have their turn. Requests that were read go on. */
+  #isYielding = false
   /** True once no more requests are accepted; `#paused` then stays true. Earlier requests still get their responses. */
   #refused = false
   /** True once a follower has sent a Fetch on this connection. */
@@ -174,6 +176,15 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   keepBuffer(buffer: Buffer): (() => void) | null {
     return this.#partial.keep(buffer)
+  }
+
+  yieldReading(): (() => void) | null {
+    if (this.#isYielding) return null
+    this.#isYielding = true
+    return () => {
+      this.#isYielding = false
+      if (!this.#paused && !this.closed) this.transport.resume()
+    }
   }
 
   get isMemoryShort(): boolean {
@@ -249,7 +260,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     else this.#consume(buffer, start, end)
     turn.leave()
     if (buffer === this.#sharedTarget) bufferGuard()?.onExpire(buffer, end)
-    return !this.#paused && !this.closed
+    return !this.#paused && !this.#isYielding && !this.closed
   }
 
   nextBuffer(): Buffer | null {
@@ -435,7 +446,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     if (!this.#paused) {
       // All buffered input is handled, so release it. Produced batches that are still unwritten keep the buffer alive.
       this.#held.release(budget)
-      this.transport.resume()
+      if (!this.#isYielding) this.transport.resume()
     }
     budget.pass()
   }

@@ -16,7 +16,7 @@ import type { RawRequest, Response } from '../../request/raw-handler.js'
 import type { ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
-import type { WorkBudget } from '../../runtime/work-budget.js'
+import { HEAVY_BYTES, type WorkBudget } from '../../runtime/work-budget.js'
 import type { LeaderState } from '../partition/leader.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
@@ -45,11 +45,10 @@ const ACKS_LEADER = 1
 const ACKS_ALL = -1
 
 /**
- * Appending a batch of at least this size is timed and charged to the event loop's time budget. For smaller,
+ * Appending a batch of at least HEAVY_BYTES is timed and charged to the event loop's time budget. For smaller,
  * uncompressed batches, the timing itself would cost too much. A request with many partitions (METERED_PARTITIONS) is
  * always timed, because each partition may need a slow segment roll.
  */
-const METERED_BYTES_MIN = 32 * 1024
 const METERED_PARTITIONS = 256
 
 /** A request with at least this many partitions makes its connection use a large read buffer. */
@@ -155,7 +154,7 @@ export class ProduceHandler {
         this.#append(raw, i, nowMs, allowInternal)
         if (this.#need !== null) break
       }
-      this.#options.work.end(raw.channel)
+      this.#options.work.end(raw.channel, raw.end - raw.start)
       if (this.#need !== null || this.#skipped !== null) return this.#continueLater(raw, i)
     }
     if (acks === ACKS_NONE) this.#respondNothing(raw)
@@ -254,7 +253,7 @@ export class ProduceHandler {
         this.#append(raw, positions[at]!, nowMs, allowInternal)
         if (this.#need !== null) break
       }
-      work.end(raw.channel)
+      work.end(raw.channel, raw.end - raw.start)
     }
     while (at < positions.length) {
       if (this.#need === 'time') await work.later(raw.channel, raw.end - raw.start, () => this.#inTurn(proceed))
@@ -560,9 +559,11 @@ export class ProduceHandler {
       checksSchemas ||
       batch.compressionCode(raw.buffer, recordsAt[i]!) !== 0 ||
       partition.appender.policy.compression !== 'producer' ||
-      recordsBytes[i]! >= METERED_BYTES_MIN ||
+      recordsBytes[i]! >= HEAVY_BYTES ||
       partitionCount >= METERED_PARTITIONS
     if (isMetered && !this.#options.work.admit()) return 'time'
+    // A large request with small batches never waits, but its connection takes turns with the others.
+    if (raw.end - raw.start >= HEAVY_BYTES) this.#options.work.begin()
     if (!checksSchemas) return null
     return this.#options.schemaCheck().acceptsAtOnce(this.#schemaCheckedBatch(raw, i, partition)) ? null : 'schemas'
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { WorkBudget } from '#src/runtime/work-budget.js'
+import { HEAVY_BYTES, WorkBudget } from '#src/runtime/work-budget.js'
 
 function setting() {
   let now = 0
@@ -33,9 +33,9 @@ function setting() {
 test('the requests of one round share the budget, and the next round has a new one', () => {
   const { budget, step, round } = setting()
   assert.deepEqual([step('a', 3), step('a', 3)], [true, true])
-  budget.end({})
+  budget.end({}, 100)
   assert.deepEqual([step('b', 3), step('b', 3)], [true, false])
-  budget.end({})
+  budget.end({}, 100)
   assert.equal(step('c', 1), false)
   round()
   assert.equal(step('c', 1), true)
@@ -44,7 +44,7 @@ test('the requests of one round share the budget, and the next round has a new o
 test('little work schedules nothing', () => {
   const { budget, step, isIdle } = setting()
   step('a', 0.1)
-  budget.end({})
+  budget.end({}, 100)
   assert.equal(isIdle(), true)
 })
 
@@ -53,7 +53,7 @@ test('waiting requests get one budget per round, and leave new requests theirs',
   for (const name of ['a', 'b', 'c', 'd', 'e']) void budget.later({}, 100, () => step(name, 5))
   assert.deepEqual(round(), ['a', 'b'])
   assert.equal(step('new', 20), true)
-  budget.end({})
+  budget.end({}, 100)
   assert.deepEqual([round(), round()], [['c', 'd'], ['e']])
   assert.equal(isIdle(), true)
 })
@@ -62,11 +62,59 @@ test('a connection that has worked little overtakes those that have worked much,
   const { budget, step, round } = setting()
   const heavy = {}
   step('heavy', 20)
-  budget.end(heavy)
+  budget.end(heavy, 10)
   void budget.later(heavy, 10, () => step('heavy', 20))
-  void budget.later({}, 1000, () => step('large', 20))
+  void budget.later({}, HEAVY_BYTES, () => step('large', 20))
   void budget.later({}, 100, () => step('small', 20))
-  assert.deepEqual([round(), round(), round()], [['small'], ['large'], ['heavy']])
+  assert.deepEqual([round(), round(), round()], [['small'], ['heavy'], ['large']])
+})
+
+test('light requests cannot starve a heavy one', () => {
+  const { budget, step, round } = setting()
+  void budget.later({}, HEAVY_BYTES, () => step('large', 0.5))
+  for (let count = 0; count < 100; count++) void budget.later({}, 100, () => step('small', 0.5))
+  assert.equal(round().indexOf('large'), 1)
+})
+
+test('under overload, heavy connections take turns, and their requests wait in the sockets', () => {
+  const { budget, step, round } = setting()
+  const served: string[] = []
+  let deferrals = 0
+  const connections = Array.from({ length: 100 }, (_, index) => ({
+    name: `c${index}`,
+    isYielding: false,
+    isDeferred: false,
+    yieldReading() {
+      if (this.isYielding) return null
+      this.isYielding = true
+      return () => (this.isYielding = false)
+    },
+  }))
+  while (served.length < 1000) {
+    for (const connection of connections.filter(({ isYielding, isDeferred }) => !isYielding && !isDeferred)) {
+      // One request takes long, as during a garbage collection. Its connection must not pay for that.
+      const work = () => step(connection.name, served.length === 150 ? 30 : 0.25) && served.push(connection.name) > 0
+      connection.isDeferred = !work()
+      budget.end(connection, HEAVY_BYTES)
+      if (!connection.isDeferred) continue
+      deferrals++
+      void budget.later(connection, HEAVY_BYTES, () => (connection.isDeferred = !work()))
+    }
+    round()
+  }
+
+  const waits = served.map((name, at) => at - served.lastIndexOf(name, at - 1)).slice(200)
+  assert.ok(Math.max(...waits) <= 120, `a connection waited for ${Math.max(...waits)} requests of others`)
+  assert.ok(deferrals <= 100, `${deferrals} requests were read and had to wait`)
+})
+
+test('a heavy connection reads on while the budget lasts, and a light one always does', () => {
+  const { budget, step } = setting()
+  const source = { yieldReading: () => assert.fail('the connection has to stop reading') }
+  step('heavy', 7.5)
+  budget.end(source, HEAVY_BYTES)
+  step('light', 0.6)
+  budget.end(source, 100)
 })
 
 test('an error of waiting work reaches its caller only', async () => {

@@ -597,3 +597,27 @@ test('random requests, reads, responses and slow clients: each client gets its o
   }
   assert.equal(budget.used, 0, `seed ${seed}`)
 })
+
+test('a connection that yields handles what it has read, and reads on only when nothing else holds it back', async () => {
+  const { frames, transport } = await setting()
+  const onFrame = frames.onFrame.bind(frames)
+  const readOn: ((() => void) | null)[] = []
+  frames.onFrame = (connection, ...rest) => {
+    readOn.push(connection.yieldReading())
+    onFrame(connection, ...rest)
+  }
+  transport.feed(Buffer.concat([frame(FREE, 1), frame(FREE, 2)]))
+  assert.deepEqual([frames.started, readOn[1], transport.isPaused], [[1, 2], null, true])
+  readOn[0]!()
+  assert.equal(transport.isPaused, false)
+
+  frames.isLater = true
+  transport.feed(Buffer.concat([frame(SERIAL, 3), frame(SERIAL, 4)]))
+  readOn[2]!()
+  assert.equal(transport.isPaused, true, 'a request waits for an earlier one')
+  frames.answer(3)
+  await new Promise(resolve => setImmediate(resolve))
+  assert.deepEqual([frames.started.at(-1), transport.isPaused], [4, true])
+  readOn[3]!()
+  assert.equal(transport.isPaused, false)
+})
