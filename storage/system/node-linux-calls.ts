@@ -23,6 +23,7 @@ const PROT_NONE = 0
 const MAP_SHARED = 1
 const MAP_PRIVATE = 2
 const MAP_ANONYMOUS = 0x20
+const SOCK_CLOEXEC = 0x8_0000
 const MSG_DONTWAIT = 0x40
 const MSG_NOSIGNAL = 0x4000
 const MSG_MORE = 0x8000
@@ -47,6 +48,10 @@ export interface LinuxCalls {
    * `done` with the number of bytes, which is 0 after an error.
    */
   prefetch(descriptor: number, position: number, length: number, done: (bytes: number) => void): void
+  /** accept4 on a listening socket that does not block. Returns the descriptor of the connection. */
+  accept(listener: number): number
+  /** syncfs in the thread pool. Resolves with whether it has succeeded. */
+  syncFileSystem(descriptor: number): Promise<boolean>
   /** Sends bytes with MSG_MORE, so that the kernel can put them in one packet with the next send. */
   sendMore(socket: number, bytes: Uint8Array): number
 }
@@ -122,6 +127,8 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
   // Koffi copies an array for a typed pointer, so the thread never uses memory that JavaScript may free.
   const sendfileAt = libc.func('long sendfile(int, int, int64_t *, size_t)')
   const send = libc.func('long send(int, const void *, size_t, int)')
+  const accept4 = libc.func('int accept4(int, intptr_t, intptr_t, int)')
+  const syncfs = libc.func('int syncfs(int)')
   const pageBytes = Number(libc.func('int getpagesize()')())
   if (reportsAllAsCached(mmap, mincore, munmap)) throw new Error('the kernel reports all pages as cached')
   /** A reused argument buffer. It holds a `struct iovec`, a range for cachestat, or the position for sendfile. */
@@ -162,6 +169,9 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
         done(error ? 0 : Math.max(0, Number(sent))),
       )
     },
+    accept: listener => checked(accept4(listener, 0, 0, SOCK_CLOEXEC)),
+    syncFileSystem: descriptor =>
+      new Promise(resolve => syncfs.async(descriptor, (error, result) => resolve(!error && result === 0))),
     sendMore: (socket, bytes) => checked(send(socket, bytes, bytes.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE)),
   }
 }

@@ -13,6 +13,7 @@ import type {
   Network,
   TlsContext,
 } from '../ports.js'
+import { acceptBacklog } from './accept-backlog.js'
 import { BusyPoll, RequestPace } from './busy-poll.js'
 import { watchDescriptors } from './descriptor-watch.js'
 import { descriptorOf, FileSender } from './file-sender.js'
@@ -103,6 +104,7 @@ async function startListener(
     const wrapped = rewrap ? wrap(socket, shared) : null
     onConnection(wrapped ?? new NodeConnection(socket, shared, true))
   })
+  if (rewrap) acceptBacklog(server, fd => onConnection(adopt({ fd }, shared)))
   if (!shared.keepAlive) server.unref()
   const { port, backlog } = options
   try {
@@ -221,14 +223,21 @@ function wrap(accepted: net.Socket, shared: Shared): NodeConnection | null {
   const handle = owner._handle
   if (handle === null || typeof handle !== 'object' || typeof handle.useUserBuffer !== 'function') return null
   owner._handle = null
+  const connection = adopt({ handle }, shared)
+  // Destroy the original socket too, or the server would keep counting it as an open connection.
+  NodeConnection.socketOf(connection).on('close', () => accepted.destroy())
+  return connection
+}
+
+/** Creates the connection of an accepted handle or descriptor. */
+function adopt(source: { handle: Handle } | { fd: number }, shared: Shared): NodeConnection {
   let connection: NodeConnection | null = null
   const onread: OnRead = {
     buffer: () => connection?.aim() ?? shared.buffer,
     callback: length => connection!.received(length),
   }
-  const socket = new net.Socket({ handle, onread, pauseOnCreate: true } as unknown as net.SocketConstructorOpts)
-  // Destroy the original socket too, or the server would keep counting it as an open connection.
-  socket.on('close', () => accepted.destroy())
+  const socket = new net.Socket({ ...source, onread, pauseOnCreate: true } as unknown as net.SocketConstructorOpts)
+  if ('fd' in source) socket.setNoDelay(true).setKeepAlive(true)
   connection = new NodeConnection(socket, shared, false)
   return connection
 }

@@ -40,6 +40,11 @@ export let startTimer: (delayMs: Millis, wake: () => void) => () => void = isFak
 /** Calls `task` after the currently pending events. Tasks run in the order of scheduling. */
 export let soon: (task: () => void) => void = isFakeAtLoad ? startMessageTask : task => void setImmediate(task)
 
+/** How long the event loop has waited for events so far; NaN if the runtime or a test library hides that. */
+export function idleTime(): Millis {
+  return performance.nodeTiming?.idleTime ?? Number.NaN
+}
+
 /** Keeps the process alive until the returned function is called. */
 export let keepProcessAlive: () => () => void = isFakeAtLoad
   ? keepAliveByPort

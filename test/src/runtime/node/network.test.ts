@@ -4,6 +4,7 @@ import net from 'node:net'
 import { test } from 'node:test'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import type { Connection, Listener, Network } from '#src/runtime/ports.js'
+import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import { Recorder } from './recorder.js'
 
 interface Ends {
@@ -324,4 +325,30 @@ test('small writes keep their order when the socket fills up and drains', async 
   assert.ok(Buffer.concat(received).equals(Buffer.concat(sent)))
   assert.deepEqual(dones, [...sent.keys()])
   await ends.close()
+})
+
+test('a busy event loop accepts the waiting connections in a few rounds, and they work like others', {
+  skip: loadLinuxCalls() === null,
+}, async () => {
+  const connections: Connection[] = []
+  const options = { host: '127.0.0.1', port: 0, backlog: 200 }
+  const listener = await createNodeNetwork().listen(options, connection => connections.push(connection))
+  const clients = Array.from({ length: 100 }, () => net.connect({ port: listener.port, host: '127.0.0.1' }))
+  let rounds = 0
+  for (; connections.length < clients.length; rounds++) {
+    await new Promise(resolve => setImmediate(resolve))
+    for (const end = performance.now() + 10; performance.now() < end; );
+  }
+  assert.ok(rounds < 20, `${rounds} rounds`)
+
+  const [server, recorder] = [connections.at(-1)!, new Recorder()]
+  const client = clients.find(({ localPort }) => localPort === server.remotePort)!
+  assert.deepEqual([server.remoteAddress, server.localPort], ['127.0.0.1', listener.port])
+  client.write('ping')
+  server.start(recorder)
+  await recorder.until(() => recorder.bytes === 4)
+  server.write([Buffer.from('pong')])
+  assert.equal(String(await once(client, 'data')), 'pong')
+  for (const each of [...clients, ...connections]) each.destroy()
+  await listener.close()
 })
