@@ -39,7 +39,8 @@ export interface IoLoad {
 /**
  * The I/O of one log directory. The storage layer makes synchronous calls to `disk`. Except in inline mode, changes
  * are queued, but later calls already see their effect. Each folder's operations run in order, so a crash loses only
- * the folder's latest changes, as if it had happened a little earlier. Callers must follow one rule:
+ * the folder's latest changes, as if it had happened a little earlier. Only housekeeping may lag behind the appends:
+ * `replaceFileAsync`, and renames to `.deleted`. Callers must follow one rule:
  *
  *   Nothing may be promised to another process, or to another directory, before `whenWritten` has resolved.
  *
@@ -59,9 +60,9 @@ export interface DirectoryIo {
   /** Called when an inline append has blocked the event loop. `device` is already 'doubtful'. */
   onBlocked: ((elapsedMs: number) => void) | null
 
-  /** Whether all operations on a folder, such as `PartitionLog.directoryPath`, have completed. */
+  /** Whether all operations on a folder, such as `PartitionLog.directoryPath`, have completed, except housekeeping. */
   isWritten(folder: string): boolean
-  /** Resolves when the folder's currently queued operations have completed. Rejects with a disk error. */
+  /** Resolves when that is true of the currently queued operations. Rejects with a disk error. */
   whenWritten(folder: string): Promise<void>
   /** Resolves when the currently queued operations of all folders have completed. */
   whenAllWritten(): Promise<void>
@@ -88,6 +89,12 @@ export interface DirectoryIo {
   probe(): Promise<void>
   /** Measures the free space off the event loop. Returns null if `disk.space` currently asks the disk directly. */
   measureSpace(): Promise<void> | null
+  /**
+   * From now on, lets concurrent syncs of logs share one sync of the whole file system, and runs small operations on
+   * the event loop while the device is fast. Resolves with false if that is not possible. Call this only for a
+   * shutdown, because such a sync waits for all writes of all programs.
+   */
+  shareSyncs(): Promise<boolean>
   /** Drops the operations that have not started, as a crash would, and closes all files. */
   abandon(): void
 }
@@ -123,6 +130,7 @@ export function inlineIo(disk: Disk): DirectoryIo {
     read: async read => read(),
     probe: () => done,
     measureSpace: () => null,
+    shareSyncs: async () => false,
     abandon: () => {},
   }
 }

@@ -82,6 +82,11 @@ export interface DiskThreads {
   isRemote?(path: string): Promise<boolean>
   /** Reads the start of a file from the device, and not from the page cache, if the file system allows that. */
   probe(path: string): Promise<void>
+  /**
+   * Returns a function that syncs the whole file system of a locked log directory, and resolves with whether that has
+   * succeeded. Returns null if the system might not report a failed write in this way.
+   */
+  fileSystemSync?(path: string): Promise<(() => Promise<boolean>) | null>
   /** Creates the GroupWriter of one log directory; null if this runtime has none. */
   groupWriter?(): GroupWriter | null
 }

@@ -7,6 +7,8 @@ import type { StoredName } from './stored-name.js'
 import type { FolderLane, QueuedOperation } from './write-queue.js'
 
 const SEGMENT_FILE = /\d{20}\.(log|index|timeindex|txnindex)$/
+/** Expired files, the drafts of `replaceFileAsync`, and seals. No append depends on a change of these. */
+const HOUSEKEEPING_FILE = /\.(deleted|async\.tmp|crc)$/
 
 /**
  * The data of one queued append. A later truncation lowers `length`, which hides the rest from readers. The append
@@ -48,6 +50,8 @@ export class FileState {
   #append: (QueuedOperation & { readonly pieces: Piece[] }) | null = null
   /** The number of queued operations on this file. */
   #changes = 0
+  /** Whether the last of them is housekeeping. */
+  #wasAside = false
   #isInlineReserved = false
 
   constructor(context: QueueContext, lane: FolderLane, folder: StoredName, name: string, isStored: boolean) {
@@ -130,7 +134,7 @@ export class FileState {
   /** Lets the next append bypass the queue, if the directory is fast and idle. Returns whether it will. */
   reserveInline(): boolean {
     const { isFast, queue } = this.#context
-    this.#isInlineReserved = isFast && queue.isClear(this.#lane) && this.stored.file !== null
+    this.#isInlineReserved = isFast && queue.isClear(this.#lane) && this.#changes === 0 && this.stored.file !== null
     return this.#isInlineReserved
   }
 
@@ -277,6 +281,8 @@ export class FileState {
     stored.hold()
     try {
       await this.#context.queue.whenWritten(this.#lane)
+      const shared = this.#lane.mayShareSyncs ? this.#context.sharedSync : null
+      if (shared !== null && (await shared.join())) return
       await this.#lane.shares.sync.run(() => stored.use(file => file.sync()))
     } catch (error) {
       // A file that this process has removed needs no sync.
@@ -291,7 +297,7 @@ export class FileState {
     const { name } = this.stored
     // Tolerate a missing file that is being deleted: an operator may have removed it.
     const mayBeMissing = to.endsWith(deletedSuffix)
-    this.#change('write', async () => {
+    const rename = async (): Promise<void> => {
       replaced?.stored.name.lose()
       await name.move(to, () =>
         this.#context.threads.rename(name.path, name.pathOf(to)).catch(error => {
@@ -299,7 +305,8 @@ export class FileState {
         }),
       )
       this.stored.closeDescriptor()
-    })
+    }
+    this.#change('write', rename, mayBeMissing ? to : this.name)
     this.name = to
   }
 
@@ -317,7 +324,7 @@ export class FileState {
     this.stored.modifiedMs = timeMs
   }
 
-  #change(kind: QueuedOperation['kind'], run: () => Promise<void>): void {
+  #change(kind: QueuedOperation['kind'], run: () => Promise<void>, name = this.name): void {
     const runAndCount = async (): Promise<void> => {
       try {
         await run()
@@ -325,11 +332,17 @@ export class FileState {
         this.#onChanged()
       }
     }
-    this.#add({ kind, run: runAndCount }, 0)
+    this.#add({ kind, run: runAndCount }, 0, name)
   }
 
-  #add(operation: QueuedOperation, bytes: number): void {
-    this.#context.queue.add(this.#lane, operation, bytes)
+  #add(operation: QueuedOperation, bytes: number, name = this.name): void {
+    const { queue } = this.#context
+    const isAside = HOUSEKEEPING_FILE.test(name)
+    // An append must not overtake the housekeeping of its own file.
+    if (this.#wasAside && !isAside) queue.after(this.#lane, this.#lane)
+    if (isAside) queue.addAside(this.#lane, operation, bytes)
+    else queue.add(this.#lane, operation, bytes)
+    this.#wasAside = isAside
     this.#changes++
     this.stored.hold()
   }

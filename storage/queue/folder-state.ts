@@ -56,6 +56,7 @@ export class FolderState {
     // The entry may be a symbolic link to a folder. Try to list it, which throws if it is a file.
     const linked = new FolderState(this.#rules, this.stored, entry, true)
     linked.list()
+    linked.lane.mayShareSyncs = false
     return this.add(linked)
   }
 

@@ -1,6 +1,7 @@
 import type { BufferSource } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import type { ReadCache } from './read-cache.js'
+import type { SharedSync } from './shared-sync.js'
 import type { WriteQueue } from './write-queue.js'
 
 /** The resources shared by all files and folders of a log directory that uses a write queue. */
@@ -11,6 +12,8 @@ export interface QueueContext {
   readonly queue: WriteQueue
   readonly cache: ReadCache
   readonly buffers: BufferSource | null
+  /** Null until the directory shuts down with many unsynced logs. */
+  readonly sharedSync: SharedSync | null
   /** Monotonic time, ms. */
   readonly now: () => number
   /** Time since 1970, ms. */

@@ -273,8 +273,9 @@ export class QueuedDisk implements Disk {
   }
 
   async #sync(folder: FolderState): Promise<void> {
-    const { queue, system } = this.#context
+    const { queue, system, sharedSync } = this.#context
     await queue.whenWritten(folder.lane)
+    if (sharedSync !== null && folder.lane.mayShareSyncs && (await sharedSync.join())) return
     await folder.lane.shares.sync.run(() => folder.stored.use(path => system.syncDirectoryAsync(path)))
   }
 

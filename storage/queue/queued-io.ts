@@ -4,10 +4,12 @@ import { type BufferSource, ColdRead, type DirectoryIo, type IoKind, type IoLoad
 import type { Disk, DiskThreads } from '../disk.js'
 import { type FileCalls, type FileSteps, runJobOnThreads } from '../file-job.js'
 import { AppendGroups } from './append-groups.js'
+import { inlineThreads } from './inline-threads.js'
 import { Limiter } from './limiter.js'
 import { type QueueContext, systemError } from './queue-context.js'
 import { QueuedDisk } from './queued-disk.js'
 import { ReadCache } from './read-cache.js'
+import { SharedSync } from './shared-sync.js'
 import { ThreadShare, type ThreadShares } from './thread-share.js'
 import { FolderLane, WriteQueue } from './write-queue.js'
 
@@ -48,7 +50,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly mode: 'adaptive' | 'queued'
   readonly disk: QueuedDisk
   readonly system: Disk
-  readonly threads: DiskThreads
+  threads: DiskThreads
   readonly queue: WriteQueue
   readonly cache = new ReadCache()
   readonly buffers: BufferSource | null
@@ -57,6 +59,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   device: DirectoryIo['device'] = 'fast'
   mustNotWait = false
   usesPageCache = true
+  sharedSync: SharedSync | null = null
   onTime: DirectoryIo['onTime'] = null
   onBlocked: DirectoryIo['onBlocked'] = null
   readonly #path: string
@@ -171,7 +174,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
 
   whenWritten(folder: string): Promise<void> {
     if (this.queue.isEmpty) return done
-    return this.queue.whenWritten((this.disk.folderAt(folder) ?? this.disk.root).lane)
+    return this.queue.whenAppended((this.disk.folderAt(folder) ?? this.disk.root).lane)
   }
 
   async whenAllWritten(): Promise<void> {
@@ -246,6 +249,16 @@ export class QueuedIo implements DirectoryIo, QueueContext {
       .finally(() => {
         this.#probe = null
       }))
+  }
+
+  async shareSyncs(): Promise<boolean> {
+    const syncAll = (await this.threads.fileSystemSync?.(this.#path).catch(() => null)) ?? null
+    if (syncAll === null) return false
+    // Wait for the queued writes of all logs, so that their syncs can join.
+    const syncWritten = () => this.whenAllWritten().then(() => this.#data.sync.run(syncAll))
+    this.sharedSync = new SharedSync(() => syncWritten().catch(() => false))
+    this.threads = inlineThreads(this)
+    return true
   }
 
   abandon(): void {

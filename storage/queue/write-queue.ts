@@ -8,7 +8,7 @@ export interface QueuedOperation {
   readonly kind: 'write' | 'sync' | 'wait'
   /** Runs the operation. It gets a `writer` only if `fitsGroup` has just returned true, and must use it at once. */
   readonly run: (writer: GroupWriter | null) => Promise<unknown>
-  /** Whether the operation is an append that can be written together with those of other folders. */
+  /** Only appends have this. It tells whether the append can be written together with those of other folders. */
   readonly fitsGroup?: () => boolean
 }
 
@@ -25,6 +25,8 @@ export class FolderLane {
   readonly shares: ThreadShares
   /** Whether the lane is exempt from barriers. That is true only for the metadata log. */
   readonly isIndependent: boolean
+  /** False if the folder may be on another file system than its log directory. */
+  mayShareSyncs: boolean
   first: Entry | null = null
   last: Entry | null = null
   /** The number of queued operations. Once it exceeds `SHORT_LANE_MAX`, `isLong` stays set until the lane is empty. */
@@ -32,10 +34,13 @@ export class FolderLane {
   isLong = false
   /** The most recent barrier that this lane had to wait for. */
   barrier: Promise<void> | null = null
+  /** The folder's housekeeping, which its appends may overtake; null before the first. See `WriteQueue.addAside`. */
+  aside: FolderLane | null = null
 
   constructor(shares: ThreadShares, isIndependent: boolean) {
     this.shares = shares
     this.isIndependent = isIndependent
+    this.mayShareSyncs = !isIndependent
   }
 }
 
@@ -95,12 +100,24 @@ export class WriteQueue {
   /** Queues an operation that holds `bytes` of memory. Throws if the queue has failed. */
   add(lane: FolderLane, operation: QueuedOperation, bytes = 0): void {
     if (this.failure !== null) throw this.failure
+    if (operation.fitsGroup === undefined) this.#afterLast(lane, lane.aside)
     if (this.#owesBarrier(lane)) {
       const barrier = this.#barrier!
       lane.barrier = barrier
       this.#push(lane, { kind: 'wait', run: () => barrier }, 0)
     }
     this.#push(lane, operation, bytes)
+  }
+
+  /**
+   * Like `add`, for housekeeping on which no record depends, such as renaming an expired segment. Later appends do not
+   * wait for it, because a change of names can take a busy file system far longer than a write. All else does.
+   */
+  addAside(lane: FolderLane, operation: QueuedOperation, bytes = 0): void {
+    if (this.failure !== null) throw this.failure
+    const aside = (lane.aside ??= new FolderLane(lane.shares, lane.isIndependent))
+    this.#afterLast(aside, lane)
+    this.add(aside, operation, bytes)
   }
 
   /** Grows a queued operation by `bytes`. Succeeds only if it is the last in its lane and has not started. */
@@ -114,7 +131,7 @@ export class WriteQueue {
 
   /** Makes later operations of `lane` wait until the operations now queued in `other` have completed. */
   after(lane: FolderLane, other: FolderLane): void {
-    if (other.first === null) return
+    if (other.first === null && other.aside?.first == null) return
     const written = this.whenWritten(other)
     this.add(lane, { kind: 'wait', run: () => written })
   }
@@ -124,7 +141,7 @@ export class WriteQueue {
     const earlier = this.whenAllWritten()
     this.add(lane, { kind: 'wait', run: () => earlier })
     add()
-    const barrier = this.whenWritten(lane)
+    const barrier = this.whenAppended(lane)
     this.#barrier = barrier
     lane.barrier = barrier
     const pass = (): void => {
@@ -133,8 +150,14 @@ export class WriteQueue {
     barrier.then(pass, pass)
   }
 
-  /** Resolves when all operations currently in the lane have completed. */
-  whenWritten(lane: FolderLane): Promise<void> {
+  /** Resolves when all operations currently in the lane have completed, including its housekeeping. */
+  whenWritten(lane: FolderLane): Promise<unknown> {
+    const appended = this.whenAppended(lane)
+    return lane.aside?.first == null ? appended : handled(Promise.all([appended, this.whenAppended(lane.aside)]))
+  }
+
+  /** Like `whenWritten`, but without the housekeeping. */
+  whenAppended(lane: FolderLane): Promise<void> {
     if (this.failure !== null) return handled(Promise.reject(this.failure))
     return lane.last === null ? done : (lane.last.ended ??= newOutcome()).promise
   }
@@ -143,7 +166,7 @@ export class WriteQueue {
   whenAllWritten(withIndependent = false): Promise<unknown> {
     if (this.failure !== null) return handled(Promise.reject(this.failure))
     const lanes = [...this.#busy].filter(lane => withIndependent || !lane.isIndependent)
-    return handled(Promise.all(lanes.map(lane => this.whenWritten(lane))))
+    return handled(Promise.all(lanes.map(lane => this.whenAppended(lane))))
   }
 
   /** Drops all operations that have not started, and rejects the promises waiting for them. */
@@ -157,6 +180,12 @@ export class WriteQueue {
     }
     this.#busy.clear()
     this.#grow(-this.operations, -this.bytes)
+  }
+
+  #afterLast(lane: FolderLane, other: FolderLane | null): void {
+    if (other?.last == null) return
+    const ended = this.whenAppended(other)
+    this.#push(lane, { kind: 'wait', run: () => ended }, 0)
   }
 
   #owesBarrier(lane: FolderLane): boolean {

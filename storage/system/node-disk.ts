@@ -38,6 +38,8 @@ function lacksFolderSync(error: unknown): boolean {
 
 class NodeDisk implements Disk {
   readonly #table: FileTable
+  /** The descriptors of the native locks, by the folder of their file. */
+  readonly #locks = new Map<string, number | undefined>()
 
   constructor(openFilesMax: number) {
     // Reserve some descriptors for files that are being closed in the background. Windows closes files synchronously
@@ -52,7 +54,7 @@ class NodeDisk implements Disk {
 
   threads(): DiskThreads {
     allowWorkers()
-    return nodeThreads(this.#table)
+    return nodeThreads(this.#table, this.#locks)
   }
 
   open(path: string, options: OpenOptions = {}): NodeFile {
@@ -200,9 +202,11 @@ class NodeDisk implements Disk {
     if (lock === null) return null
     // A locked folder is an active log directory. Give it its own system call queues until it is unlocked.
     const removeLanes = addLanes(parentOf(path))
+    this.#locks.set(parentOf(path), lock.descriptor)
     return {
       release: () => {
         removeLanes()
+        this.#locks.delete(parentOf(path))
         lock.release()
       },
     }

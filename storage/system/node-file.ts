@@ -40,6 +40,11 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   static async openAsync(table: FileTable, path: string, flags: number): Promise<NodeFile> {
+    // A new file is empty, which saves a second hand-over to a thread. If this fails, the next attempt tells why.
+    const mayBeNew = (flags & fs.constants.O_CREAT) !== 0
+    const created = mayBeNew ? await openOffLoop(path, flags | fs.constants.O_EXCL).catch(() => null) : null
+    if (created !== null) return new NodeFile(table, path, flags, created, 0)
+
     const descriptor = await openOffLoop(path, flags)
     const { size } = await offLoop('fstat', descriptor).catch(async error => {
       await offLoop('close', descriptor)

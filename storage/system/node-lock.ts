@@ -17,6 +17,11 @@ export interface FileLocks {
   tryLock(descriptor: number, offset: number, length: number, exclusive: boolean): void
 }
 
+export interface NodeLock extends Lock {
+  /** The descriptor that holds a native lock. */
+  readonly descriptor?: number
+}
+
 let loaded: FileLocks | null | undefined
 
 /** Returns the native file lock API, loading its package on first use; null if it is unavailable. */
@@ -44,12 +49,12 @@ export function requireFileLocks(require: (id: string) => unknown, nodeApiVersio
 }
 
 /** Locks a file, which is created if it is missing; returns null if the file is locked already. */
-export function lockFile(path: string, locks: FileLocks | null): Lock | null {
+export function lockFile(path: string, locks: FileLocks | null): NodeLock | null {
   return locks === null ? lockWithoutNative(path) : lockWithNative(path, locks)
 }
 
 /** Takes a native lock. It conflicts with Kafka's fcntl lock, and with a second lock from this same process. */
-function lockWithNative(path: string, locks: FileLocks): Lock | null {
+function lockWithNative(path: string, locks: FileLocks): NodeLock | null {
   const descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644)
   try {
     locks.tryLock(descriptor, 0, 0, true)
@@ -59,7 +64,7 @@ function lockWithNative(path: string, locks: FileLocks): Lock | null {
     if (['EAGAIN', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) return null
     throw error
   }
-  const lock = { release: () => fs.closeSync(descriptor) }
+  const lock = { descriptor, release: () => fs.closeSync(descriptor) }
   // Check the owner file too. An Ottla process without the native package uses that file instead of a lock.
   if (!fs.existsSync(ownerOf(path)) || !isOwnerAlive(ownerOf(path))) return lock
   lock.release()

@@ -1,13 +1,18 @@
 import { constants } from 'node:fs'
+import { release } from 'node:os'
 import { type DiskThreads, isMissing } from '../disk.js'
 import { offLoop } from './node-calls.js'
 import { flagsOf, openOffLoop } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
 import { secondsOf, spaceOf } from './node-files.js'
 import { NodeGroupWriter } from './node-group-writer.js'
+import { loadLinuxCalls } from './node-linux-calls.js'
 
-/** Creates the asynchronous disk operations that a write queue uses. Opened files are tracked in `table`. */
-export function nodeThreads(table: FileTable): DiskThreads {
+/**
+ * Creates the asynchronous disk operations that a write queue uses. Opened files are tracked in `table`. `locks` has
+ * the descriptor of each log directory's lock.
+ */
+export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, number | undefined>): DiskThreads {
   return {
     open: (path, options = {}) => NodeFile.openAsync(table, path, flagsOf(options)),
     append: (file, chunks) => (file as NodeFile).appendAsync(chunks),
@@ -22,6 +27,7 @@ export function nodeThreads(table: FileTable): DiskThreads {
     space: async path => spaceOf(await offLoop('statfs', path)),
     isRemote,
     probe,
+    fileSystemSync: path => findFileSystemSync(path, () => locks.get(path)),
     // The threads of Deno do not share descriptors.
     groupWriter: () => (process.versions.deno === undefined ? new NodeGroupWriter() : null),
   }
@@ -56,6 +62,18 @@ async function isRemote(path: string): Promise<boolean> {
   if (process.platform !== 'linux') return false
   const { type } = await offLoop('statfs', path)
   return Object.values(REMOTE_TYPES).includes(type)
+}
+
+/** The file systems whose syncfs makes all writes durable, and reports their errors since Linux 5.17. */
+const SYNCFS_TYPES = { ext4: 0xef53, xfs: 0x5846_5342, btrfs: 0x9123_683e }
+const SYNCFS_RELEASE = '5.17'
+
+/** Uses the lock's descriptor, because syncfs reports only the errors since its descriptor was opened. */
+async function findFileSystemSync(path: string, descriptorOf: () => number | undefined) {
+  const isRecent = release().localeCompare(SYNCFS_RELEASE, 'en', { numeric: true }) >= 0
+  const calls = process.platform === 'linux' && isRecent && descriptorOf() !== undefined ? loadLinuxCalls() : null
+  if (calls === null || !Object.values(SYNCFS_TYPES).includes((await offLoop('statfs', path)).type)) return null
+  return () => calls.syncFileSystem(descriptorOf() ?? -1)
 }
 
 /** The alignment that O_DIRECT requires for a read's file position, length and buffer. */

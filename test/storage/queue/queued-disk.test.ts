@@ -9,7 +9,7 @@ import { HeldThreads, queueOn } from './support.js'
 
 const seeds = Number(process.env.STORAGE_SEEDS ?? 40)
 const FOLDERS = ['/data/a', '/data/b', '/data/metadata']
-const NAMES = ['one', 'two', 'three']
+const NAMES = ['one', 'two', 'three', 'four.deleted']
 
 /** All files below a folder, with their content in hex. */
 function contentOf(disk: Disk, folder = '/data'): unknown {

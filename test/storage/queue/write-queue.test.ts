@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { deferred } from '#storage/control-flow.js'
 import { ThreadShare } from '#storage/queue/thread-share.js'
 import { FolderLane, WriteQueue } from '#storage/queue/write-queue.js'
 
@@ -40,4 +41,30 @@ test('appends do not starve a log that rolls', async () => {
   for (let log = 0; log < 100; log++) fill('append', 1)
   await queue.whenWritten(fill('roll', 8))
   assert.ok(order.length <= 20, `the roll ended after ${order.length} operations`)
+})
+
+test('an append overtakes housekeeping, and every other operation waits for it', async () => {
+  const ignore = () => {}
+  const share = new ThreadShare(4, () => 0, ignore)
+  const lane = new FolderLane({ write: share, read: share, sync: share, removal: share }, false)
+  const queue = new WriteQueue(ignore)
+  const order: string[] = []
+  const named = (name: string) => ({ kind: 'write' as const, run: async () => order.push(name) })
+  const slow = deferred()
+  queue.add(lane, named('create'))
+  queue.addAside(lane, { kind: 'write', run: () => slow.promise.then(named('rename').run) })
+  queue.add(lane, { ...named('append'), fitsGroup: () => false })
+  const written = queue.whenWritten(lane).then(() => order.push('written'))
+  await queue.whenAppended(lane)
+  queue.add(lane, named('truncate'))
+  queue.addAside(lane, named('second rename'))
+  await new Promise(resolve => setImmediate(resolve))
+  assert.deepEqual(order, ['create', 'append'])
+
+  slow.resolve()
+  await Promise.all([written, queue.whenAllWritten()])
+  assert.deepEqual(
+    order.slice(2).filter(name => name !== 'written'),
+    ['rename', 'truncate', 'second rename'],
+  )
 })

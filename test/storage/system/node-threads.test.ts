@@ -144,3 +144,16 @@ test('the removal of a folder does not follow links', async () => {
   await nodeDisk().removeDirectoryAsync(path)
   assert.deepEqual([fs.existsSync(path), contentOf(`${other}/a`)], [false, 'kept'])
 })
+
+test('a file system is synced only through the lock of a directory, while that is held', async () => {
+  const [disk, path] = [nodeDisk(), newFolder()]
+  const threads = disk.threads!()!
+  assert.equal(await threads.fileSystemSync!(path), null)
+
+  const lock = disk.lock(`${path}/.lock`)!
+  const syncAll = await threads.fileSystemSync!(path)
+  const isSynced = await syncAll?.()
+  lock.release()
+  // Other systems, kernels and file systems have no such sync.
+  assert.deepEqual([isSynced, await syncAll?.()], syncAll === null ? [undefined, undefined] : [true, false])
+})

@@ -10,7 +10,10 @@ function unsyncedFile(file: File): File {
 
 function unsyncedThreads(threads: DiskThreads | null): DiskThreads | null {
   if (threads === null) return null
-  return withMethods(threads, { open: (path, options) => threads.open(path, options).then(unsyncedFile) })
+  return withMethods(threads, {
+    open: (path, options) => threads.open(path, options).then(unsyncedFile),
+    fileSystemSync: async () => null,
+  })
 }
 
 /** Wraps a disk so that it skips every fsync. Use it only for data that is deleted when the process ends. */
