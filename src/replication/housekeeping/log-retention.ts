@@ -106,10 +106,16 @@ export class LogRetention {
       plan = await log.sync().then(planNow)
     }
     if (plan === null || isIdle(plan)) return
-    if (plan.rolls) await log.prepare()
     const released = releasedOffset(partition, plan)
     if (released > 0 && !isGone()) await log.recordIntegrity(released)
     await log.io.whenRoom()
+
+    // A roll needs the producer state. Ask last, because the active segment may have expired during the waits.
+    for (plan = await planNow(); plan?.rolls === true; plan = await planNow()) {
+      const preparing = log.prepare()
+      if (preparing === null) break
+      await preparing
+    }
     // Leave a compacted log to the log cleaner, so that deletion cannot overlap a compaction. Its next round will find
     // the data that was just loaded in memory.
     if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
