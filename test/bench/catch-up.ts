@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createWideTopic, WIDE_PARTITIONS } from './events.js'
 import { preparePageCache } from './page-cache.js'
-import { combine, type LoadResult, type Measurable, perCpu, rate, runLoad, type Work } from './works.js'
+import { combine, type LoadResult, type Measurable, perCpu, rate, requestsPerCpu, runLoad, type Work } from './works.js'
 
 /*
  * A consumer that is behind. 100 partitions have 8 MiB each, in batches of 16 KiB. In one pass, the consumer reads the
@@ -51,8 +51,27 @@ function catchUp(name: string, cachedMib: number): Work {
   }
 }
 
+/** Several groups at one position, or a consumer that retries. Its batches are all in the first 256 KiB of the files. */
+function refetch(name: string, cachedMib: number): Work {
+  const args = ['refetch', '--fetch-max', String(16 * 1024)]
+  return {
+    name: `the same 16 KiB of each partition, ${name}`,
+    topic: TOPIC,
+    args,
+    figures: [requestsPerCpu],
+    prepare: fillTopic,
+    async measure(load, broker, seconds) {
+      await preparePageCache(load, broker.directory!, TOPIC, cachedMib)
+      const result = await runLoad(load, broker, TOPIC, [...args, '--pid', String(broker.pid)], seconds)
+      return { ...result, cpuSeconds: result.cpu_s }
+    },
+  }
+}
+
 export const CATCH_UP_WORKS: readonly Work[] = [
   catchUp('all cached', Number.POSITIVE_INFINITY),
   catchUp('first 4 MiB cached', 4),
   catchUp('nothing cached', 0),
+  refetch('all cached', Number.POSITIVE_INFINITY),
+  refetch('first 256 KiB cached', 0.25),
 ]

@@ -16,11 +16,17 @@
  * npm run bench -- backup [options]      compares backup and restore with a plain consumer and a file copy
  * npm run bench -- mirror [options]      compares the mirror with MirrorMaker 2, and measures its lag and a move
  * npm run bench -- remote-segments [options] measures the start of a node with many remote segments
+ * npm run bench -- versions [options]    compares the versions of Node.js
  * npm run bench -- --against REV         compares this version with an older commit
  *
+ * All run on the Node.js of the container image, which is installed if necessary.
  * With --write, a benchmark puts its complete tables into docs/internals/performance.md.
  */
 
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { nodeOfVersion } from '../compat/cache.js'
+import { versions } from '../compat/versions.js'
 import { compareWithCommit } from './against/main.js'
 import { autoBalanceBench } from './auto-balance/main.js'
 import { backupBench } from './backup.js'
@@ -38,9 +44,17 @@ import { securityBench } from './security.js'
 import { testingBench } from './testing/main.js'
 import { tieredBench } from './tiered/main.js'
 import { transactionBench } from './transactions.js'
+import { versionsBench } from './versions.js'
 import { volumeBench } from './volume/main.js'
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
+
+if (process.versions.node.split('.')[0] !== versions.node.split('.')[0]) {
+  const child = spawn(await nodeOfVersion(versions.node), process.argv.slice(1), { stdio: 'inherit' })
+  process.once('exit', () => child.kill())
+  const [status] = await once(child, 'exit')
+  process.exit(status ?? 1)
+}
 
 // `publish` reads --write.
 const args = process.argv.slice(2).filter(arg => arg !== '--write')
@@ -60,5 +74,6 @@ else if (args[0] === 'auto-balance') await autoBalanceBench(args.slice(1))
 else if (args[0] === 'tiered') await tieredBench(args.slice(1))
 else if (args[0] === 'backup') await backupBench(args.slice(1))
 else if (args[0] === 'mirror') await mirrorBench(args.slice(1))
+else if (args[0] === 'versions') await versionsBench(args.slice(1))
 else if (args[0] === 'remote-segments') await remoteSegmentsBench(args.slice(1))
 else await brokerBench(args)

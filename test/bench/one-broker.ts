@@ -5,6 +5,7 @@ import { discard, floorOf, type Kind, kafka, ottla, type Running, start } from '
 import { CATCH_UP_WORKS } from './catch-up.js'
 import { EVENT_WORKS } from './events.js'
 import { EXCEPT, readFlags, turnFlags } from './flags.js'
+import { MANY_PRODUCER_WORKS } from './many-producers.js'
 import { describeRounds } from './page.js'
 import { createPartitions, untilServed } from './partitions.js'
 import {
@@ -30,7 +31,7 @@ const FLAGS = {
   alone: toggle('run one broker at a time: each round starts it, warms it up and stops it'),
 }
 
-const TABLES = { 'one-broker': WORKS, events: EVENT_WORKS, 'catch-up': CATCH_UP_WORKS }
+const TABLES = { 'one-broker': WORKS, events: EVENT_WORKS, 'catch-up': CATCH_UP_WORKS, producers: MANY_PRODUCER_WORKS }
 const SETTLE_MS = 3000
 const TOPICS = 1000
 const PARTITIONS_OF_A_TOPIC = 10

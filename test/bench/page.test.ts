@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { replaceTable } from './page.js'
+import { medianCells, replaceTable } from './page.js'
 import { formatTable } from './table.js'
 
 const PAGE = '<!-- kafka-wins -->\n<!-- /kafka-wins -->\n## One broker\n<!-- one -->\nold\n<!-- /one -->\nend\n'
@@ -22,6 +22,15 @@ test('the page lists the rows that Kafka wins, and forgets those of a replaced t
     '| [One broker](#one-broker) | fetch | idle memory, MiB | 400 | 100 | 0.25 |',
   ])
   assert.ok(second.endsWith(`<!-- one -->\n${makeTable(400, 100)}\n<!-- /one -->\nend\n`))
+})
+
+test('the median of cells follows their numbers, not their text', async () => {
+  const rounds = [
+    ['9.5 s', '1,046 MiB'],
+    ['66.8 s', '990 MiB'],
+    ['10.1 s', '1,153 MiB'],
+  ]
+  assert.deepEqual(await medianCells(3, async () => rounds.pop()!), ['10.1 s', '1,046 MiB'])
 })
 
 test('a table without a marker is refused', () => {

@@ -28,6 +28,15 @@ export function formatCells(header: Cells, rows: readonly Cells[]): string {
   return [formatLine(header), `|${'---|'.repeat(header.length)}`, ...rows.map(formatLine)].join('\n')
 }
 
+/** Measures a row of cells such as '1,046 MiB' in several rounds, and returns the median cell of each column. */
+export async function medianCells(rounds: number, measure: () => Promise<Cells>): Promise<Cells> {
+  const rows: Cells[] = []
+  while (rows.length < rounds) rows.push(await measure())
+  const numberOf = (cell: Cells[number]) => Number.parseFloat(String(cell).replaceAll(',', ''))
+  const sorted = (column: number) => rows.map(row => row[column]!).sort((a, b) => numberOf(a) - numberOf(b))
+  return rows[0]!.map((_, column) => sorted(column)[rounds >> 1]!)
+}
+
 export function describeRounds(rounds: number): string {
   return rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`
 }

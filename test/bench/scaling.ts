@@ -9,8 +9,8 @@ import { number } from '../harness/flags.js'
 import { freePort } from '../harness/ports.js'
 import { connectTo } from '../support/cluster-client.js'
 import { OTTLA_MAIN, ottlaOf, type Running, removeDirectory, start } from './brokers.js'
-import { readFlags } from './flags.js'
-import { describeRounds, formatCells, formatLine, publish } from './page.js'
+import { readFlags, roundsFlag } from './flags.js'
+import { describeRounds, formatCells, formatLine, medianCells, publish } from './page.js'
 import { createPartitions, untilServed } from './partitions.js'
 import { compileLoad, temporaryFolder } from './table.js'
 import { runLoad } from './works.js'
@@ -19,6 +19,7 @@ const ABOUT = `Measures one node with 10,000 and with 100,000 partitions. Needs 
 
 const FLAGS = {
   partitions: number('measure N (a multiple of 100) and ten times N', 10_000),
+  rounds: roundsFlag(3),
 }
 
 const PARTITIONS_OF_A_TOPIC = 50
@@ -38,14 +39,20 @@ class Column {
 
 export async function scalingBench(args: readonly string[]): Promise<void> {
   const { values, usage } = readFlags('scaling', ABOUT, FLAGS, args)
-  const { partitions } = values
+  const { partitions, rounds } = values
   assert.ok(partitions > 0 && partitions % 100 === 0, usage)
   const folder = temporaryFolder()
   const load = compileLoad(folder)
-  const usual = await measureNode(load, join(folder, 'usual'), partitions)
-  const large = await measureNode(load, join(folder, 'large'), 10 * partitions)
-  const rows = [...usual.values].map(([name, value]) => [name, value, large.values.get(name)!])
-  publish('scaling', formatCells(['Work', 'Usual', 'Ten times'], rows), describeRounds(1))
+  let names: readonly string[] = []
+  const measure = (count: number) =>
+    medianCells(rounds, async () => {
+      const column = await measureNode(load, join(folder, 'node'), count)
+      names = [...column.values.keys()]
+      return [...column.values.values()]
+    })
+  const [usual, large] = [await measure(partitions), await measure(10 * partitions)]
+  const rows = names.map((name, index) => [name, usual[index]!, large[index]!])
+  publish('scaling', formatCells(['Work', 'Usual', 'Ten times'], rows), describeRounds(rounds))
 }
 
 async function measureNode(load: string, directory: string, partitions: number): Promise<Column> {
@@ -73,7 +80,7 @@ async function measureNode(load: string, directory: string, partitions: number):
       untilServed(kind.port, topics, PARTITIONS_OF_A_TOPIC),
     ),
   )
-  await timed('first stop, which syncs their new files', stop)
+  await timed('first stop, which creates and syncs the rest of their files', stop)
   await timed('start, until all are served', async () => {
     node = await start(kind, directory, options)
     await untilServed(kind.port, topics, PARTITIONS_OF_A_TOPIC)

@@ -54,7 +54,7 @@ export const rate: Figure = { name: 'throughput', unit: 'MiB/s', of: m => m.mib_
 export const perCpu: Figure = { name: 'per CPU second', unit: 'MiB', of: mibPerCpuSecond }
 export const p50: Figure = { name: 'p50', unit: 'ms', of: m => m.p50_ms }
 export const p99: Figure = { name: 'p99', unit: 'ms', of: m => m.p99_ms }
-const requestsPerCpu: Figure = { name: 'per CPU second', unit: 'requests', of: requestsPerCpuSecond }
+export const requestsPerCpu: Figure = { name: 'per CPU second', unit: 'requests', of: requestsPerCpuSecond }
 
 function fetch(name: string, bytes: number): Work {
   const topic = 'fill'

@@ -50,9 +50,13 @@ export async function npmPackages(name: string, dependencies: Readonly<Record<st
 export async function newNode(): Promise<string> {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
   if (major > 24 || (major === 24 && minor >= 6) || (major === 22 && minor >= 22)) return process.execPath
+  return nodeOfVersion(versions.node)
+}
+
+/** Installs one version of Node.js from its npm package, and returns the binary. */
+export async function nodeOfVersion(version: string): Promise<string> {
   const name = `node-${process.platform}-${process.arch}`
-  const directory = await npmPackages('node', { [name]: versions.node })
-  return join(directory, 'node_modules', name, 'bin', 'node')
+  return join(await npmPackages(`node-${version}`, { [name]: version }), 'node_modules', name, 'bin', 'node')
 }
 
 /** Installs Python packages into a virtual environment and returns its interpreter. */

@@ -10,8 +10,9 @@ export const versions = {
   lz4js: '0.2.0',
   zstdWasm: '0.0.27',
   platformatic: '2.12.1',
-  /** For clients that want a newer Node.js than the one that runs this. */
+  /** For benchmarks, and for clients that want a newer Node.js than the one that runs this. */
   node: '24.21.0',
+  oldestNode: '20.20.2',
   nodesWithZstd: ['22.24.0', '24.21.0', '26.15.1'],
   nodeForWindows: '22.24.0',
   bun: '1.5.0',

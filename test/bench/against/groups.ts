@@ -105,7 +105,7 @@ export function brokerGroup(setting: Setting, works: readonly Work[]): Group {
 
 /** Three nodes, acks=all. */
 export function clusterGroup(setting: Setting): Group {
-  const works = CLUSTER_WORKS.filter(work => work.args[0] !== 'latency')
+  const works = CLUSTER_WORKS.filter(work => work.args[0] !== 'latency' && !work.args.includes('--mib-rate'))
   return loadGroup(setting, listSides(setting), works, async ({ kind, directory, main }) => {
     const cluster = startNodes(kind.name, directory, OPTIONS, main)
     await prepareTopics(kind.name, works)

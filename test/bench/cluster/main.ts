@@ -59,10 +59,17 @@ function produce(name: string, batchBytes: number): Work {
   }
 }
 
+/** The same work at a rate that both brokers sustain, so that their latencies are those of equal load. */
+function paced(work: Work, mibPerSecond: number): Work {
+  const args = [...work.args, '--mib-rate', String(mibPerSecond)]
+  return { ...work, name: `${work.name}, ${mibPerSecond} MiB/s`, args, figures: [p50, p99] }
+}
+
 export const CLUSTER_WORKS: readonly Work[] = [
   produce('produce 16 KiB batches, RF 3', 16384),
   produce('produce 64 KiB batches, RF 3', 65536),
   produce('produce 1 MiB batches, RF 3', 1 << 20),
+  paced(produce('produce 1 MiB batches, RF 3', 1 << 20), 40),
   {
     name: 'latency: produce to consume, 200 batches/s, RF 3',
     topic: 'tail',

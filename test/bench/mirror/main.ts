@@ -21,7 +21,7 @@ const PARTS = ['copy', 'lag', 'light', 'move', 'verify'] as const
 const FLAGS = {
   only: choices(PARTS, 'only these parts'),
   mib: number('copy: the size of a round', 256),
-  rounds: number('copy: the number of rounds', 5),
+  rounds: number('copy, move, verify: the number of rounds', 3),
   warm: number('copy: seconds of load before each program is measured', 60),
   beside: text('REV', 'copy: compare with the mirror of this revision, instead of MirrorMaker 2'),
   seconds: number('lag, light: the duration', 60),
@@ -44,8 +44,8 @@ export async function mirrorBench(args: readonly string[]): Promise<void> {
       }),
     lag: () => measureLag(load, seconds, false),
     light: () => measureLag(load, seconds, true),
-    move: () => measureMove(load, gib),
-    verify: () => measureVerify(load),
+    move: () => measureMove(load, gib, rounds),
+    verify: () => measureVerify(load, rounds),
   }
   for (const name of only) await parts[name]()
 }

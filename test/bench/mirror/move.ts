@@ -3,14 +3,23 @@ import assert from 'node:assert/strict'
 import { PartitionClient } from '../../compat/backup/partition-client.js'
 import { runOrThrow } from '../../harness/process.js'
 import { OTTLA_MAIN, OTTLA_NODE } from '../brokers.js'
-import { describeRounds, formatCells, publish } from '../page.js'
+import { type Cells, describeRounds, formatCells, medianCells, publish } from '../page.js'
 import { runLoad } from '../works.js'
 import { PARTITIONS, RECORDS_PER_MIB, readPeakMib, Setup, STEADY_MIB_PER_SECOND } from './setup.js'
 
 const TOPIC = 'events'
 const FOLLOWING_SECONDS = 15
 
-export async function measureMove(load: string, gib: number): Promise<void> {
+export async function measureMove(load: string, gib: number, rounds: number): Promise<void> {
+  const header = ['Data', 'First copy', 'Its CPU time', 'Peak memory', 'Pause of producers']
+  publish(
+    'mirror-move',
+    formatCells(header, [await medianCells(rounds, () => move(load, gib))]),
+    describeRounds(rounds),
+  )
+}
+
+async function move(load: string, gib: number): Promise<Cells> {
   await using setup = await Setup.start(load, 3, [TOPIC])
   await runLoad(load, setup.source, TOPIC, ['produce', '--mib', `${gib * 1024}`], 3600)
   const filled = await setup.countOffsets('source', TOPIC)
@@ -34,8 +43,7 @@ export async function measureMove(load: string, gib: number): Promise<void> {
     offsets = await Promise.all(PARTITIONS.map(partition => client.produceOnce(TOPIC, partition, records)))
   })
   assert.deepEqual(offsets, await setup.readEnds('source', TOPIC))
-  const header = ['Data', 'First copy', 'Its CPU time', 'Peak memory', 'Pause of producers']
-  publish('mirror-move', formatCells(header, [[`${gib} GiB`, firstCopy, cpu, memory, pause]]), describeRounds(1))
+  return [`${gib} GiB`, firstCopy, cpu, memory, pause]
 }
 
 async function time(body: () => Promise<void>): Promise<string> {

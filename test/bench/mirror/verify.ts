@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict'
 import { until } from '../../support/wait.js'
 import { OTTLA_MAIN, OTTLA_NODE } from '../brokers.js'
-import { describeRounds, formatCells, publish } from '../page.js'
+import { type Cells, describeRounds, formatCells, medianCells, publish } from '../page.js'
 import { runLoad } from '../works.js'
 import { readOutput, readPeakMib, Setup } from './setup.js'
 
 const TOPIC = 'events'
 const MIB = 2048
 
-export async function measureVerify(load: string): Promise<void> {
+export async function measureVerify(load: string, rounds: number): Promise<void> {
   await using setup = await Setup.start(load, 1, [TOPIC])
   await runLoad(load, setup.source, TOPIC, ['produce', '--mib', `${MIB}`], 3600)
   const records = await setup.countOffsets('source', TOPIC)
@@ -17,6 +17,12 @@ export async function measureVerify(load: string): Promise<void> {
   await setup.untilOffsets('target', TOPIC, records, mirror)
   await mirror.stop()
 
+  const header = ['Data', 'Time', 'MiB/s', 'CPU time', 'Peak memory']
+  const cells = await medianCells(rounds, () => timeVerify(setup, records))
+  publish('mirror-verify', formatCells(header, [cells]), describeRounds(rounds))
+}
+
+async function timeVerify(setup: Setup, records: number): Promise<Cells> {
   const begun = performance.now()
   const verify = setup.spawn(OTTLA_NODE, [OTTLA_MAIN, 'mirror', 'verify', '-b', setup.addresses.target])
   let [cpuSeconds, peakMib] = [0, 0]
@@ -33,8 +39,6 @@ export async function measureVerify(load: string): Promise<void> {
   assert.equal(status, 0, readOutput(verify))
   assert.match(readOutput(verify), new RegExp(` ${records} equal records`))
 
-  const header = ['Data', 'Time', 'MiB/s', 'CPU time', 'Peak memory']
   const times = [`${seconds.toFixed(1)} s`, (MIB / seconds).toFixed(0), `${cpuSeconds.toFixed(1)} s`]
-  const cells = [`${MIB / 1024} GiB`, ...times, `${peakMib.toFixed(0)} MiB`]
-  publish('mirror-verify', formatCells(header, [cells]), describeRounds(1))
+  return [`${MIB / 1024} GiB`, ...times, `${peakMib.toFixed(0)} MiB`]
 }

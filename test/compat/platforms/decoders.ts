@@ -1,6 +1,5 @@
-import { join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
-import { npmPackages } from '../cache.js'
+import { nodeOfVersion } from '../cache.js'
 import { versions } from '../versions.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 
@@ -10,9 +9,7 @@ function checkOf(version: string): ProjectCheck {
   return {
     name: `Node.js ${version}`,
     run: async ({ timeoutMs }) => {
-      const name = `node-${process.platform}-${process.arch}`
-      const folder = await npmPackages(`node-${version}`, { [name]: version })
-      const program = join(folder, 'node_modules', name, 'bin', 'node')
+      const program = await nodeOfVersion(version)
       for (const file of TESTS) await runOrThrow(program, ['--expose-gc', file], { timeoutMs })
     },
   }
