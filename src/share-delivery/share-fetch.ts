@@ -217,7 +217,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     const { log } = share.partition
     const location = log.io.withoutWaiting(() => this.#locate(share))
     if (location === null) return true
-    if (!location.isRecent) return false
+    if (!log.isCached(location)) return false
     const buffer = this.#takeBuffer(location.length)
     try {
       const read = () => this.#batchesIn(share, buffer, log.readInto(location, buffer, 0), share.inFlight!.fetchOffset)
@@ -286,6 +286,8 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       return found
     })
     if (location === null) return
+    // A prefetch goes on past these records, so that the next fetches find theirs without a thread.
+    await log.prefetch(location)
     const buffer = this.#takeBuffer(location.length)
     try {
       const length = await log.readIntoAsync(location, buffer, 0)

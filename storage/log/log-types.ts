@@ -64,8 +64,6 @@ export interface ReadLocation {
   length: number
   /** The base offset of the first batch. It may be below the requested offset. */
   firstBatchOffset: number
-  /** Whether the slice is known or estimated to be in the page cache, so that the event loop may read it. */
-  isRecent: boolean
 }
 
 export interface ReadResult {

@@ -255,6 +255,11 @@ export class PartitionLog {
     return this.#reader.locate(offset, maxBytes, maxOffset, minOneBatch, into)
   }
 
+  /** Whether the located slice is known or estimated to be in the page cache, so that the event loop may read it. */
+  isCached(location: ReadLocation): boolean {
+    return this.#reader.isCached(location)
+  }
+
   /**
    * Reads the located slice into `target` at `at` on the event loop, and returns the number of bytes. Throws
    * OFFSET_OUT_OF_RANGE if the segment was truncated or deleted since the slice was located.

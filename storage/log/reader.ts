@@ -13,7 +13,7 @@ const INDEX_SLACK_BYTES = 32 * 1024
 
 /** Creates an empty location for `locate`. */
 export function readLocation(): ReadLocation {
-  return { segment: null, truncations: 0, position: 0, length: 0, firstBatchOffset: 0, isRecent: false }
+  return { segment: null, truncations: 0, position: 0, length: 0, firstBatchOffset: 0 }
 }
 
 /** Whether a read location is stale, because its segment was truncated, deleted or replaced. */
@@ -45,13 +45,6 @@ export class LogReader {
     this.#appender = appender
   }
 
-  /** Finds the byte range for a fetch at `offset` and stores it in `into`. Returns false if there is no data. */
-  locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
-    if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, into)) return false
-    into.isRecent = this.#isCached(into)
-    return true
-  }
-
   /** Estimates the range for a fetch from the offset index alone. It begins at or before the batch of `offset`. */
   locateRoughly(offset: number, maxBytes: number, into: ReadLocation): void {
     const segment = this.#state.segments[Math.max(0, this.#state.segmentIndexOf(offset))]!
@@ -65,11 +58,10 @@ export class LogReader {
     into.truncations = segment.truncations
     into.position = position
     into.length = Math.min(maxBytes + INDEX_SLACK_BYTES, segment.size - position)
-    into.isRecent = false
   }
 
   /** Whether the slice is in the page cache. Uses an estimate if the operating system cannot tell. */
-  #isCached({ segment, position, length }: ReadLocation): boolean {
+  isCached({ segment, position, length }: ReadLocation): boolean {
     try {
       const isCached = segment!.file.isCached?.(position, length) ?? null
       return isCached ?? this.#state.environment.isCached(segment!.appendMark - segment!.size + position)
@@ -79,7 +71,8 @@ export class LogReader {
     }
   }
 
-  #locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
+  /** Finds the byte range for a fetch at `offset` and stores it in `into`. Returns false if there is no data. */
+  locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
     const state = this.#state
     if (offset < state.localStartOffset || offset > state.logEndOffset) throw outOfRange(state, offset)
     into.segment = null
@@ -220,7 +213,7 @@ export class LogReader {
 
   read(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean): ReadResult | null {
     const location = readLocation()
-    if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, location)) return null
+    if (!this.locate(offset, maxBytes, maxOffset, minOneBatch, location)) return null
     const buffer = Buffer.allocUnsafe(location.length)
     const length = this.readInto(location, buffer, 0)
     return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }

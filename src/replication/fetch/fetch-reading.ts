@@ -86,7 +86,7 @@ export function locateRecords(
     asked.abortedTransactions = null
     return true
   }
-  if (!location.isRecent) return false
+  if (!log.isCached(location)) return false
   // List only the aborted transactions of the returned records. A long backlog can have so many that the list would be
   // larger than the records in each response.
   if (isReadCommitted)

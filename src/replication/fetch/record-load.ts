@@ -25,9 +25,6 @@ export interface LoadRequest {
   readonly mustCopy: boolean
 }
 
-/** Fewer bytes than this are copied, which is cheaper than locating them again after a prefetch. */
-const PREFETCH_BYTES_MIN = 32 * 1024
-
 /**
  * A background read of one partition, for a fetch whose data is not in the page cache. It reads the log's epochs and
  * producer state, the indexes and the records. A load outlives its request: if the fetch is answered first, the next
@@ -79,11 +76,10 @@ export class RecordLoad {
       if (bytesMax === 0) return
       // Prefetch before the exact search, whose reads of batch headers would each need a thread.
       const locateRoughly = () => log.isClosed || log.locateRoughly(fetchOffset, bytesMax, location)
-      const mayPrefetch = !mustCopy && bytesMax >= PREFETCH_BYTES_MIN
-      if (mayPrefetch) await log.readWithoutBlocking(locateRoughly)
-      const hasPrefetched = mayPrefetch && (await this.#prefetch())
+      if (!mustCopy) await log.readWithoutBlocking(locateRoughly)
+      const hasPrefetched = !mustCopy && this.#hasBytes && (await log.prefetch(location))
       if (!(await log.readWithoutBlocking(() => this.#locate()))) return
-      this.isPrefetched = hasPrefetched && (await this.#prefetch())
+      this.isPrefetched = hasPrefetched && this.#hasBytes && (log.isCached(location) || (await log.prefetch(location)))
       if (!this.#isIntact) return
       if (!this.isPrefetched) {
         this.buffer = allocate(location.length)
@@ -97,10 +93,8 @@ export class RecordLoad {
     }
   }
 
-  /** Brings the located bytes into the page cache. Returns false if they have to be copied instead. */
-  #prefetch(): boolean | Promise<boolean> {
-    const location = this.#location
-    return this.#isIntact && location.length >= PREFETCH_BYTES_MIN && (location.isRecent || this.log.prefetch(location))
+  get #hasBytes(): boolean {
+    return this.#isIntact && this.#location.length > 0
   }
 
   /** Finds the position of the records. Repeats all checks, because the log may change between two attempts. */

@@ -22,6 +22,8 @@ export const budgets: readonly Budget[] = [
   ['produce 100 x 2 KiB',                'queued',    160,          8,        420,        700],
   ['produce and tail fetch 16 KiB',      'default',   7.5,        0.4,         68,         26],
   ['produce and tail fetch 1 MiB',       'default',    20,        0.8,       2100,       1900],
+  ['refetch 8 x 16 KiB, start cached',   'default',    20,          1,        270,        150],
+  ['refetch 8 x 16 KiB, all cached',     'default',    20,          1,        270,        150],
   ['catch-up 8 x 256 KiB, all cached',   'default',    55,          1,        150,        150],
   ['catch-up 8 x 256 KiB, start cached', 'default',    60,          2,        150,        150],
   ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,        150,        150],

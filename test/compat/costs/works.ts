@@ -46,6 +46,8 @@ export const works = {
   'catch-up 8 x 256 KiB, all cached': broker => countCatchUp(broker, OLD.fileBytes),
   'catch-up 8 x 256 KiB, start cached': broker => countCatchUp(broker, 4 * MIB),
   'catch-up 8 x 256 KiB, cold': broker => countCatchUp(broker, 0),
+  'refetch 8 x 16 KiB, all cached': broker => countRefetch(broker, OLD.fileBytes),
+  'refetch 8 x 16 KiB, start cached': broker => countRefetch(broker, 256 * KIB),
 } satisfies Record<string, (broker: CountedBroker) => Promise<Window>>
 
 export type Work = keyof typeof works
@@ -118,6 +120,20 @@ async function countCatchUp(broker: CountedBroker, cachedBytes: number): Promise
     assert.ok(coldShare > 0.5, `the files in ${broker.data} stay in memory: set OTTLA_COMPAT to a folder on a disk`)
   }
   return { requests: OLD.fetches, ...counts }
+}
+
+/** Small fetches at the same offsets must cost the same, whether or not the rest of each file is cached. */
+async function countRefetch(broker: CountedBroker, cachedBytes: number): Promise<Window> {
+  const wanted = range(topics.old.numPartitions).map(partition => {
+    return { partition, fetchOffset: 0, partitionMaxBytes: OLD.batchBytes }
+  })
+  await pause(FORGET_MS)
+  for (const { partition } of wanted) {
+    cacheOnlyStart(join(broker.data, `old-${partition}`, '00000000000000000000.log'), cachedBytes)
+  }
+  const requests = 40
+  const send = () => fetchSizes(broker.consumer, 'old', wanted)
+  return { requests, ...(await broker.count(() => repeat(requests, send))) }
 }
 
 function cacheOnlyStart(path: string, cachedBytes: number): void {

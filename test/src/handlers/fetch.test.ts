@@ -314,12 +314,7 @@ test('a closed segment does not end the wait for minBytes before the high waterm
 
 /** Makes all records of the log look as if they were not in the page cache. */
 function leavePageCache(log: Partition['log']): void {
-  const locate = log.locate.bind(log)
-  log.locate = (offset, maxBytes, maxOffset, minOneBatch, into) => {
-    const found = locate(offset, maxBytes, maxOffset, minOneBatch, into)
-    into.isRecent = false
-    return found
-  }
+  log.isCached = () => false
 }
 
 test('older segments outside the page cache do not wait for minBytes either', async () => {
@@ -501,7 +496,8 @@ test('records outside the page cache are read asynchronously, and responses keep
   )
   assert.equal(client.receiveFrame(), null)
   await clock.settle()
-  assert.deepEqual(batchesOf(answersOf(client.receive(Fetch, 12))[0]!.records), [3, 4, 6])
+  // The records are located after the prefetch, when the log has the new batch too.
+  assert.deepEqual(batchesOf(answersOf(client.receive(Fetch, 12))[0]!.records), [3, 4, 6, 7])
   assert.equal(client.receive(Produce, 9).responses[0]!.partitionResponses[0]!.errorCode, 0)
   assert.equal(broker.budget.used, 0)
 

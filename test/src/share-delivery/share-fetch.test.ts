@@ -122,3 +122,12 @@ test('a fetch reads cold records off the event loop, and leaves out a partition 
   assert.equal(await a.fetch(), '0-3x1')
   assert.deepEqual(stalling.blockingReads, [])
 })
+
+test('a fetch needs no thread if its own batches are cached, although later ones are not', async t => {
+  const { a, produce, broker } = await shareSetting(t)
+  await produce([2, 2, 2, 2])
+  const { log } = broker.replicas.partitionOf('t', 0)
+  log.isCached = ({ position, length }) => position + length <= log.size / 2
+  log.readIntoAsync = () => assert.fail('a thread has read the records')
+  assert.equal(await a.fetch({ maxRecords: 2 }), '0-1x1')
+})

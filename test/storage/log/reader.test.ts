@@ -106,7 +106,7 @@ test('what was appended lately is located without reading the file, and found re
   for (const offset of [30, 31, 45, 59]) {
     assert.equal(now.log.locate(offset, 1000, 60, true, location), true)
     assert.equal(location.firstBatchOffset, offset - (offset % 2))
-    assert.equal(location.isRecent, true)
+    assert.equal(now.log.isCached(location), true)
   }
   assert.equal(now.log.locate(40, 1000, 50, true, location), true)
   file.readInto = readInto
@@ -117,7 +117,7 @@ test('what was appended lately is located without reading the file, and found re
   assert.equal(batch.baseOffset(target, 0), 40)
   now = await restarted(now)
   assert.equal(now.log.locate(40, 1000, 60, true, location), true)
-  assert.equal(location.isRecent, false, 'another process wrote it')
+  assert.equal(now.log.isCached(location), false, 'another process wrote it')
 })
 
 test('records stop being recent when enough was appended after them', () => {
@@ -128,7 +128,7 @@ test('records stop being recent when enough was appended after them', () => {
   put(log, ['a'])
   log.state.environment.bytesAppended += log.state.environment.recentBytesMax
   assert.equal(log.locate(0, 1000, 1, true, location), true)
-  assert.equal(location.isRecent, false)
+  assert.equal(log.isCached(location), false)
 })
 
 test('records stay recent while little is there besides, however much was appended and removed after them', async () => {
@@ -136,7 +136,7 @@ test('records stay recent while little is there besides, however much was append
   const topicId = 'AAAAAAAAAAAAAAAAAAAABA'
   const kept = directory.create({ topic: 'kept', partition: 0, topicId, config: log.config, nowMs: startMs })
   const location = readLocation()
-  const isRecent = () => kept.locate(0, 1000, 1, true, location) && location.isRecent
+  const isRecent = () => kept.locate(0, 1000, 1, true, location) && kept.isCached(location)
   put(kept, ['a'])
   put(log, ['b'])
   const before = log.state.environment.bytesAppended
@@ -247,19 +247,19 @@ test('nothing is located at the limit, even in an offline directory, but below i
 
 test('a rough location covers the batch and some slack, and reads only the index', async () => {
   const roughly = (log: PartitionLog, offset: number) => {
-    const location = { ...readLocation(), isRecent: true }
+    const location = readLocation()
     log.locateRoughly(offset, 100, location)
-    return [location.position / 1024, location.length, location.isRecent]
+    return [location.position / 1024, location.length]
   }
   const small = await written(32)
-  assert.deepEqual([roughly(small.log, 41), small.device.takeReads()], [[0, 32 * 1024, false], []])
+  assert.deepEqual([roughly(small.log, 41), small.device.takeReads()], [[0, 32 * 1024], []])
 
   const { log, device } = await written(40)
-  assert.deepEqual(roughly(log, 5), [2, 100 + 32 * 1024, false])
-  assert.deepEqual(roughly(log, 60), [29, 11 * 1024, false])
+  assert.deepEqual(roughly(log, 5), [2, 100 + 32 * 1024])
+  assert.deepEqual(roughly(log, 60), [29, 11 * 1024])
   assert.ok(!device.takeReads().includes('0.log'))
   locate(log, 60, 1)
-  assert.deepEqual(roughly(log, 60), [30, 10 * 1024, false], 'a batch that was located is known exactly')
+  assert.deepEqual(roughly(log, 60), [30, 10 * 1024], 'a batch that was located is known exactly')
 })
 
 test('a batch is remembered if the read ends before the segment does', async () => {
@@ -332,11 +332,11 @@ test('the system decides whether a slice is cached, and a slice is cold if askin
   const { log } = await segmentsOf([0])
   const { file } = log.state.active
   file.isCached = () => false
-  assert.equal(locate(log, 0).isRecent, false)
+  assert.equal(log.isCached(locate(log, 0)), false)
   file.isCached = () => assert.fail(new ColdRead(file.path, async () => {}))
-  assert.equal(locate(log, 0).isRecent, false)
+  assert.equal(log.isCached(locate(log, 0)), false)
   file.isCached = () => assert.fail(diskError('EIO'))
-  assert.throws(() => locate(log, 0), offline)
+  assert.throws(() => log.isCached(locate(log, 0)), offline)
 })
 
 test('a slice that was truncated before or during a read is out of range, and is not read again', async () => {
