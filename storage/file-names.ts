@@ -17,6 +17,7 @@ export const swapSuffix = '.swap'
 
 export const epochCheckpointName = 'leader-epoch-checkpoint'
 export const abortedCheckpointName = 'txnindex-checkpoint'
+export const resumeCheckpointName = 'resume-checkpoint'
 export const metadataTopic = '__cluster_metadata'
 export const partitionMetadataName = 'partition.metadata'
 

@@ -18,6 +18,7 @@ import { LogError } from '../log/log-error.js'
 import { loadLog, newSegment } from '../log/log-loader.js'
 import { LogState } from '../log/log-state.js'
 import type { CreateLogOptions, RecoveryReport } from '../log/log-types.js'
+import type { ResumePoint } from '../log/resume-point.js'
 import { QueuedIo } from '../queue/queued-io.js'
 import { setAllAside } from '../set-aside/dropped-records.js'
 import { type SetAsideCause, setAsideName } from '../set-aside/entry.js'
@@ -28,6 +29,7 @@ import { DirectoryCheckpoints } from './directory-checkpoints.js'
 import { makeDurableDirectory } from './durable-directory.js'
 import { type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.js'
 import type { Removals } from './removals.js'
+import { RESUME_STEP_BYTES, ResumeCheckpoint } from './resume-checkpoint.js'
 
 export interface LogDirectoryOptions {
   readonly disk: Disk
@@ -39,6 +41,8 @@ export interface LogDirectoryOptions {
   readonly onRestored?: (path: string, why: string) => void
   /** A record is assumed to stay in the page cache until this many newer bytes are appended. Default: 1 GiB. */
   readonly recentBytesMax?: number
+  /** How much a log grows between two resume points. Default: 1 MiB. */
+  readonly resumeStepBytes?: number | undefined
   /** The I/O mode and its clocks (ms). If this is omitted, or the disk has no `threads`, all I/O is inline. */
   readonly io?: {
     readonly mode: IoMode
@@ -64,6 +68,9 @@ const remoteIndexCacheName = 'remote-log-index-cache'
 const DEFAULT_RECENT_BYTES_MAX = 1024 * 1024 * 1024
 /** How many logs are closed at the same time. */
 const CLOSING_MAX = 16
+const SHARED_CLOSING_MAX = 1000
+/** From this many unsynced logs on, their syncs are shared. A shared sync also waits for other programs' writes. */
+const SHARED_SYNC_LOGS_MIN = 500
 
 /** Locks the directory and reads its metadata. On failure, throws a LogError that says how to fix the problem. */
 export function openLogDirectory(options: LogDirectoryOptions): LogDirectory {
@@ -117,6 +124,8 @@ export class LogDirectory {
   readonly #logs = new Map<string, PartitionLog>()
   readonly #futures = new Map<string, PartitionLog>()
   readonly #checkpoints: DirectoryCheckpoints
+  readonly #resumeCheckpoint: ResumeCheckpoint
+  readonly #resumeStepBytes: number
   #metadataLog: PartitionLog | null = null
   #metaProperties: MetaProperties | null
   #uniqueNames = 0
@@ -147,6 +156,8 @@ export class LogDirectory {
       checkpointLogStarts: () => this.#checkpoints.writeLogStarts(this.#logs),
       cleanerOffsets: this.#checkpoints.cleanerOffsets,
     })
+    this.#resumeCheckpoint = new ResumeCheckpoint(this.#environment)
+    this.#resumeStepBytes = options.resumeStepBytes ?? RESUME_STEP_BYTES
   }
 
   #openIo({ disk, path, io }: LogDirectoryOptions): DirectoryIo {
@@ -216,6 +227,7 @@ export class LogDirectory {
     try {
       removeCleanShutdown(this.#disk, this.path)
       this.#checkpoints.load(notes, lineage)
+      const resumePoints = this.#resumeCheckpoint.load(this.wasCleanShutdown)
       for (const { name, isDirectory } of this.#disk.list(this.path)) {
         if (!isDirectory || name === remoteIndexCacheName || name === setAsideName) continue
         const folder = parseFolderName(name)
@@ -223,11 +235,12 @@ export class LogDirectory {
         else if (folder === null || folder.state === 'stray') ignored.push(name)
         else if (folder.topic !== metadataTopic || folder.state !== null) {
           const options = { ...folder, name, config: configOf(folder.topic), nowMs, isClean: this.wasCleanShutdown }
-          const recovery = yield* this.#loadOne(options)
+          const recovery = yield* this.#loadOne(options, resumePoints.get(name))
           if (recovery !== null) recoveries.push(recovery)
         }
       }
       this.#checkpoints.findStaleNames(this.#logs)
+      this.#resumeCheckpoint.dropUnkept(resumePoints.size)
       this.#isLoaded = true
     } catch (error) {
       throw this.#environment.fail(`loading ${this.path}`, error)
@@ -400,6 +413,11 @@ export class LogDirectory {
     return this.#environment.guardedAsync('writing recovery points', write)
   }
 
+  /** Notes how far the busy logs are written, so that a start after a kill checks little. Throws LogError. */
+  *checkpointResumePoints(): Generator<void, void, void> {
+    if (this.#isLoaded && this.offline === null) yield* this.#resumeCheckpoint.update(this.#logs, this.#resumeStepBytes)
+  }
+
   /** Writes the log start offsets. Resolves when the file is durable. */
   checkpointLogStartOffsets(): Promise<void> {
     const write = () => this.#checkpoints.writeLogStartsAsync(this.#logs)
@@ -433,6 +451,7 @@ export class LogDirectory {
       if (this.offline !== null) return
       await this.#closeLogs()
       if (!this.#isLoaded) return
+      this.#guarded('removing the resume points', () => this.#resumeCheckpoint.remove())
       this.checkpoint()
       await this.checkpointHighWatermarks(highWatermarkOf)
       this.#guarded('writing the clean-shutdown marker', () => writeCleanShutdown(this.#disk, this.path, brokerEpoch))
@@ -446,6 +465,7 @@ export class LogDirectory {
   abandon(): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.#resumeCheckpoint.close()
     for (const log of this.#all()) log.release()
     this.io.abandon()
     this.#lock.release()
@@ -458,11 +478,15 @@ export class LogDirectory {
   }
 
   async #closeLogs(): Promise<void> {
+    // Stop the resume points, which would drop each log that is closed. A kill may still end this shutdown.
+    this.#resumeCheckpoint.close()
+    const unsynced = [...this.#logs.values()].filter(({ state }) => state.isModified || state.folder.areNamesDirty)
+    const sharesSyncs = unsynced.length >= SHARED_SYNC_LOGS_MIN && (await this.io.shareSyncs())
     const all = this.#all()
     const worker = async () => {
       for (const log of all) await log.close()
     }
-    await Promise.all(Array.from({ length: CLOSING_MAX }, worker))
+    await Promise.all(Array.from({ length: sharesSyncs ? SHARED_CLOSING_MAX : CLOSING_MAX }, worker))
     await this.#environment.syncNames()
     await this.#whenWritten()
   }
@@ -475,11 +499,11 @@ export class LogDirectory {
     return this.#environment.guarded(action, run)
   }
 
-  *#loadOne(options: LoadOneOptions): Generator<void, RecoveryReport | null, void> {
+  *#loadOne(options: LoadOneOptions, resumePoint?: ResumePoint): Generator<void, RecoveryReport | null, void> {
     const { topic, partition, config, nowMs, isClean, name } = options
     const plain = folderName(topic, partition)
     const path = `${this.path}/${name}`
-    const { state, recovery } = yield* loadLog({
+    const { state, recovery, isResumed } = yield* loadLog({
       environment: this.#environment,
       path,
       topic,
@@ -488,13 +512,16 @@ export class LogDirectory {
       config,
       nowMs,
       isClean,
+      resumePoint,
       // Future replicas have no lines in the checkpoint files.
       logStartOffset: name === plain ? (this.#checkpoints.logStarts.offsets.get(plain) ?? 0) : 0,
       isStartUnsealed: this.#checkpoints.logStarts.isUnsealed,
       recoveryPoint: name === plain ? (this.#checkpoints.recoveryPoints.offsets.get(plain) ?? 0) : 0,
     })
     const logs = name === plain ? this.#logs : this.#futures
-    logs.set(plain, new PartitionLog(state))
+    const log = new PartitionLog(state)
+    logs.set(plain, log)
+    if (isResumed) this.#resumeCheckpoint.keep(name, log, resumePoint!)
     yield
     return recovery
   }

@@ -111,5 +111,6 @@ function adoptProducers(state: LogState, producers: ProducerState): void {
   producers.endOffset = state.logEndOffset
   producers.startMoved(state.logStartOffset)
   state.producers = producers
+  state.rewrites++
   state.markModified()
 }

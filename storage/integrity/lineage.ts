@@ -8,6 +8,8 @@ export interface Lineage {
   readonly isNew: boolean
   /** Whether the previous process was killed while its machine kept running, so that no write of it was lost. */
   readonly wasKilled?: boolean
+  /** The same for all processes that see each other's unsynced writes. It is empty or absent if unknown. */
+  readonly pageCacheId?: string | undefined
   /** Whether a producer whose last batch has this timestamp may have been forgotten. Without it, any may. */
   mayHaveExpired?(timestamp: number): boolean
   /** The current leader epoch of a partition, which no batch exceeds; Infinity if the partition is unknown. */

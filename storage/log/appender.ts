@@ -110,6 +110,7 @@ export class Appender {
       throw environment.fail(`appending to ${segment.file.path}`, error)
     }
     segment.size += this.#bytes
+    state.bytesAppended += this.#bytes
     environment.bytesAppended += this.#bytes
     segment.appendMark = environment.bytesAppended
     segment.appendedBytes += this.#bytes

@@ -20,6 +20,7 @@ import type { LogEnvironment } from './log-environment.js'
 import { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
 import { LogRecovery } from './recovery.js'
+import { fitsResumePoint, type ResumePoint } from './resume-point.js'
 import { moveStart } from './retention.js'
 
 export interface LoadLogOptions {
@@ -35,6 +36,8 @@ export interface LoadLogOptions {
   /** The offsets from the checkpoint files; 0 if the log has no line there. */
   readonly logStartOffset: number
   readonly recoveryPoint: number
+  /** Where recovery may begin, because the previous process was only killed. */
+  readonly resumePoint?: ResumePoint | undefined
   /** Whether no checksum vouches for `logStartOffset`. It is then limited to what the integrity record confirms. */
   readonly isStartUnsealed?: boolean
   readonly nowMs: number
@@ -49,6 +52,8 @@ export interface LoadedLog {
   readonly state: LogState
   /** The report of the recovery; null if there was nothing to recover. */
   readonly recovery: RecoveryReport | null
+  /** Whether the recovery began at the resume point. */
+  readonly isResumed: boolean
 }
 
 interface SegmentFiles {
@@ -110,7 +115,9 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
   const unindexed = new Set(segments.filter(segment => segment.size > 0 && lacksIndex(content, segment)))
   yield* repairIndexes(state, { unindexed, recoveryPoint: isClean ? Infinity : options.recoveryPoint, notes })
-  let recovery = yield* findLogEnd(state, options, notes)
+  const { resumePoint: point } = options
+  const isResumed = point !== undefined && unindexed.size === 0 && fitsResumePoint(state, point, options.recoveryPoint)
+  let recovery = yield* findLogEnd(state, options, isResumed ? point : null, notes)
   if (record === null) adoptLog(state)
   // Deleted records must not come back if the checkpoint of the log start offsets is damaged.
   const { deletedBelow } = state.integrity
@@ -129,13 +136,14 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   state.abortedCheckpoint.update()
   removeStraySnapshots(state)
   for (const segment of state.segments) segment.closeIdleFiles()
-  return { state, recovery }
+  return { state, recovery, isResumed }
 }
 
 /** Finds the log end offset, by recovery if necessary. */
 function* findLogEnd(
   state: LogState,
   options: LoadLogOptions,
+  resumePoint: ResumePoint | null,
   notes: string[],
 ): Generator<void, RecoveryReport | null, void> {
   let from = options.isClean ? Infinity : options.recoveryPoint
@@ -153,7 +161,7 @@ function* findLogEnd(
   }
   let report: RecoveryReport | null = null
   if (from !== Infinity) {
-    report = yield* new LogRecovery(state, from, notes, options.isWhole ?? false, options.nowMs).run()
+    report = yield* new LogRecovery(state, from, notes, options.isWhole ?? false, options.nowMs).run(resumePoint)
   } else {
     state.recoveryPoint = state.logEndOffset
     state.checkpointedRecoveryPoint = options.recoveryPoint

@@ -57,6 +57,10 @@ export class LogState {
   checkpointedRecoveryPoint: number
   /** The last offset known to be in the object store, or -1. Local retention keeps all later records. */
   highestRemoteOffset = -1
+  /** The bytes that this process has appended. */
+  bytesAppended = 0
+  /** Counts the times that a truncation or a repair has changed what is derived from the batches. */
+  rewrites = 0
   /** Whether the cleaner is rewriting segments of this log. */
   isCompacting = false
   /** The lowest limits that the log has had in this process. A leader may have deleted records under them. */
@@ -216,6 +220,7 @@ export class LogState {
   /** Increments the truncation count, and lowers the cleaner's checkpoint to `offset` if it is higher. */
   noteTruncation(offset: number): void {
     this.#truncations++
+    this.rewrites++
     if (this.hasPlainName) this.environment.cleanerOffsets.lower(this.name, offset)
   }
 

@@ -25,6 +25,7 @@ import type {
 } from './log-types.js'
 import { Preparer } from './preparer.js'
 import { LogReader, outOfRange } from './reader.js'
+import { type ResumePoint, takeResumePoint } from './resume-point.js'
 import { deleteOldSegments, moveStart } from './retention.js'
 import { closedSegments, copyOf, readLocalBeginning } from './segment-copy.js'
 import { Syncer } from './syncer.js'
@@ -304,6 +305,13 @@ export class PartitionLog {
   syncRest(): boolean {
     this.#appender.write()
     return this.#syncer.syncRest()
+  }
+
+  /** Describes the end of the log, for a fast start after a kill. Returns null if it cannot. Throws LogError. */
+  takeResumePoint(): ResumePoint | null {
+    const { state } = this
+    if (this.#appender.bytes > 0) return null
+    return state.environment.guarded(`writing ${state.place.path}`, () => takeResumePoint(state, this.#appender.recent))
   }
 
   /** Starts a newer leader epoch at the log end offset. The epoch is synced together with its first batch. */

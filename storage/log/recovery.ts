@@ -2,7 +2,7 @@ import { CURRENT_MAGIC, hasProducerId, isControl, magic } from '#protocol/record
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { logSuffix, offsetName } from '../file-names.js'
 import { NO_DAMAGE } from '../integrity/damage.js'
-import type { ProducerState } from '../producers/producer-state.js'
+import { ProducerState } from '../producers/producer-state.js'
 import {
   baseOffsetAt,
   completeSizeAt,
@@ -19,6 +19,7 @@ import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
 import { abortedBy, findRemoteAborts, type RemoteAborts } from './remote-aborts.js'
+import { firstUnsyncedIndex, type ResumePoint } from './resume-point.js'
 
 /** How many bytes are read at a time. The buffer grows for larger batches. */
 const CHUNK_BYTES = 1024 * 1024
@@ -44,7 +45,8 @@ interface Damage {
  * {[0,9] [10,19]} {[20,29]}                     recovered
  * ```
  *
- * Indexes, leader epochs and aborted transactions are rebuilt from the checked batches.
+ * Indexes, leader epochs and aborted transactions are rebuilt from the checked batches. If only the process has died,
+ * the check begins later, at the log's ResumePoint.
  *
  * A crash cannot damage what was synced. If the log keeps an integrity record, such damage is skipped and marked for
  * repair, so that the intact batches after it stay.
@@ -78,12 +80,15 @@ export class LogRecovery {
     this.#isWhole = isWhole
   }
 
-  *run(): Generator<void, RecoveryReport | null, void> {
+  /** `resume` must fit the log: see `fitsResumePoint`. */
+  *run(resume: ResumePoint | null): Generator<void, RecoveryReport | null, void> {
     const state = this.#state
-    // Include the segment that ends at the recovery point, because its indexes may not be synced.
-    const first = Math.max(0, state.segmentIndexOf(this.#recoveryPoint - 1))
+    const firstUnsynced = firstUnsyncedIndex(state, this.#recoveryPoint)
+    const first = resume === null ? firstUnsynced : state.segmentIndexOf(resume.endOffset - 1)
     state.forgetProducers()
     state.markUnsynced()
+    for (const skipped of state.segments.slice(firstUnsynced, first)) skipped.markUnsynced()
+
     let truncated: RecoveryReport['truncated'] = null
     let previousEnd = Infinity
     for (let index = first; index < state.segments.length; index++) {
@@ -94,7 +99,9 @@ export class LogRecovery {
       // A repair rebuilds nothing beyond a snapshot that is right, so carry no producer state out of a damaged segment.
       if ((state.segments[index - 1]?.damage.length ?? 0) > 0) this.#producers = null
       if (gap === null && this.#skipsKnownDamage(segment)) continue
-      const damage = gap ?? (yield* this.#scan(segment, index === first))
+      const isResumed = index === first && resume !== null
+      const start = () => (isResumed ? this.#resumeAt(segment, resume) : this.#startIn(segment, index === first))
+      const damage = gap ?? (yield* this.#scan(segment, start()))
       if (damage !== null) {
         const at = gap === null ? index : index - 1
         if (this.#isWhole) this.#expectEnd(at, damage)
@@ -105,7 +112,8 @@ export class LogRecovery {
       if (index < state.segments.length - 1 && !segment.needsRewrite) segment.seal()
     }
     this.#undoJump(previousEnd)
-    if (state.segments.slice(first).some(segment => segment.hasAbortedIndex)) state.abortedCheckpoint.noteChange()
+    if (state.segments.slice(firstUnsynced).some(segment => segment.hasAbortedIndex))
+      state.abortedCheckpoint.noteChange()
     state.recoveryPoint = Math.min(this.#recoveryPoint, state.logEndOffset)
     if (state.epochFile.isLoaded) state.epochs.truncateStart(state.logStartOffset)
     if (this.#producers !== null) {
@@ -209,12 +217,40 @@ export class LogRecovery {
     this.#cut(state.segments.length - 2, { position: previous.size, reason: 'the next segment is empty' })
   }
 
-  /** Checks a segment and advances the log end offset. */
-  *#scan(segment: Segment, isFirst: boolean): Generator<void, Damage | null, void> {
-    const state = this.#state
-    let position = isFirst && segment.size > 0 ? this.#trustedPosition(segment) : this.#resetIndexes(segment)
+  /** Returns the position of the first batch to check, and cuts the indexes and the log end offset back to it. */
+  #startIn(segment: Segment, isFirst: boolean): number {
+    const position = isFirst && segment.size > 0 ? this.#trustedPosition(segment) : this.#resetIndexes(segment)
     // Keep the log end offset at or above the segment's base offset, even if the header at `position` is corrupt.
-    state.logEndOffset = Math.max(segment.baseOffset, position > 0 ? this.#baseOffsetAtFile(segment, position) : 0)
+    const offset = position > 0 ? this.#baseOffsetAtFile(segment, position) : 0
+    this.#state.logEndOffset = Math.max(segment.baseOffset, offset)
+    return position
+  }
+
+  /** Like `#startIn`, but takes over what the previous process had derived from the batches before `point`. */
+  #resumeAt(segment: Segment, point: ResumePoint): number {
+    const state = this.#state
+    const { endOffset } = point
+    const [, position] = point.segments.at(-1)!
+    segment.offsetIndex.file.truncate(segment.offsetIndex.countValid(endOffset, position))
+    segment.timeIndex.file.truncate(segment.timeIndex.countValid(endOffset))
+    segment.setTimestamps(...point.maxTimestamp, 0)
+    this.#producers = ProducerState.restore(point.producers, endOffset)
+
+    // The epoch file is right only below the recovery point.
+    const syncedEnd = Math.min(this.#recoveryPoint, endOffset)
+    state.logEndOffset = syncedEnd
+    const known = state.epochFile.readAllEntries()
+    state.epochs.truncateEnd(syncedEnd)
+    for (const [epoch, start] of [...point.epochs, ...known.filter(([, start]) => start >= endOffset)]) {
+      if (epoch > state.epochs.latestEpoch) state.epochs.assign(epoch, start)
+    }
+    state.logEndOffset = endOffset
+    return position
+  }
+
+  /** Checks a segment from `position` on, and advances the log end offset. */
+  *#scan(segment: Segment, position: number): Generator<void, Damage | null, void> {
+    const state = this.#state
     this.#remoteAborts = findRemoteAborts(state, segment)
     if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
     if (segment.size === 0) return null

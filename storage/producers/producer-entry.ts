@@ -54,6 +54,36 @@ export class ProducerEntry {
     this.transactionStart = -1
   }
 
+  /** Returns the fields and then the recent batches, the oldest first. */
+  dump(): number[] {
+    const numbers = [this.producerId, this.epoch, this.coordinatorEpoch, this.lastTimestamp, this.transactionStart]
+    for (let back = this.#count - 1; back >= 0; back--) {
+      const row = ((this.#newest - back + BATCHES_MAX) % BATCHES_MAX) * COLUMNS
+      for (let column = 0; column < COLUMNS; column++) numbers.push(this.#batches[row + column]!)
+    }
+    return numbers
+  }
+
+  /** The reverse of `dump`. */
+  static restore([
+    id,
+    epoch,
+    coordinatorEpoch,
+    timestamp,
+    transactionStart,
+    ...rows
+  ]: readonly number[]): ProducerEntry {
+    const entry = new ProducerEntry(id!)
+    entry.epoch = epoch!
+    entry.coordinatorEpoch = coordinatorEpoch!
+    entry.lastTimestamp = timestamp!
+    entry.transactionStart = transactionStart!
+    entry.#batches.set(rows)
+    entry.#count = rows.length / COLUMNS
+    entry.#newest = Math.max(0, entry.#count - 1)
+    return entry
+  }
+
   /** Copies the recent batches from `other`, if `other` ends with the same batch and remembers more of them. */
   adoptBatches(other: ProducerEntry): void {
     if (other.epoch !== this.epoch || other.#count <= this.#count || other.lastOffset !== this.lastOffset) return

@@ -17,6 +17,12 @@ interface DecidedTransaction {
   readonly markerOffset: number
 }
 
+/** A whole ProducerState as JSON values. Unlike a snapshot, it has all recent batches and the ended transactions. */
+export interface DumpedProducers {
+  readonly entries: readonly (readonly number[])[]
+  readonly decided: readonly (readonly [firstOffset: number, markerOffset: number])[]
+}
+
 /**
  * The producer state of a log up to `endOffset`: epochs, last sequences and open transactions. It can be rebuilt from
  * the batches.
@@ -63,6 +69,22 @@ export class ProducerState {
     const sorted = [...this.#open].sort((left, right) => left[0] - right[0])
     this.#open.clear()
     for (const [offset, producerId] of sorted) this.#open.set(offset, producerId)
+  }
+
+  dump(): DumpedProducers {
+    return {
+      entries: Array.from(this.#entries.values(), entry => entry.dump()),
+      decided: this.#decided.map(({ firstOffset, markerOffset }) => [firstOffset, markerOffset]),
+    }
+  }
+
+  /** The reverse of `dump`. */
+  static restore({ entries, decided }: DumpedProducers, endOffset: number): ProducerState {
+    const state = new ProducerState(endOffset)
+    for (const numbers of entries) state.load(ProducerEntry.restore(numbers))
+    state.sortOpen()
+    state.#decided = decided.map(([firstOffset, markerOffset]) => ({ firstOffset, markerOffset }))
+    return state
   }
 
   /** Whether the log has this batch already. If so, the `duplicate...` properties describe it. */

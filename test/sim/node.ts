@@ -463,6 +463,7 @@ export class SimNode {
       network: world.plan.io === null ? network : withLookups(world, process, clock, network),
       disk: this.#diskOf(process),
       pageCacheId: () => this.#pageCacheId(),
+      resumeStepBytes: 100,
       openObjectStore: async () =>
         new SimStore({ bucket: world.bucket!, process, mood: this.storeMood, closing: new AbortController() }, PREFIX),
       logger: simLogger(world, this, process),

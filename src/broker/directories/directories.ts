@@ -57,7 +57,14 @@ export function openDirectories(
     const onLateFailure: typeof onFailure = (failed, error) =>
       opened.includes(failed) ? onFailure(failed, error) : undefined
     try {
-      directory = openLogDirectory({ disk, path, io, onFailure: onLateFailure, onRestored })
+      directory = openLogDirectory({
+        disk,
+        path,
+        io,
+        resumeStepBytes: ports.resumeStepBytes,
+        onFailure: onLateFailure,
+        onRestored,
+      })
       claim(directory, { clusterId, nodeId: node.nodeId }, ports)
       return directory
     } catch (error) {

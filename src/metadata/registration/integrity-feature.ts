@@ -1,6 +1,6 @@
 import type { Lineage } from '#storage/integrity/lineage.js'
 import type { MetadataImage, SupportedFeature } from '../image.js'
-import { wasKilled } from './recovery-features.js'
+import { findPageCacheId, wasKilled } from './recovery-features.js'
 
 /**
  * A broker registers a feature with this prefix if it keeps integrity records and helps to repair other replicas. The
@@ -23,5 +23,7 @@ export function lineageOf({ cluster, topics }: MetadataImage, nodeId: number): L
   const id = findLineageId(broker)
   const leaderEpochOf = (topicId: string | null, partition: number): number =>
     topics.partitionById(topicId ?? '', partition)?.leaderEpoch ?? Infinity
-  return id === null ? null : { id, isNew: id === broker.incarnationId, wasKilled: wasKilled(broker), leaderEpochOf }
+  if (id === null) return null
+  const isNew = id === broker.incarnationId
+  return { id, isNew, wasKilled: wasKilled(broker), pageCacheId: findPageCacheId(broker), leaderEpochOf }
 }

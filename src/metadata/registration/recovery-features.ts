@@ -41,6 +41,6 @@ export function absentEpochOf(broker: Pick<BrokerRegistration, 'epoch' | 'fenced
   return broker.fenced ? broker.epoch : null
 }
 
-function findPageCacheId(broker: Registered): string | undefined {
+export function findPageCacheId(broker: Registered): string | undefined {
   return broker?.features.find(({ name }) => name.startsWith(REPORTING_PREFIX))?.name.slice(REPORTING_PREFIX.length)
 }

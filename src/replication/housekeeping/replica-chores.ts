@@ -9,6 +9,8 @@ import type { Chore, Housekeeping } from './housekeeping.js'
 
 /** The maximum interval between checks for files to remove, in case the wall clock jumps ahead. */
 const SECOND_MS = 1000
+/** After a kill, recovery checks about the appends of this time. */
+const RESUME_POINT_MS = 1000
 /** File removal may be delayed this long beyond `file.delete.delay.ms`, so that files are removed in batches. */
 const REMOVAL_MS = 50
 /** The shortest pause between two checks for `flush.ms`, so that logs with close deadlines share a check. */
@@ -66,6 +68,12 @@ function createCheckpointChores(
       initialDelayMs: config.initialTaskDelayMs,
       intervalMs: () => config.recoveryPointCheckpointMs,
       run: ifOnline(() => directory.checkpointRecoveryPoints()),
+    },
+    {
+      name: 'resume point checkpoint',
+      initialDelayMs: RESUME_POINT_MS,
+      intervalMs: () => RESUME_POINT_MS,
+      run: () => directory.checkpointResumePoints(),
     },
     {
       name: 'log start offset checkpoint',

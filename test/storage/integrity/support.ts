@@ -23,6 +23,7 @@ export function open(disk = new SimDisk(), { config: changes, mode = 'inline', .
   const directory = openLogDirectory({
     disk,
     path: '/data',
+    resumeStepBytes: 1,
     io: { mode, now: () => 0, wallTime: () => startMs },
     onFailure: (_, error) => failures.push(error),
     onRestored: path => restored.push(path),

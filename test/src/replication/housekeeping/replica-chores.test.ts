@@ -22,6 +22,7 @@ async function schedule(options: Record<string, string> = {}) {
   addChores(housekeeping as unknown as Housekeeping, broker.replicas, { config, logger: keepingLogger() })
   chores.delete('removal of deleted files')
   chores.delete('timed log flush')
+  chores.delete('resume point checkpoint')
   return Object.fromEntries(chores)
 }
 

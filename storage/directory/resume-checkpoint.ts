@@ -1,0 +1,158 @@
+import { resumeCheckpointName } from '../file-names.js'
+import { checksumText } from '../integrity/seal.js'
+import type { PartitionLog } from '../log/log.js'
+import type { LogEnvironment } from '../log/log-environment.js'
+import { LogError } from '../log/log-error.js'
+import type { ResumePoint } from '../log/resume-point.js'
+
+const VERSION = 1
+
+/** A log gets a new resume point when it has grown by one step. Recovery checks less than that again after a kill. */
+export const RESUME_STEP_BYTES = 1024 * 1024
+/* Each of these costs as much as one step is worth, so that the work stays a small share of the appends. */
+const PRODUCERS_OF_A_STEP = 64
+const LOGS_OF_A_STEP = 1024
+const FILE_BYTES_OF_A_STEP = 16 * 1024
+
+/** A resume point as a line of the file, and the counters of its log when it was taken. */
+interface Taken {
+  readonly line: string
+  readonly bytesAppended: number
+  readonly rewrites: number
+}
+
+/**
+ * The file `resume-checkpoint` of a log directory, with the ResumePoint of each log that has had many appends:
+ *
+ *   1 LINEAGE PAGE_CACHE_ID        the version, and the processes for which the file counts
+ *   orders-0 {"endOffset":...}     one line per log
+ *   5d1e0a7c                       the CRC-32C of the lines above
+ *
+ * The file is never synced, because it counts only until the machine restarts. It is in the directory's root, so that
+ * no append waits for it.
+ */
+export class ResumeCheckpoint {
+  readonly #environment: LogEnvironment
+  readonly #path: string
+  /** The file has this name just before it takes the place of the old one. */
+  readonly #nextPath: string
+  #taken = new Map<PartitionLog, Taken>()
+  /** The size of the file, and the directory's `bytesAppended` when its points were taken. */
+  #fileBytes = 0
+  #bytesAppended = 0
+  #isWriting = false
+  #isClosed = false
+
+  constructor(environment: LogEnvironment) {
+    this.#environment = environment
+    this.#path = `${environment.path}/${resumeCheckpointName}`
+    this.#nextPath = `${this.#path}.next`
+  }
+
+  /** Returns the points by the name of their log. If they do not count for this process, removes the file instead. */
+  load(isClean: boolean): ReadonlyMap<string, ResumePoint> {
+    const { disk, lineage } = this.#environment
+    if (disk.exists(this.#nextPath)) disk.rename(this.#nextPath, this.#path)
+    const mayResume = !isClean && lineage?.wasKilled === true && disk.exists(this.#path)
+    const [, text = '', checksum] = /^(.*\n)(\w+)\n$/s.exec(mayResume ? disk.readFile(this.#path).toString() : '') ?? []
+    const [header, ...lines] = text.split('\n').slice(0, -1)
+    if (header !== this.#header || checksum !== checksumText(Buffer.from(text))) {
+      disk.remove(this.#path)
+      return new Map()
+    }
+    return new Map(lines.map(line => [line.slice(0, line.indexOf(' ')), JSON.parse(line.slice(line.indexOf(' ')))]))
+  }
+
+  /** Keeps a point at which recovery has resumed, for the case that this process is killed too. */
+  keep(name: string, log: PartitionLog, point: ResumePoint): void {
+    this.#taken.set(log, toTaken(name, log, point))
+  }
+
+  /** Removes the other points from the file, which has `count`. Later appends could make them seem to fit. */
+  dropUnkept(count: number): void {
+    if (count === this.#taken.size) return
+    this.remove()
+    void this.#write()
+  }
+
+  /** Takes the points that are due, and writes the file in the background. Yields after each point. Throws LogError. */
+  *update(logs: ReadonlyMap<string, PartitionLog>, stepBytes: number): Generator<void, void, void> {
+    const environment = this.#environment
+    if (this.#header === null || this.#isWriting) return
+    const steps = 1 + logs.size / LOGS_OF_A_STEP + this.#fileBytes / FILE_BYTES_OF_A_STEP
+    const isDue = environment.bytesAppended - this.#bytesAppended >= steps * stepBytes
+    if (!isDue && [...this.#taken].every(([log, point]) => isCurrent(log, point))) return
+    this.#bytesAppended = environment.bytesAppended
+
+    const taken = new Map<PartitionLog, Taken>()
+    for (const [name, log] of logs) {
+      const earlier = this.#taken.get(log)
+      if (this.#isClosed) return
+      const point = takeIfDue(name, log, earlier, stepBytes)
+      if (point !== null) taken.set(log, point)
+      if (point !== null && point !== earlier) yield
+    }
+    const isSame = taken.size === this.#taken.size && [...taken].every(([log, point]) => point === this.#taken.get(log))
+    this.#taken = taken
+    if (!isSame) void this.#write()
+  }
+
+  /** Takes and writes no more points. */
+  close(): void {
+    this.#isClosed = true
+  }
+
+  remove(): void {
+    this.#environment.disk.remove(this.#path)
+  }
+
+  /** The first line of the file; null if a later process could not tell whether the machine has restarted. */
+  get #header(): string | null {
+    const { lineage } = this.#environment
+    return lineage?.pageCacheId ? `${VERSION} ${lineage.id} ${lineage.pageCacheId}` : null
+  }
+
+  async #write(): Promise<void> {
+    const environment = this.#environment
+    this.#isWriting = true
+    try {
+      // Wait for the queued appends. A point that is ahead of its log would be useless after a kill.
+      await environment.io.whenAllWritten()
+      if (this.#isClosed || environment.failure !== null) return
+      const lines = [this.#header, ...Array.from(this.#taken.values(), ({ line }) => line)]
+      const text = Buffer.from(`${lines.join('\n')}\n`)
+      this.#fileBytes = text.length
+      const { disk } = environment
+      disk.writeFile(this.#nextPath, Buffer.concat([text, Buffer.from(`${checksumText(text)}\n`)]))
+      // Remove the old file first. If a rename replaces a file, ext4 writes the new one to the device.
+      disk.remove(this.#path)
+      disk.rename(this.#nextPath, this.#path)
+      await environment.io.whenWritten(environment.path)
+    } catch (error) {
+      // A disk error takes the directory offline. Any other error is a bug.
+      if (!this.#isClosed && !(environment.fail(`writing ${this.#path}`, error) instanceof LogError)) throw error
+    } finally {
+      this.#isWriting = false
+    }
+  }
+}
+
+function isCurrent(log: PartitionLog, { rewrites }: Taken): boolean {
+  return !log.isClosed && log.state.rewrites === rewrites
+}
+
+/** Returns a new point if the log has grown enough, and otherwise `earlier` while that is right. */
+function takeIfDue(name: string, log: PartitionLog, earlier: Taken | undefined, stepBytes: number): Taken | null {
+  const { state } = log
+  const kept = earlier !== undefined && isCurrent(log, earlier) ? earlier : null
+  const grownBytes = state.bytesAppended - (kept?.bytesAppended ?? 0)
+  if (grownBytes < stepBytes || log.isClosed || !state.areProducersLoaded) return kept
+  if (grownBytes < (stepBytes * state.producers.count) / PRODUCERS_OF_A_STEP) return kept
+
+  const point = log.takeResumePoint()
+  return point === null ? kept : toTaken(name, log, point)
+}
+
+function toTaken(name: string, { state }: PartitionLog, point: ResumePoint): Taken {
+  return { line: `${name} ${JSON.stringify(point)}`, bytesAppended: state.bytesAppended, rewrites: state.rewrites }
+}

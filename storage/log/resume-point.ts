@@ -1,0 +1,101 @@
+import type { DumpedProducers } from '../producers/producer-state.js'
+import type { AbortedDigest } from '../segment/aborted-index.js'
+import { completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import type { Segment } from '../segment/segment.js'
+import type { EpochEntry } from './epoch-history.js'
+import type { LogState } from './log-state.js'
+import type { RecentBatches } from './recent-batches.js'
+
+type SegmentEnd = readonly [baseOffset: number, size: number, aborted: AbortedDigest]
+
+/**
+ * All that recovery would derive from the batches below `endOffset`. If only the process has died, the operating system
+ * still has these batches, so recovery can begin here instead of at the recovery point:
+ *
+ *   |------- synced -------|------ written, and skipped after a kill ------|-- checked --|
+ *                    recovery point                                    endOffset
+ *
+ * A Kafka producer snapshot is not enough for that. It has only the last batch of each producer, and a producer whose
+ * broker was killed sends up to five again.
+ */
+export interface ResumePoint {
+  readonly topicId: string | null
+  readonly endOffset: number
+  /** The segments from the recovery point on, as they were at `endOffset`. */
+  readonly segments: readonly SegmentEnd[]
+  /** Where the last batch begins in the last of these segments. */
+  readonly lastPosition: number
+  /** The greatest timestamp of that segment, and its offset. */
+  readonly maxTimestamp: readonly [timestamp: number, offset: number]
+  readonly epochs: readonly EpochEntry[]
+  readonly producers: DumpedProducers
+}
+
+const NO_ABORTS: AbortedDigest = { count: 0, checksum: 0 }
+
+/**
+ * Describes the end of a log that has no staged batches, and writes its pending index entries. Reads nothing. Returns
+ * null if the log is damaged, or has had no append since it was opened, rolled or truncated.
+ */
+export function takeResumePoint(state: LogState, recent: RecentBatches): ResumePoint | null {
+  const { active, logEndOffset } = state
+  const slot = recent.slotOf(logEndOffset - 1)
+  if (slot < 0 || !state.areProducersLoaded || state.segments.some(isDamaged)) return null
+
+  for (const { file } of [active.offsetIndex, active.timeIndex]) if (file.pendingCount > 0) file.flush()
+  const unsynced = state.segments.slice(firstUnsyncedIndex(state, state.checkpointedRecoveryPoint))
+  return {
+    topicId: state.folder.topicId,
+    endOffset: logEndOffset,
+    segments: unsynced.map(segment => [segment.baseOffset, segment.size, abortedOf(segment)]),
+    lastPosition: recent.positionAt(slot),
+    maxTimestamp: [active.maxTimestamp, active.maxTimestampOffset],
+    epochs: state.epochs.entries(),
+    producers: state.producers.dump(),
+  }
+}
+
+/** The index of the segment in which recovery begins. It has the last synced batch, whose indexes may be unsynced. */
+export function firstUnsyncedIndex(state: LogState, recoveryPoint: number): number {
+  return Math.max(0, state.segmentIndexOf(recoveryPoint - 1))
+}
+
+/**
+ * Whether the files of a log that is being opened still lead to `point`. A truncation or a compaction may have followed
+ * it, the kill may have come before a queued write, and somebody may have changed the files since. Reads one header.
+ */
+export function fitsResumePoint(state: LogState, point: ResumePoint, recoveryPoint: number): boolean {
+  const [baseOffset, size, aborted] = point.segments.at(-1)!
+  const [first, last] = [firstUnsyncedIndex(state, recoveryPoint), state.segmentIndexOf(point.endOffset - 1)]
+  if (point.topicId !== state.folder.topicId || last < first || state.segments.some(isDamaged)) return false
+
+  const closed = state.segments.slice(first, last)
+  const expected = point.segments.slice(-1 - closed.length, -1)
+  if (!closed.every((segment, index) => isUnchanged(segment, expected[index]))) return false
+
+  const segment = state.segments[last]!
+  if (segment.baseOffset !== baseOffset || segment.size < size) return false
+  if (segment.hasAbortedIndex ? !segment.aborted.verify(aborted) : aborted.count > 0) return false
+
+  // Two logs that have a batch with the same offset and leader epoch are equal up to that batch.
+  const header = segment.file.read(point.lastPosition, HEADER_BYTES_MAX)
+  const batchBytes = size - point.lastPosition
+  if (completeSizeAt(header, 0, batchBytes) !== batchBytes) return false
+  const epoch = point.epochs.findLast(([, start]) => start < point.endOffset)?.[0]
+  return lastOffsetAt(header, 0) === point.endOffset - 1 && leaderEpochAt(header, 0) === epoch
+}
+
+function isUnchanged(segment: Segment, end: SegmentEnd | undefined): boolean {
+  const { count, checksum } = abortedOf(segment)
+  return (
+    end?.[0] === segment.baseOffset && end[1] === segment.size && end[2].count === count && end[2].checksum === checksum
+  )
+}
+
+function abortedOf(segment: Segment): AbortedDigest {
+  return segment.hasAbortedIndex ? segment.aborted.digest : NO_ABORTS
+}
+
+function isDamaged({ damage }: Segment): boolean {
+  return damage.length > 0
+}
