@@ -187,7 +187,8 @@ test('records whose local segment is deleted while they wait for the disk come f
     await copy()
     const { log } = partition()
     const original = log[waitsAt].bind(log) as (...values: unknown[]) => Promise<never>
-    log[waitsAt] = (...values: unknown[]) => offload().then(() => original(...values))
+    let offloaded: Promise<unknown> | undefined
+    log[waitsAt] = (...values: unknown[]) => (offloaded ??= offload()).then(() => original(...values))
     send([[0, 0]])
     await clock.advance(400)
     assert.deepEqual([receiveFetch(client).text, log.localStartOffset], ['[0,1,2,3]', 4], waitsAt)
