@@ -1,9 +1,11 @@
-/* Compares a log's folder with its integrity record while the log is opened. It reads no segment. */
+/* Compares a log's folder with its integrity record while the log is opened. It scans no segment. */
 
 import { logSuffix, offsetName } from '../file-names.js'
 import type { LogEnvironment } from '../log/log-environment.js'
 import type { LogState } from '../log/log-state.js'
+import { baseOffsetAt, HEADER_BYTES_MAX } from '../segment/any-batch.js'
 import type { Segment } from '../segment/segment.js'
+import { setEndAside } from '../set-aside/dropped-records.js'
 import { wholeDamage } from './damage.js'
 import { integrityName, type RecordContent, readRecord } from './record-format.js'
 
@@ -42,7 +44,7 @@ export function alignSegments(
 }
 
 /** Marks the closed segments that differ from the record, or whose repair the previous process has not finished. */
-export function applyRecord(state: LogState, content: RecordContent): void {
+export function applyRecord(state: LogState, content: RecordContent, nowMs: number): void {
   state.integrity.adopt(content)
   state.abortedCheckpoint.isStored = content.hasAborted === true
   const listed = new Map(content.segments.map(entry => [entry[0], entry]))
@@ -61,11 +63,27 @@ export function applyRecord(state: LogState, content: RecordContent): void {
     segment.damage = wholeDamage(segment, toOffset, isOutdated === true ? 'outdated' : 'unexamined', reason)
   }
   if (state.integrity.isStale && !state.integrity.isDoubted) state.integrity.doubtStart(0)
+  dropForeignEnd(state, listed.get(state.active.baseOffset)?.[1] ?? Infinity, nowMs)
   // If the last segment is listed, the later ones are lost. It will get appends, so it must leave the list first.
   const { baseOffset } = state.active
   state.integrity.hasLostTail = (content.segments.at(-1)?.[0] ?? -1) >= baseOffset
   if (state.integrity.hasLostTail || content.firstOffset > baseOffset)
     state.integrity.noteTruncation(baseOffset, baseOffset)
+}
+
+/**
+ * Empties the last segment if it has the content of a later one. Its batches are valid, so recovery would take the
+ * missing offsets for a gap. A closed segment never grows, so more bytes than `listedSize` expose that.
+ */
+function dropForeignEnd(state: LogState, listedSize: number, timeMs: number): void {
+  const { active, segments } = state
+  if (active.size <= Math.max(listedSize, HEADER_BYTES_MAX)) return
+  if (baseOffsetAt(active.file.read(0, HEADER_BYTES_MAX), 0) === active.baseOffset) return
+
+  const cut = { index: segments.length - 1, position: 0, startOffset: active.baseOffset, endOffset: null }
+  setEndAside(state, cut, { kind: 'loss', reason: `the log was damaged: ${describeSize(active, listedSize)}`, timeMs })
+  active.truncate(0, active.baseOffset)
+  active.syncTruncation()
 }
 
 export function describeSize({ baseOffset, size }: { baseOffset: number; size: number }, expected: number): string {

@@ -111,7 +111,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     recoveryPoint: options.recoveryPoint,
     snapshots: content.snapshots.sort((left, right) => left - right),
   })
-  if (record !== null) applyRecord(state, record)
+  if (record !== null) applyRecord(state, record, options.nowMs)
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
   const unindexed = new Set(segments.filter(segment => segment.size > 0 && lacksIndex(content, segment)))
   yield* repairIndexes(state, { unindexed, recoveryPoint: isClean ? Infinity : options.recoveryPoint, notes })

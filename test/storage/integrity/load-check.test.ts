@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { offsetName } from '#storage/file-names.js'
 import { formatRecord } from '#storage/integrity/record-format.js'
 import { checksumText } from '#storage/integrity/seal.js'
 import type { LogConfig } from '#storage/log/log-config.js'
+import { setAsideName } from '#storage/set-aside/entry.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { basesOf, fileOf } from '../log/support.js'
 import { put, type Rig, rig, startMs, values } from '../support.js'
@@ -50,6 +52,24 @@ test('lost last segments shorten the log, which then takes appends', async () =>
     put(made.log, ['next'])
     assert.deepEqual(damageOf((await reopen(made)).log), [])
   }
+})
+
+test('a closed segment that has become the last one is set aside if it has the content of a later one', async () => {
+  for (const start of [reopen, recover]) {
+    const made = await filled()
+    put(made.log, ['v16'])
+    await made.log.sync()
+    const { log, disk } = await start(made, disk => disk.rename(fileOf(12, '.log'), fileOf(8, '.log')))
+    assert.deepEqual([log.logEndOffset, log.state.integrity.hasLostTail, values(log).length], [8, true, 8])
+    const [entry] = disk.list(`/data/${setAsideName}`)
+    assert.equal(disk.fileSize(`/data/${setAsideName}/${entry!.name}/${offsetName(8)}.log`), 5 * BATCH_BYTES)
+  }
+
+  const lengthened = await reopen(await filled(), disk => {
+    without(12)(disk)
+    disk.open(fileOf(8, '.log')).append([Buffer.from('rubbish')])
+  })
+  assert.equal(lengthened.log.logEndOffset, 12, 'its own batches stay')
 })
 
 test('an intact log has no damage after a stop, a kill or a truncation', async () => {
