@@ -195,8 +195,14 @@ export class DamageChecker {
     }
   }
 
-  /** A node stops if it needs metadata that a fault has damaged under it. Its next start must repair the file. */
+  /**
+   * A node stops if it needs metadata that a fault has damaged under it. It also stops instead of overwriting the bytes
+   * by which a fault has lengthened its active segment. Its next start must repair the file.
+   */
   excusesExit({ id, incarnation }: SimNode, why: string): boolean {
+    const [, size, expected, path] = /the file has (\d+) bytes instead of (\d+), '([^']+\.log)'/.exec(why) ?? []
+    if (Number(size) > Number(expected) && this.#damagedPaths.has(`${id} ${path}`)) return true
+
     const isHit = id === this.#world.plan.damage?.metadataNode && incarnation === this.#damagedUnder
     return isHit && why.startsWith('failed: ') && why.includes(METADATA_PARTITION)
   }
