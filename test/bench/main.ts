@@ -23,7 +23,7 @@
  * With --write, a benchmark puts its complete tables into docs/internals/performance.md.
  */
 
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { nodeOfVersion } from '../compat/cache.js'
 import { versions } from '../compat/versions.js'
@@ -49,10 +49,18 @@ import { volumeBench } from './volume/main.js'
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
 
+function makeCodeCache(node: string): void {
+  execFileSync(node, ['dist/src/cli/make-code-cache.js', 'dist/bundle'], { stdio: 'ignore' })
+}
+
 if (process.versions.node.split('.')[0] !== versions.node.split('.')[0]) {
-  const child = spawn(await nodeOfVersion(versions.node), process.argv.slice(1), { stdio: 'inherit' })
+  const node = await nodeOfVersion(versions.node)
+  // The stored bytecode fits only the Node.js that made it, and an installation makes its own.
+  makeCodeCache(node)
+  const child = spawn(node, process.argv.slice(1), { stdio: 'inherit' })
   process.once('exit', () => child.kill())
   const [status] = await once(child, 'exit')
+  makeCodeCache(process.execPath)
   process.exit(status ?? 1)
 }
 
