@@ -47,7 +47,7 @@ export const works = {
   'catch-up 8 x 256 KiB, start cached': broker => countCatchUp(broker, 4 * MIB),
   'catch-up 8 x 256 KiB, cold': broker => countCatchUp(broker, 0),
   'refetch 8 x 16 KiB, all cached': broker => countRefetch(broker, OLD.fileBytes),
-  'refetch 8 x 16 KiB, start cached': broker => countRefetch(broker, 256 * KIB),
+  'refetch 8 x 16 KiB, start cached': broker => countRefetch(broker, 2 * MIB),
 } satisfies Record<string, (broker: CountedBroker) => Promise<Window>>
 
 export type Work = keyof typeof works
@@ -122,18 +122,26 @@ async function countCatchUp(broker: CountedBroker, cachedBytes: number): Promise
   return { requests: OLD.fetches, ...counts }
 }
 
-/** Small fetches at the same offsets must cost the same, whether or not the rest of each file is cached. */
+/**
+ * Small fetches within the first MiB of each file must cost the same, whether or not the rest of the file is cached.
+ * Together they read more than the 4 MiB of blocks that a broker keeps itself, which would hide the difference.
+ */
 async function countRefetch(broker: CountedBroker, cachedBytes: number): Promise<Window> {
-  const wanted = range(topics.old.numPartitions).map(partition => {
-    return { partition, fetchOffset: 0, partitionMaxBytes: OLD.batchBytes }
-  })
+  const partitions = range(topics.old.numPartitions)
   await pause(FORGET_MS)
-  for (const { partition } of wanted) {
+  for (const partition of partitions) {
     cacheOnlyStart(join(broker.data, `old-${partition}`, '00000000000000000000.log'), cachedBytes)
   }
-  const requests = 40
-  const send = () => fetchSizes(broker.consumer, 'old', wanted)
-  return { requests, ...(await broker.count(() => repeat(requests, send))) }
+  const requests = MIB / OLD.batchBytes
+  const counts = await broker.count(async () => {
+    for (const request of range(requests)) {
+      // The stride visits every batch once, but not in sequence.
+      const fetchOffset = (request * 17) % requests
+      const wanted = partitions.map(partition => ({ partition, fetchOffset, partitionMaxBytes: OLD.batchBytes }))
+      await fetchSizes(broker.consumer, 'old', wanted)
+    }
+  })
+  return { requests, ...counts }
 }
 
 function cacheOnlyStart(path: string, cachedBytes: number): void {
