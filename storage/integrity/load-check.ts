@@ -86,6 +86,16 @@ function dropForeignEnd(state: LogState, listedSize: number, timeMs: number): vo
   active.syncTruncation()
 }
 
+/**
+ * Gives the last segment its digest back if it was closed, and the later ones are lost. The caller must then close it
+ * again: appends would void the digest, and nothing else shows a wrong base offset in a gap that compaction has left.
+ */
+export function recallLastSegment({ active }: LogState, content: RecordContent): void {
+  const [, size, maxTimestamp = null, digest = null] =
+    content.segments.find(([base]) => base === active.baseOffset) ?? []
+  if (digest !== null && size === active.size && size > 0) active.recorded = { size, maxTimestamp, digest }
+}
+
 export function describeSize({ baseOffset, size }: { baseOffset: number; size: number }, expected: number): string {
   const wrongSize = size === expected ? 'ends before the next segment' : `has ${size} bytes instead of ${expected}`
   const problem = size === 0 ? 'is missing or empty' : wrongSize

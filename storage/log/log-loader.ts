@@ -10,7 +10,7 @@ import {
   timeIndexSuffix,
   txnIndexSuffix,
 } from '../file-names.js'
-import { adoptLog, alignSegments, applyRecord, loadRecord } from '../integrity/load-check.js'
+import { adoptLog, alignSegments, applyRecord, loadRecord, recallLastSegment } from '../integrity/load-check.js'
 import { integrityName } from '../integrity/record-format.js'
 import { type LogPlace, Segment } from '../segment/segment.js'
 import { setAllAside } from '../set-aside/dropped-records.js'
@@ -119,6 +119,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   const isResumed = point !== undefined && unindexed.size === 0 && fitsResumePoint(state, point, options.recoveryPoint)
   let recovery = yield* findLogEnd(state, options, isResumed ? point : null, notes)
   if (record === null) adoptLog(state)
+  else recallLastSegment(state, record)
   // Deleted records must not come back if the checkpoint of the log start offsets is damaged.
   const { deletedBelow } = state.integrity
   if (deletedBelow > state.logStartOffset && deletedBelow <= state.logEndOffset) moveStart(state, deletedBelow)

@@ -5,13 +5,14 @@ import { formatRecord } from '#storage/integrity/record-format.js'
 import { checksumText } from '#storage/integrity/seal.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import { setAsideName } from '#storage/set-aside/entry.js'
-import type { SimDisk } from '../../support/disks/sim-disk.js'
-import { basesOf, fileOf } from '../log/support.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
+import { basesOf, fileOf, folder } from '../log/support.js'
 import { put, type Rig, rig, startMs, values } from '../support.js'
 import {
   BATCH_BYTES,
   corrupt,
   damageOf,
+  examineAll,
   filled,
   flip,
   listed,
@@ -70,6 +71,27 @@ test('a closed segment that has become the last one is set aside if it has the c
     disk.open(fileOf(8, '.log')).append([Buffer.from('rubbish')])
   })
   assert.equal(lengthened.log.logEndOffset, 12, 'its own batches stay')
+})
+
+test('a closed segment that has become the last one is still checked against its digest', async () => {
+  for (const start of [reopen, recover]) {
+    const made = open(new SimDisk(), { config: { cleanupPolicy: { compact: true, delete: false } } })
+    made.log.roll(startMs)
+    put(made.log, ['first'])
+    made.log.roll(startMs)
+    put(made.log, ['second'])
+    await made.log.sync()
+    await examineAll(made.log)
+    await made.log.sync()
+
+    // The checksum of a batch omits its leader epoch, and a lost epoch file is rebuilt from the batches.
+    const { log } = await start(made, disk => {
+      without(1)(disk)
+      disk.remove(`${folder}/leader-epoch-checkpoint`)
+      flip(disk, fileOf(0, '.log'), 15, 4)
+    })
+    assert.deepEqual([basesOf(log), await examineAll(log)], [[0, 1], ['batches 0-1']])
+  }
 })
 
 test('an intact log has no damage after a stop, a kill or a truncation', async () => {
