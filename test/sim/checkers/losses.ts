@@ -114,8 +114,8 @@ export class LossChecker {
   }
 
   /** A fault has damaged these batches of a node, so it cannot set them aside. */
-  scarred(nodeId: number, name: string, batches: readonly LoggedBatch[]): void {
-    this.#setAside.release(nodeId, (partition, found) => partition === name && batches.includes(found))
+  scarred(batches: readonly LoggedBatch[]): void {
+    this.#setAside.scarred(batches)
   }
 
   diskRemoved(nodeId: number): void {

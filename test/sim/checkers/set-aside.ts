@@ -14,6 +14,8 @@ interface GivenUp {
 export class SetAsideChecker {
   readonly #world: World
   readonly #givenUp: GivenUp[] = []
+  /** The batches that a fault has damaged. A repair writes new ones, which count again. */
+  readonly #scarred = new WeakSet<LoggedBatch>()
 
   constructor(world: World) {
     this.#world = world
@@ -25,7 +27,12 @@ export class SetAsideChecker {
       this.#givenUp.push({ nodeId, partition, batches })
   }
 
-  /** A fault, or the deletion of old records, has taken these batches from a node. */
+  /** A node need not keep batches that a fault has damaged, whether before their loss was accepted or after. */
+  scarred(batches: readonly LoggedBatch[]): void {
+    for (const found of batches) this.#scarred.add(found)
+  }
+
+  /** A lost disk, or the deletion of old records, has taken these batches from a node. */
   release(nodeId: number, isGone: (partition: string, found: LoggedBatch) => boolean): void {
     for (const one of this.#givenUp) {
       if (one.nodeId === nodeId) one.batches = one.batches.filter(found => !isGone(one.partition, found))
@@ -35,7 +42,7 @@ export class SetAsideChecker {
   /** Call at the end. `isCommitted` tells the batches that a later election has brought back. */
   check(isCommitted: (partition: string, found: LoggedBatch) => boolean): void {
     for (const { nodeId, partition, batches } of this.#givenUp) {
-      const dropped = batches.filter(found => !isCommitted(partition, found))
+      const dropped = batches.filter(found => !isCommitted(partition, found) && !this.#scarred.has(found))
       if (dropped.length === 0) continue
       const stored = this.#storedBatches(nodeId, partition)
       const missing = dropped.find(found => !stored.has(identify(found)))

@@ -178,7 +178,7 @@ export class DamageChecker {
     if (file === undefined) return
 
     this.#scarred.add(`${id} ${partition}`)
-    this.#world.losses.scarred(id, partition, hit)
+    this.#world.losses.scarred(hit)
     if (content !== null) logs.scars.add(id, path, before, content, hit)
     if (content?.length !== before.length) file.loss = content === null ? 'deleted' : 'resized'
     if (!node.isRunning) this.processEnded(node)

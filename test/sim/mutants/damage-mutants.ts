@@ -30,4 +30,23 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
     put: 'files.logBytes > reading.size',
     breaks: 'no false alarm',
   },
+  {
+    ...DAMAGE,
+    name: 'stops because it has left an undamaged segment too long',
+    file: 'storage/queue/file-state.js',
+    find: "this.#change('write', () => this.stored.use(file => this.#context.threads.truncate(file, size)));",
+    put: '',
+    io: 'queued',
+    focus: [...DAMAGE.focus, '--dirs', '1'],
+    breaks: 'bytes instead of',
+  },
+  {
+    ...DAMAGE,
+    name: 'truncates the intact records of a damaged replica without setting them aside',
+    file: 'src/replication/set-aside/causes.js',
+    find: 'const { logStartOffset } = partition.log;',
+    put: 'return null;',
+    mistake: 'hasty-election',
+    breaks: 'dropped records are set aside',
+  },
 ]
