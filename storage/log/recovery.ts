@@ -27,6 +27,8 @@ const CHUNK_BYTES = 1024 * 1024
 const BATCH_BYTES_MAX = 256 * 1024 * 1024
 /** How many bytes after a corrupt batch are searched for an intact batch. */
 const SEARCHED_BYTES_MAX = 64 * 1024 * 1024
+/** More than any codec packs into a byte, because each record has its own offset delta. */
+const OFFSETS_PER_BYTE_MAX = 64
 /** How many bytes are checked before other work may run. */
 const YIELD_BYTES = 4 * CHUNK_BYTES
 
@@ -150,7 +152,12 @@ export class LogRecovery {
     const syncedEnd =
       state.environment.lineage?.wasKilled === true ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
     if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
-    const intact = this.#findIntact(segment, position, Math.min(syncedEnd, nextBase - 1))
+    const offsetMax = Math.min(syncedEnd, nextBase - 1)
+    // The checksum omits the base offset. If nothing else limits it, the damaged bytes must have room for the gap.
+    const explained = Math.max(state.logEndOffset, state.integrity.gapsEnd, state.checkpointedRecoveryPoint)
+    const intact = this.#findIntact(segment, position, skipped =>
+      offsetMax < Infinity ? offsetMax : explained + skipped * OFFSETS_PER_BYTE_MAX,
+    )
     if (intact === null && (nextBase > syncedEnd || segment === state.active)) return null
 
     const { position: endPosition, offset: toOffset } = intact ?? { position: segment.size, offset: nextBase }
@@ -172,12 +179,12 @@ export class LogRecovery {
   }
 
   /** Searches the bytes after `position` for an intact batch that begins between the log end offset and `offsetMax`. */
-  #findIntact(segment: Segment, position: number, offsetMax: number): { position: number; offset: number } | null {
+  #findIntact(segment: Segment, position: number, offsetMax = (_skippedBytes: number) => Infinity) {
     const rest = segment.file.read(position, Math.min(segment.size - position, SEARCHED_BYTES_MAX))
     for (let at = 1; at + HEADER_BYTES_MAX <= rest.length; at++) {
       if (magic(rest, at) !== CURRENT_MAGIC || completeSizeAt(rest, at, rest.length - at) === 0) continue
       const offset = baseOffsetAt(rest, at)
-      const isInRange = offset >= this.#state.logEndOffset && offset <= offsetMax
+      const isInRange = offset >= this.#state.logEndOffset && offset <= offsetMax(at)
       if (isInRange && isIntactAt(rest, at)) return { position: position + at, offset }
     }
     return null
@@ -436,7 +443,7 @@ export class LogRecovery {
   /** Whether the corruption in segment `index` is at the log's end, with no intact batch or segment after it. */
   #isEnd(index: number, position: number): boolean {
     const { segments } = this.#state
-    return index === segments.length - 1 && this.#findIntact(segments[index]!, position, Infinity) === null
+    return index === segments.length - 1 && this.#findIntact(segments[index]!, position) === null
   }
 
   /** Sets the bytes after the damage aside, unless they are only an incomplete last write. */

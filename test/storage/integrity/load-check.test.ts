@@ -210,6 +210,18 @@ test('after a kill, damage among unsynced batches costs no later batch, and a to
   assert.deepEqual([damageOf(log), values(log, 13)], [['unexamined 12-13'], ['v13', 'v14']])
 })
 
+test('after a kill, a batch behind damage cannot move the log end further than those bytes explain', async () => {
+  const made = await filled()
+  made.log.state.recoveryPoint = 12
+  const edit = (disk: SimDisk) => {
+    flip(disk, fileOf(12, '.log'), 3 * BATCH_BYTES - 2)
+    flip(disk, fileOf(12, '.log'), 3 * BATCH_BYTES + 4)
+  }
+  const { log, disk } = await recover(made, edit, { wasKilled: true })
+  assert.deepEqual([log.logEndOffset, log.state.integrity.hasLostTail], [14, true])
+  assert.equal(disk.list(`/data/${setAsideName}`).length, 1)
+})
+
 test('a damaged last batch is a lost tail after a kill, and a torn write after a crash', async () => {
   for (const wasKilled of [true, false]) {
     const made = await filled()
