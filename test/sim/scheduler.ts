@@ -21,6 +21,8 @@ export interface SimEvent {
 /** Number of events between two turns of the real event loop. Microtasks run after each event. */
 const BATCH = 64
 const TAIL_LINES = 400
+/** More events at one time are a busy loop, which would keep the run from ever ending. */
+const SIMULTANEOUS_MAX = 100_000
 
 /**
  * Virtual time and the queue of events. A broker runs only inside an event and in the promises that it settles, which
@@ -33,6 +35,8 @@ export class Scheduler {
   events = 0
   readonly #heap: SimEvent[] = []
   #order = 0
+  /** The value of `events` when the time last moved. */
+  #eventsAtMove = 0
   #hash = 0x811c9dc5
   readonly #tail: string[] = []
   /** Receives every line of the trace. */
@@ -130,6 +134,8 @@ export class Scheduler {
     if (event === undefined) throw new Error('nothing is left to happen')
     const { run, owner } = event
     if (run === null || owner?.isDead === true) return
+    if (event.time > this.now) this.#eventsAtMove = this.events
+    if (this.events - this.#eventsAtMove > SIMULTANEOUS_MAX) throw new Error(`${owner?.name} is in a busy loop`)
     this.now = event.time
     if (owner !== null && owner.busyUntil > this.now) {
       // The event keeps its order among those of its process.

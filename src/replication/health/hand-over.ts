@@ -150,7 +150,7 @@ export class HandOver {
   #checkAll(metadata: MetadataImage, damaged: readonly Partition[]): void {
     const { nodeId, servingStates, actions, logger } = this.#parts
     for (const partition of this.#states.keys()) {
-      if (partition.isRemoved || partition.isOffline) this.#states.delete(partition)
+      if (isGone(partition)) this.#states.delete(partition)
     }
     for (const [partition, epoch] of this.#resigned) {
       if (partition.isRemoved || partition.leaderEpoch > epoch) this.#resigned.delete(partition)
@@ -161,7 +161,8 @@ export class HandOver {
       : new Set([...this.#states.keys(), ...damaged])) {
       const image = metadata.topics.partitionById(partition.topic.id, partition.index)
       if (image === undefined || !image.replicas.includes(nodeId)) continue
-      this.#checkOne(partition, { nodeId, cluster: metadata.cluster, image, config: partition.config }, round)
+      const view = { nodeId, cluster: metadata.cluster, image, config: partition.config }
+      if (!isGone(partition)) this.#checkOne(partition, view, round)
       if (this.#states.get(partition)?.stage !== 'away') round.staying++
     }
     if (round.resuming.length > 0) actions.resumeFetching(round.resuming)
@@ -268,6 +269,11 @@ export class HandOver {
     if (isWithdrawn) logger.warn({}, 'this broker cannot serve with its stalled directories: asking to be fenced')
     actions.withdraw(isWithdrawn)
   }
+}
+
+/** The controller learns of a failed directory from the heartbeats, so its replicas need no hand-over. */
+function isGone({ isRemoved, isOffline }: Partition): boolean {
+  return isRemoved || isOffline
 }
 
 function newState(stage: Stage): HandOverState {

@@ -122,6 +122,18 @@ test('a leader whose repair takes long is handed over, and leads again afterward
   assert.deepEqual([c.values(1), c.lines(1, /because of damage/).length], [[...ALL, 'next'], 1])
 })
 
+test('a damaged replica is not handed over again and again once its directory has failed', async t => {
+  const c = await DamagedCluster.start(t)
+  for (const id of [2, 3]) c.replicas(id).repairs.answer = () => new Promise(() => {})
+  c.flip(1, 5)
+  c.log(1).state.environment.suspect(c.fileOf(5))
+  await c.cluster.until(() => c.replicas(1).repairs.damaged().length > 0)
+  // The controller has not heard of the failure yet.
+  Object.defineProperty(c.partition(1), 'isOffline', { value: true })
+  await c.cluster.clock.advance(3000)
+  assert.deepEqual([c.replicas(1).repairs.damaged().length, c.lines(1, /because of damage/)], [1, []])
+})
+
 test('a damaged replica stays in the ISR if producers need it, unless it blocks their commits', async t => {
   const c = await DamagedCluster.start(t, { 'min.insync.replicas': '3' })
   for (const id of [2, 3]) c.replicas(id).repairs.answer = () => new Promise(() => {})
