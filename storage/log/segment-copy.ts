@@ -31,13 +31,26 @@ function describe({ baseOffset, size, largestTimestamp }: Segment, nextOffset: n
 
 /**
  * Rebuilds any missing or damaged producer snapshot at the end of an uploaded segment. Once local retention deletes the
- * segment, the producer state can only be loaded from that snapshot. Rejects with LogError.
+ * segment, the producer state can only be loaded from that snapshot. Damaged batches would give a wrong one, so
+ * `readUploaded` then derives it from the object store, or gives null if it cannot yet. Rejects with LogError.
  */
-export async function repairSnapshots(state: LogState): Promise<void> {
+export async function repairSnapshots(
+  state: LogState,
+  readUploaded: (offset: number) => Promise<Buffer | null>,
+): Promise<void> {
   const segments = [...state.segments]
   for (const [index, { baseOffset }] of segments.slice(1).entries()) {
     if (baseOffset - 1 > state.highestRemoteOffset) return
-    if (!state.snapshots.isIntact(baseOffset)) await new GuardedSegment(state, segments[index]!).snapshotAt(baseOffset)
+    if (state.snapshots.isIntact(baseOffset)) continue
+
+    const source = new GuardedSegment(state, segments[index]!)
+    if (!source.segment.needsRewrite) await source.snapshotAt(baseOffset)
+    else if ((await source.lookUp(() => state.snapshots.load(baseOffset)))?.endOffset !== baseOffset) {
+      const content = await readUploaded(baseOffset)
+      if (content === null) return
+      await source.run(async () => state.snapshots.add(baseOffset, content))
+      state.markModified()
+    }
   }
 }
 

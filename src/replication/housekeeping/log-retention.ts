@@ -102,7 +102,7 @@ export class LogRetention {
     const planNow = () => readInSteps(log, () => (isGone() ? null : this.#plan(partition, log)))
     let plan = await planNow()
     if (plan?.needsSync === true) {
-      await repairSnapshots(log.state)
+      await repairSnapshots(log.state, offset => this.#readUploadedSnapshot(partition, offset, isGone))
       plan = await log.sync().then(planNow)
     }
     if (plan === null || isIdle(plan)) return
@@ -119,6 +119,21 @@ export class LogRetention {
     // Leave a compacted log to the log cleaner, so that deletion cannot overlap a compaction. Its next round will find
     // the data that was just loaded in memory.
     if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
+  }
+
+  async #readUploadedSnapshot(partition: Partition, offset: number, isGone: () => boolean): Promise<Buffer | null> {
+    const { log, name } = partition
+    await log.prepareEpochs()
+    const epoch = log.state.epochs.epochOf(offset - 1)
+    // An epoch that ends at the offset makes the lookup stop there, even inside a remote segment.
+    const target = { offset, epoch, epochEndOffset: offset, logStartOffset: log.logStartOffset }
+    try {
+      return (await this.#replicas.tier?.findBeginning(partition, target, isGone))?.producerSnapshot ?? null
+    } catch (error) {
+      const reason = (error as Error).message
+      this.#logger.warn({ partition: name, reason }, 'cannot read the producer state from tiered storage, retrying')
+      return null
+    }
   }
 }
 

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { offsetName } from '#storage/file-names.js'
+import { wholeDamage } from '#storage/integrity/damage.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { repairSnapshots } from '#storage/log/segment-copy.js'
 import type { SegmentUpload } from '#storage/log/tiering-types.js'
@@ -166,14 +167,34 @@ test('snapshots are repaired only at the ends of uploaded segments, and only if 
     for (const offset of [1, 2, 3]) disk.remove(pathOf(offset, 'snapshot'))
   })
   log.highestRemoteOffset = 1
-  await repairSnapshots(log.state)
+  await repairSnapshots(log.state, assert.fail)
   assert.deepEqual(
     filesIn(disk).filter(name => name.endsWith('snapshot')),
     ['1.snapshot', '2.snapshot', '4.snapshot'],
   )
   device.takeReads()
-  await repairSnapshots(log.state)
+  await repairSnapshots(log.state, assert.fail)
   assert.deepEqual(device.takeReads(), [])
+})
+
+test('the snapshot after a damaged segment comes from the object store, and the segment stays until then', async () => {
+  const made = await segmentsOf([0, 0, 0], tiered())
+  const uploaded = made.disk.readFile(pathOf(1, 'snapshot'))
+  const { log, disk } = await reopened(made, 'inline', disk => {
+    for (const offset of [1, 2]) disk.remove(pathOf(offset, 'snapshot'))
+  })
+  const first = log.state.segments[0]!
+  log.highestRemoteOffset = 1
+  log.markDamaged(first, wholeDamage(first, 1, 'batches', 'a flipped bit'))
+  const snapshots = () => filesIn(disk).filter(name => name.endsWith('snapshot'))
+  const retain = async () => log.sync().then(() => log.deleteOldSegments(startMs, 3).length)
+
+  await repairSnapshots(log.state, async () => null)
+  assert.deepEqual([snapshots(), await retain()], [['3.snapshot'], 0])
+
+  const asked: number[] = []
+  await repairSnapshots(log.state, async offset => (asked.push(offset) > 0 ? uploaded : null))
+  assert.deepEqual([asked, snapshots(), await retain()], [[1], ['1.snapshot', '2.snapshot', '3.snapshot'], 1])
 })
 
 test('a read of a copy fails beyond the end of the file, after a disk error and in an offline directory', async () => {
