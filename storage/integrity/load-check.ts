@@ -3,7 +3,7 @@
 import { logSuffix, offsetName } from '../file-names.js'
 import type { LogEnvironment } from '../log/log-environment.js'
 import type { LogState } from '../log/log-state.js'
-import { baseOffsetAt, HEADER_BYTES_MAX } from '../segment/any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../segment/any-batch.js'
 import type { Segment } from '../segment/segment.js'
 import { setEndAside } from '../set-aside/dropped-records.js'
 import { wholeDamage } from './damage.js'
@@ -44,7 +44,7 @@ export function alignSegments(
 }
 
 /** Marks the closed segments that differ from the record, or whose repair the previous process has not finished. */
-export function applyRecord(state: LogState, content: RecordContent, nowMs: number): void {
+export function applyRecord(state: LogState, content: RecordContent): void {
   state.integrity.adopt(content)
   state.abortedCheckpoint.isStored = content.hasAborted === true
   const listed = new Map(content.segments.map(entry => [entry[0], entry]))
@@ -63,27 +63,58 @@ export function applyRecord(state: LogState, content: RecordContent, nowMs: numb
     segment.damage = wholeDamage(segment, toOffset, isOutdated === true ? 'outdated' : 'unexamined', reason)
   }
   if (state.integrity.isStale && !state.integrity.isDoubted) state.integrity.doubtStart(0)
-  dropForeignEnd(state, listed.get(state.active.baseOffset)?.[1] ?? Infinity, nowMs)
-  // If the last segment is listed, the later ones are lost. It will get appends, so it must leave the list first.
-  const { baseOffset } = state.active
-  state.integrity.hasLostTail = (content.segments.at(-1)?.[0] ?? -1) >= baseOffset
-  if (state.integrity.hasLostTail || content.firstOffset > baseOffset)
-    state.integrity.noteTruncation(baseOffset, baseOffset)
+}
+
+/** If the last segment is listed, the later ones are lost. It may get appends, so it must leave the list first. */
+export function unlistLastSegment({ integrity, active: { baseOffset } }: LogState, content: RecordContent): void {
+  const isListed = (content.segments.at(-1)?.[0] ?? -1) >= baseOffset
+  integrity.hasLostTail ||= isListed
+  if (!isListed && content.firstOffset <= baseOffset) return
+  // The segment keeps the gaps that compaction has left in it.
+  if (integrity.compactedBelow > baseOffset) integrity.gapsBelow = integrity.contiguousFrom
+  integrity.noteTruncation(baseOffset, baseOffset)
 }
 
 /**
  * Empties the last segment if it has the content of a later one. Its batches are valid, so recovery would take the
- * missing offsets for a gap. A closed segment never grows, so more bytes than `listedSize` expose that.
+ * missing offsets for a gap. `orphans` are the base offsets of indexes that had no segment.
  */
-function dropForeignEnd(state: LogState, listedSize: number, timeMs: number): void {
-  const { active, segments } = state
-  if (active.size <= Math.max(listedSize, HEADER_BYTES_MAX)) return
-  if (baseOffsetAt(active.file.read(0, HEADER_BYTES_MAX), 0) === active.baseOffset) return
+export function dropForeignEnd(
+  state: LogState,
+  content: RecordContent | null,
+  orphans: readonly number[],
+  timeMs: number,
+): void {
+  const { active, segments, integrity } = state
+  const listed = content?.segments.filter(([baseOffset]) => baseOffset >= active.baseOffset) ?? []
+  if (integrity.isForeign || active.size < HEADER_BYTES_MAX || listed.length + orphans.length === 0) return
+  const header = active.file.read(0, HEADER_BYTES_MAX)
+  const first = baseOffsetAt(header, 0)
+  if (first === active.baseOffset) return
+
+  // A closed segment never grows, and it begins with a gap only if the record explains that.
+  const hasGrown = listed.some(([baseOffset, size]) => baseOffset === active.baseOffset && size < active.size)
+  const wasClosed = listed.length > 0 || orphans.includes(first)
+  const isUnexplained =
+    wasClosed && first > active.baseOffset && first >= integrity.compactedBelow && first > integrity.gapsBelow
+  const isOfLater = listed.some(([baseOffset]) => baseOffset > active.baseOffset && baseOffset <= first)
+  if (!hasGrown && (!(isUnexplained || isOfLater) || isContradicted(active, header))) return
 
   const cut = { index: segments.length - 1, position: 0, startOffset: active.baseOffset, endOffset: null }
-  setEndAside(state, cut, { kind: 'loss', reason: `the log was damaged: ${describeSize(active, listedSize)}`, timeMs })
+  const reason = `the log was damaged: ${offsetName(active.baseOffset)}${logSuffix} begins with offset ${first}`
+  setEndAside(state, cut, { kind: 'loss', reason, timeMs })
   active.truncate(0, active.baseOffset)
   active.syncTruncation()
+  integrity.hasLostTail = true
+}
+
+/** Whether the second batch shows that only the header of the first is damaged. Recovery then keeps the others. */
+function isContradicted({ file, size }: Segment, header: Buffer): boolean {
+  const position = completeSizeAt(header, 0, size)
+  if (position === 0) return true
+  const next = file.read(position, HEADER_BYTES_MAX)
+  if (position === size) return false
+  return completeSizeAt(next, 0, size - position) === 0 || baseOffsetAt(next, 0) <= lastOffsetAt(header, 0)
 }
 
 /**

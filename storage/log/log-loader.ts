@@ -10,7 +10,15 @@ import {
   timeIndexSuffix,
   txnIndexSuffix,
 } from '../file-names.js'
-import { adoptLog, alignSegments, applyRecord, loadRecord, recallLastSegment } from '../integrity/load-check.js'
+import {
+  adoptLog,
+  alignSegments,
+  applyRecord,
+  dropForeignEnd,
+  loadRecord,
+  recallLastSegment,
+  unlistLastSegment,
+} from '../integrity/load-check.js'
 import { integrityName } from '../integrity/record-format.js'
 import { type LogPlace, Segment } from '../segment/segment.js'
 import { setAllAside } from '../set-aside/dropped-records.js'
@@ -85,7 +93,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     content = listFolder(environment, options.path)
   }
   const hadIndexes = content.segments.size > 0
-  removeOrphans(environment, options.path, content)
+  const orphans = removeOrphans(environment, options.path, content)
   const name = `${options.topic}-${options.partition}`
   const record = content.hasRecord ? loadRecord(environment, options.path, name) : null
   if (record !== null && options.isStartUnsealed === true) {
@@ -111,8 +119,10 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     recoveryPoint: options.recoveryPoint,
     snapshots: content.snapshots.sort((left, right) => left - right),
   })
-  if (record !== null) applyRecord(state, record, options.nowMs)
+  if (record !== null) applyRecord(state, record)
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
+  dropForeignEnd(state, record, orphans, options.nowMs)
+  if (record !== null) unlistLastSegment(state, record)
   const unindexed = new Set(segments.filter(segment => segment.size > 0 && lacksIndex(content, segment)))
   yield* repairIndexes(state, { unindexed, recoveryPoint: isClean ? Infinity : options.recoveryPoint, notes })
   const { resumePoint: point } = options
@@ -279,15 +289,16 @@ function removeLater({ environment, path: folder, nowMs }: LoadLogOptions, name:
   }
 }
 
-/** Removes index files whose segment has no `.log` file. */
-function removeOrphans(environment: LogEnvironment, path: string, content: FolderContent): void {
-  for (const [offset, files] of content.segments) {
-    if (files.hasLog) continue
+/** Removes index files whose segment has no `.log` file, and returns their base offsets. */
+function removeOrphans(environment: LogEnvironment, path: string, content: FolderContent): number[] {
+  const orphans = [...content.segments].flatMap(([offset, { hasLog }]) => (hasLog ? [] : [offset]))
+  for (const offset of orphans) {
     content.segments.delete(offset)
     for (const suffix of [indexSuffix, timeIndexSuffix, txnIndexSuffix]) {
       environment.disk.remove(`${path}/${offsetName(offset)}${suffix}`)
     }
   }
+  return orphans
 }
 
 function* openSegments(

@@ -197,15 +197,20 @@ export class LogRecovery {
   #gapBefore(segment: Segment): Damage | null {
     const expected = this.#state.logEndOffset
     if (segment.baseOffset === expected) return null
-    const { config, integrity, cleanedOffset, segments } = this.#state
+    const { segments } = this.#state
     const previous = segments[segments.indexOf(segment) - 1]!
-    // Without an integrity record, nothing tells how far an interrupted compaction has come.
-    const isUnknown = config.cleanupPolicy.compact && !integrity.isComplete
-    const isCompacted = isUnknown || segment.baseOffset <= Math.max(cleanedOffset, integrity.compactedBelow)
-    const mayHaveGap = isCompacted || previous.recorded?.size === previous.size
+    const mayHaveGap = this.#mayBeCompacted(previous) || previous.recorded?.size === previous.size
     if (segment.baseOffset > expected && (mayHaveGap || previous.isWide(segment.baseOffset))) return null
     const reason = `the next segment begins at offset ${segment.baseOffset}, not at ${expected}`
     return { position: previous.size, reason }
+  }
+
+  #mayBeCompacted(segment: Segment): boolean {
+    const state = this.#state
+    if (segment === state.active) return false
+    // Without an integrity record, nothing tells how far an interrupted compaction has come.
+    const isUnknown = state.config.cleanupPolicy.compact && !state.integrity.isComplete
+    return isUnknown || state.endOffsetOf(segment) <= Math.max(state.cleanedOffset, state.integrity.compactedBelow)
   }
 
   /**
@@ -374,7 +379,10 @@ export class LogRecovery {
     if (first === logEndOffset) return null
 
     const nextFirst = hasNext ? baseOffsetAt(next, 0) : Infinity
-    const isExplained = integrity.isForeign || first <= integrity.contiguousFrom
+    // The name of the next segment confirms the last batch of a closed one.
+    const isConfirmed = segment !== this.#state.active && last + 1 === this.#state.endOffsetOf(segment)
+    const isExplained =
+      integrity.isForeign || first <= integrity.contiguousFrom || isConfirmed || this.#mayBeCompacted(segment)
     const isPlausible = hasNext
       ? nextFirst > last || nextFirst < logEndOffset
       : isExplained || last < checkpointedRecoveryPoint

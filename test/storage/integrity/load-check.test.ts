@@ -6,10 +6,11 @@ import { checksumText } from '#storage/integrity/seal.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import { setAsideName } from '#storage/set-aside/entry.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
-import { basesOf, fileOf, folder } from '../log/support.js'
+import { basesOf, fileOf, folder, follow } from '../log/support.js'
 import { put, type Rig, rig, startMs, values } from '../support.js'
 import {
   BATCH_BYTES,
+  batchAt,
   corrupt,
   damageOf,
   examineAll,
@@ -71,6 +72,52 @@ test('a closed segment that has become the last one is set aside if it has the c
     disk.open(fileOf(8, '.log')).append([Buffer.from('rubbish')])
   })
   assert.equal(lengthened.log.logEndOffset, 12, 'its own batches stay')
+})
+
+test('a shorter last segment under the name of the one before it is no gap, whatever the record knows', async () => {
+  for (const start of [reopen, recover]) {
+    for (const knowledge of ['listed', 'compacted', 'none']) {
+      const made = await filled()
+      made.log.truncateTo(14)
+      made.log.state.integrity.compactedBelow = knowledge === 'compacted' ? 12 : 0
+      await made.log.sync()
+      made.log.state.integrity.store()
+      const { log, disk } = await start(made, disk => {
+        disk.rename(fileOf(12, '.log'), fileOf(8, '.log'))
+        if (knowledge === 'none') disk.remove(recordPath)
+        else for (const suffix of ['.index', '.timeindex']) disk.remove(fileOf(12, suffix))
+      })
+      const entries = disk.list(`/data/${setAsideName}`).length
+      assert.deepEqual([log.logEndOffset, log.state.integrity.hasLostTail, entries], [8, true, 1], knowledge)
+    }
+  }
+})
+
+test('a wrong offset in the first batch of the last segment costs no other batch, although it was closed', async () => {
+  const { log } = await reopen(await filled(), disk => [without(12)(disk), flip(disk, fileOf(8, '.log'), 6)])
+  assert.deepEqual([log.logEndOffset, values(log, 9)], [12, ['v09', 'v10', 'v11']])
+})
+
+/** The segments 0 and 6, as compaction leaves them, and the active one at 12. None of it counts as synced. */
+async function thinned(): Promise<Rig> {
+  const made = open()
+  for (const offsets of [[0, 5], [8, 11], [12]]) {
+    made.log.roll(startMs)
+    follow(made.log, ...offsets.map(offset => batchAt(offset)))
+  }
+  await made.log.sync()
+  Object.assign(made.log.state.integrity, { compactedBelow: 12, gapsBelow: 0 }).store()
+  made.log.state.recoveryPoint = 0
+  return made
+}
+
+test('recovery keeps the batches after gaps of compaction, without the record or the later segments', async () => {
+  const unrecorded = await recover(await thinned(), disk => disk.remove(recordPath))
+  assert.deepEqual(values(unrecorded.log), ['v00', 'v05', 'v08', 'v11', 'v12'])
+
+  const shortened = await recover(await thinned(), without(12))
+  assert.deepEqual(values(shortened.log), ['v00', 'v05', 'v08', 'v11'])
+  assert.deepEqual(values((await recover(shortened)).log), ['v00', 'v05', 'v08', 'v11'])
 })
 
 test('a closed segment that has become the last one is still checked against its digest', async () => {

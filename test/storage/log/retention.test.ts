@@ -207,7 +207,7 @@ test('retention loads and stores the epochs only if it deletes segments that are
   ] as const) {
     const { log } = await reopened(await segmentsOf([0, 1], config))
     log.highestRemoteOffset = highestRemoteOffset
-    await repairSnapshots(log.state, assert.fail)
+    await repairSnapshots(log.state, () => assert.fail())
     planRetention(log.state, startMs, 1)
     assert.equal(log.state.epochFile.isLoaded, isUsed)
     log.assignEpoch(2)

@@ -167,13 +167,13 @@ test('snapshots are repaired only at the ends of uploaded segments, and only if 
     for (const offset of [1, 2, 3]) disk.remove(pathOf(offset, 'snapshot'))
   })
   log.highestRemoteOffset = 1
-  await repairSnapshots(log.state, assert.fail)
+  await repairSnapshots(log.state, () => assert.fail())
   assert.deepEqual(
     filesIn(disk).filter(name => name.endsWith('snapshot')),
     ['1.snapshot', '2.snapshot', '4.snapshot'],
   )
   device.takeReads()
-  await repairSnapshots(log.state, assert.fail)
+  await repairSnapshots(log.state, () => assert.fail())
   assert.deepEqual(device.takeReads(), [])
 })
 

@@ -101,7 +101,7 @@ for (const damage of ['empty', 'missing']) {
     log.highestRemoteOffset = 0
     await log.sync()
     assert.deepEqual(log.deleteOldSegments(startMs, 1), [])
-    await repairSnapshots(log.state, assert.fail)
+    await repairSnapshots(log.state, () => assert.fail())
     await log.sync()
     assert.equal(log.deleteOldSegments(startMs, 1).length, 1)
     assert.equal(rig(allLocal, disk.killed()).log.activeProducers()[0]?.producerId, 7)
