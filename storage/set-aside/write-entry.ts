@@ -1,5 +1,5 @@
 import { parentOf } from '../directory/durable-directory.js'
-import { type Disk, isDiskError } from '../disk.js'
+import { type Disk, isDiskError, isMissing } from '../disk.js'
 import { done, type FileCalls, type FileSteps, runJobNow } from '../file-job.js'
 import {
   formatManifest,
@@ -82,7 +82,13 @@ function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: st
     const from = `${folder}/${name}`
     const to = `${path}/${copy?.as ?? name}`
     const isLinked = copy === undefined && (yield* tryLink(calls, from, to))
-    if (!isLinked) yield* copyFile(calls, from, to, copy?.position ?? 0)
+    try {
+      if (!isLinked) yield* copyFile(calls, from, to, copy?.position ?? 0)
+    } catch (error) {
+      // Another program has deleted the segment, so there is nothing to keep. That is no failure of the disk.
+      if (isMissing(error) && !(yield* done(calls.list(folder))).includes(name)) continue
+      throw error
+    }
     // A linked segment needs the sync too, because its records may be only in the page cache.
     bytes += yield* syncFile(calls, to, null)
   }

@@ -131,3 +131,14 @@ test('stray folders and entries with a damaged manifest are listed as strays', (
   const listed = entriesOn(disk).map(({ kind, topic, startOffset }) => `${kind} ${topic} ${startOffset}`)
   assert.deepEqual(listed, ['stray events 0', 'stray events 12'])
 })
+
+for (const mode of ['inline', 'queued'] as const) {
+  test(`a segment that somebody has deleted is left out, and the directory stays online (${mode})`, async () => {
+    const { log, disk, directory, failures } = filled(mode)
+    await log.sync()
+    disk.remove('/data/events-0/00000000000000000006.log')
+    log.truncateTo(2, cause)
+    await directory.io.whenAllWritten()
+    assert.deepEqual([failures, valuesAside(disk)], [[], [...all.slice(2, 6), ...all.slice(12)]])
+  })
+}
