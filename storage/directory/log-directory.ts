@@ -521,6 +521,7 @@ export class LogDirectory {
     const logs = name === plain ? this.#logs : this.#futures
     const log = new PartitionLog(state)
     logs.set(plain, log)
+    // The later segments are lost. Close this one again, so that the scrubber can check it against its digest.
     if (state.active.recorded !== null) log.roll(nowMs)
     if (isResumed) this.#resumeCheckpoint.keep(name, log, resumePoint!)
     yield

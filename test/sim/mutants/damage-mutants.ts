@@ -42,7 +42,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     ...DAMAGE,
-    name: 'truncates the intact records of a damaged replica without setting them aside',
+    name: 'sets no truncated records aside, in a run with damaged files',
     file: 'src/replication/set-aside/causes.js',
     find: 'const { logStartOffset } = partition.log;',
     put: 'return null;',
