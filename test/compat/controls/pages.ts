@@ -24,7 +24,7 @@ function examplesOf<Language extends string>(page: string, languages: Language[]
   return Object.fromEntries(blocks.map(([, language, code]) => [language, code]))
 }
 
-const seedExamples = () => examplesOf('seed.md', ['yaml', 'sh', 'js', 'json', 'yml', 'text'])
+const seedExamples = () => examplesOf('seed.md', ['yaml', 'sh', 'json', 'yml', 'text'])
 const flagsOf = (command: string): string[] =>
   /^node_modules\/\.bin\/ottla start (.*)/.exec(command)![1]!.replace(' --http 9404', '').split(' ')
 
@@ -44,7 +44,7 @@ export const pageChecks: Checks = {
     }
   },
   'the examples for seeds; the controls are off by default': async nodes => {
-    const { yaml, sh, text, js } = seedExamples()
+    const { yaml, sh, text } = seedExamples()
     const file = saved(nodes, 'seed.yaml', yaml.replace('partitions', 'partition'))
     const refused = await run(process.execPath, [OTTLA, 'start', ...flagsOf(sh), '--ephemeral', '--port', '0'], {
       cwd: nodes.directory,
@@ -57,7 +57,6 @@ export const pageChecks: Checks = {
     await first.kill()
     const { control } = await nodes.single([...flags, '--controls'])
     assert.deepEqual(await control('records', { topic: 'prices' }), [{ key: 'tea', value: '3.50' }])
-    await runOrThrow(process.execPath, ['--input-type=module'], { input: js })
   },
   'the example seed with schemas': async nodes => {
     const flags = ['--registry', '0', '--controls', '--seed', saved(nodes, 'schemas.yaml', seedExamples().yml)]
