@@ -43,7 +43,7 @@ test('the private tagged fields are those of the code', () => {
     path =>
       readFileSync(`src/${path}`, 'utf8').match(/(?<=(?:TAG\w* = |[tT]ag\w*(?:<.*>)?(?:\(|: ))\s*)3\d_\d{3}/g) ?? [],
   )
-  const documented = readFileSync(FILE, 'utf8').match(/(?<=^\| )3\d{4}/gm)!
+  const documented = readFileSync('docs/internals/replication.md', 'utf8').match(/(?<=^\| )3\d{4}/gm)!
   assert.deepEqual(new Set(documented), new Set(inCode.map(tag => tag.replace('_', ''))))
 })
 

@@ -20,55 +20,67 @@ export const METRICS = {
   kafka_controller_kafkacontroller_globalpartitioncount: metric('Partitions of the cluster.'),
   kafka_controller_kafkacontroller_offlinepartitionscount: metric('Partitions without a leader.'),
   kafka_controller_kafkacontroller_preferredreplicaimbalancecount: metric(
-    'Partitions that their first replica does not lead.',
+    'Partitions whose leader is not the preferred leader.',
   ),
-  kafka_controller_controllerstats_uncleanleaderelections_total: metric('Elections of a leader that may lack records.'),
+  kafka_controller_controllerstats_uncleanleaderelections_total: metric('Unclean leader elections.'),
   kafka_server_raft_metrics_current_leader: metric('Id of the active controller; -1 if unknown.'),
   kafka_server_raft_metrics_current_epoch: metric('Epoch of the metadata quorum.'),
   kafka_server_raft_metrics_high_watermark: metric('End of the committed metadata.'),
   kafka_server_raft_metrics_log_end_offset: metric('End of the metadata log.'),
-  kafka_server_broker_metadata_metrics_last_applied_record_offset: metric('Last metadata record in effect.'),
-  ottla_auto_balance_running_moves: metric('Moves of automatic balancing in progress. From the active controller.'),
-  ottla_auto_balance_planned_moves: metric('Moves of its current plan that have not started.'),
-  ottla_auto_balance_moves_total: metric(
-    'Its moves (repair, relief, fill) that were completed or cancelled.',
-    'reason',
-    'result',
+  kafka_server_broker_metadata_metrics_last_applied_record_offset: metric(
+    'Offset of the last applied metadata record.',
   ),
-  ottla_auto_balance_waiting: metric('1 while it has work that waits for a restart, outage or administrator.', 'cause'),
-  ottla_auto_balance_silent_nodes: metric('Running nodes whose log directories it cannot read.'),
+  ottla_auto_balance_running_moves: metric('Automatic replica moves in progress. Reported by the active controller.'),
+  ottla_auto_balance_planned_moves: metric('Automatic moves that are planned but not started.'),
+  ottla_auto_balance_moves_total: metric('Automatic moves that were completed or cancelled.', 'reason', 'result'),
+  ottla_auto_balance_waiting: metric(
+    '1 while automatic balancing waits because of a restart, an outage or an administrator.',
+    'cause',
+  ),
+  ottla_auto_balance_silent_nodes: metric('Running brokers that do not report their disk use to the balancer.'),
 
   // Replica metrics
   kafka_server_replicamanager_partitioncount: metric('Replicas on this broker.'),
   kafka_server_replicamanager_leadercount: metric('Partitions that this broker leads.'),
-  kafka_server_replicamanager_underreplicatedpartitions: metric('Led partitions with a replica that is not in sync.'),
-  kafka_server_replicamanager_underminisrpartitioncount: metric('Led partitions below min.insync.replicas.'),
-  kafka_server_replicamanager_atminisrpartitioncount: metric('Led partitions exactly at min.insync.replicas.'),
-  kafka_server_replicamanager_reassigningpartitions: metric('Led partitions that are being reassigned.'),
+  kafka_server_replicamanager_underreplicatedpartitions: metric('Under-replicated partitions that this broker leads.'),
+  kafka_server_replicamanager_underminisrpartitioncount: metric(
+    'Partitions below min.insync.replicas that this broker leads.',
+  ),
+  kafka_server_replicamanager_atminisrpartitioncount: metric(
+    'Partitions exactly at min.insync.replicas that this broker leads.',
+  ),
+  kafka_server_replicamanager_reassigningpartitions: metric('Partitions in reassignment that this broker leads.'),
   kafka_server_replicamanager_offlinereplicacount: metric('Replicas in failed log directories.'),
   kafka_server_replicamanager_isrshrinks_total: metric('Times that an ISR shrank.'),
   kafka_server_replicamanager_isrexpands_total: metric('Times that an ISR grew.'),
   kafka_server_replicamanager_failedisrupdates_total: metric('ISR changes that the controller rejected.'),
-  kafka_server_replicafetchermanager_maxlag: metric('Most records that a follower on this broker lacks.', 'clientId'),
+  kafka_server_replicafetchermanager_maxlag: metric(
+    'Largest lag of a follower on this broker, in records.',
+    'clientId',
+  ),
   kafka_cluster_partition_underreplicated: metric(
-    '1 if a replica is not in sync. From the leader.',
+    '1 if a replica is not in sync. Reported by the leader.',
     'topic',
     'partition',
   ),
-  kafka_cluster_partition_underminisr: metric('1 below min.insync.replicas. From the leader.', 'topic', 'partition'),
-  kafka_cluster_partition_insyncreplicascount: metric('Size of the ISR. From the leader.', 'topic', 'partition'),
-  kafka_cluster_partition_replicascount: metric('Assigned replicas. From the leader.', 'topic', 'partition'),
+  kafka_cluster_partition_underminisr: metric(
+    '1 below min.insync.replicas. Reported by the leader.',
+    'topic',
+    'partition',
+  ),
+  kafka_cluster_partition_insyncreplicascount: metric('Size of the ISR. Reported by the leader.', 'topic', 'partition'),
+  kafka_cluster_partition_replicascount: metric('Assigned replicas. Reported by the leader.', 'topic', 'partition'),
 
   // Integrity metrics
   ottla_damaged_replicas: metric('Replicas with damage that is not repaired yet.'),
   ottla_unrepairable_replicas: metric('Damaged replicas with records that no other replica has supplied intact.'),
-  ottla_replica_repairs_total: metric('Repairs of damaged replicas that have ended.'),
+  ottla_replica_repairs_total: metric('Finished repairs of damaged replicas.'),
   ottla_scrub_bytes_total: metric('Bytes that the scrubber has checked.'),
-  ottla_scrub_completed_timestamp_seconds: metric(
-    'End of the last pass over all logs, since 1970; 0 before the first.',
-  ),
+  ottla_scrub_completed_timestamp_seconds: metric('Unix time at which the last full scrub ended, or 0.'),
   ottla_clock_skew_seconds: metric("How far this broker's clock is ahead of the other brokers; negative if behind."),
-  ottla_expiry_suspended: metric('1 while nothing is deleted or expires by time, because the clock is in doubt.'),
+  ottla_expiry_suspended: metric(
+    '1 while time-based retention and expiry are suspended because the clock is unconfirmed.',
+  ),
 
   // Disk metrics
   kafka_log_log_size: metric('Local bytes of a replica.', 'topic', 'partition'),
@@ -78,7 +90,7 @@ export const METRICS = {
   kafka_log_logmanager_offlinelogdirectorycount: metric('Failed log directories.'),
   kafka_log_logcleanermanager_uncleanable_partitions_count: metric('Replicas whose compaction fails.', 'logDirectory'),
   kafka_log_logcleanermanager_uncleanable_bytes: metric(
-    'Bytes that those replicas had left to compact at the last attempt.',
+    'Bytes left to compact in uncleanable replicas.',
     'logDirectory',
   ),
   ottla_log_directory_capacity_bytes: metric('Size of the file system.', 'directory'),
@@ -86,9 +98,11 @@ export const METRICS = {
   ottla_log_directory_state: metric('0 healthy, 1 slow, 2 stalled.', 'directory'),
   ottla_log_directory_stalls_total: metric('Times that the directory stalled.', 'directory'),
   ottla_log_directory_handed_over_replicas: metric('Replicas that left their ISR because of a stall.', 'directory'),
-  ottla_set_aside_bytes: metric('Records that are set aside: loss, precaution, stray.', 'directory', 'kind'),
-  ottla_set_aside_given_up_total: metric('Entries of the kind loss that were deleted at a limit.'),
-  ottla_log_directory_queue_operations: metric('Operations that wait or run.', 'directory'),
+  ottla_set_aside_bytes: metric('Bytes of set-aside records, by kind: loss, precaution or stray.', 'directory', 'kind'),
+  ottla_set_aside_given_up_total: metric(
+    'Set-aside entries of the kind "loss" that retention or a full disk has deleted.',
+  ),
+  ottla_log_directory_queue_operations: metric('Queued or running disk operations.', 'directory'),
   ottla_log_directory_queue_bytes: metric('Bytes that are not written yet.', 'directory'),
   ottla_log_directory_io_seconds_bucket: metric(
     'Duration of operations off the event loop: write, read, sync, probe.',
@@ -96,8 +110,12 @@ export const METRICS = {
     'kind',
     'le',
   ),
-  ottla_log_directory_io_seconds_sum: metric('Sum of these durations.', 'directory', 'kind'),
-  ottla_log_directory_io_seconds_count: metric('Number of these operations.', 'directory', 'kind'),
+  ottla_log_directory_io_seconds_sum: metric(
+    'Total duration of disk operations off the event loop.',
+    'directory',
+    'kind',
+  ),
+  ottla_log_directory_io_seconds_count: metric('Number of disk operations off the event loop.', 'directory', 'kind'),
 
   // Traffic metrics
   kafka_server_brokertopicmetrics_messagesin_total: metric('Records appended as leader.', 'topic'),
@@ -106,7 +124,7 @@ export const METRICS = {
   kafka_server_brokertopicmetrics_bytesrejected_total: metric('Bytes of refused batches.', 'topic'),
   kafka_server_brokertopicmetrics_totalproducerequests_total: metric('Batches from producers.', 'topic'),
   kafka_server_brokertopicmetrics_failedproducerequests_total: metric(
-    'Batches that the leader refused, also invalid and large ones.',
+    'Batches that the leader refused, including invalid and oversized ones.',
     'topic',
   ),
   kafka_server_brokertopicmetrics_totalfetchrequests_total: metric('Reads of a partition.', 'topic'),
@@ -127,13 +145,19 @@ export const METRICS = {
   kafka_server_brokertopicmetrics_remotedeleterequests_total: metric('Deletions of a remote segment.', 'topic'),
   kafka_server_brokertopicmetrics_remotedeleteerrors_total: metric('Deletions that failed.', 'topic'),
   kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total: metric(
-    'Attempts of a follower to start its log behind the remote part.',
+    'Attempts of followers to load producer state and leader epochs from the object store.',
     'topic',
   ),
-  kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total: metric('Those that failed.', 'topic'),
-  kafka_server_brokertopicmetrics_remotelogsizebytes: metric('Bytes in the object store. From the leaders.', 'topic'),
+  kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total: metric(
+    'Failed attempts to load producer state and leader epochs from the object store.',
+    'topic',
+  ),
+  kafka_server_brokertopicmetrics_remotelogsizebytes: metric(
+    'Bytes in the object store. Reported by the leaders.',
+    'topic',
+  ),
   kafka_server_brokertopicmetrics_remotelogmetadatacount: metric(
-    'Segments in the object store. From the leaders.',
+    'Segments in the object store. Reported by the leaders.',
     'topic',
   ),
   kafka_server_brokertopicmetrics_remotecopylagbytes: metric(
@@ -149,10 +173,10 @@ export const METRICS = {
     'Expired remote segments that are not deleted.',
     'topic',
   ),
-  ottla_remote_copy_lag_seconds: metric('Longest wait of a segment that is due for its upload.', 'topic'),
-  ottla_remote_failing_partitions: metric('Led partitions whose last upload or deletion failed.', 'topic'),
+  ottla_remote_copy_lag_seconds: metric('Longest time that a segment has been due for upload.', 'topic'),
+  ottla_remote_failing_partitions: metric('Partitions whose last upload or remote deletion failed.', 'topic'),
   kafka_log_remote_remotelogmanager_retentionsizeinpercent: metric(
-    'Size of both tiers, in % of retention.bytes.',
+    'Local plus remote size, in % of retention.bytes.',
     'topic',
     'partition',
   ),
@@ -161,7 +185,7 @@ export const METRICS = {
     'topic',
     'partition',
   ),
-  kafka_server_delayedremotelistoffsetsmetrics_expires_total: metric('Lookups in remote records that timed out.'),
+  kafka_server_delayedremotelistoffsetsmetrics_expires_total: metric('Remote offset lookups that timed out.'),
   ottla_remote_copy_throttle_seconds_total: metric('Time that uploads have waited for the copy quota.'),
   ottla_remote_read_queue: metric('Remote reads that wait for the store or for memory.'),
   ottla_remote_read_refusals_total: metric('Remote reads that were put off because too many were waiting.'),
@@ -174,19 +198,16 @@ export const METRICS = {
   ),
   ottla_remote_swept_objects_total: metric('Orphaned objects and unfinished uploads that were removed.'),
   ottla_log_directory_upload_backlog_bytes: metric(
-    'Closed segments of leaders and followers that wait for their upload.',
+    'Bytes of closed segments that wait for upload, on leaders and followers.',
     'directory',
   ),
 
   // Backup metrics
-  ottla_backup_completed_timestamp_seconds: metric('End of the last completed run, since 1970.', 'backup'),
-  ottla_backup_overdue_timestamp_seconds: metric('When that run is too old, since 1970.', 'backup'),
+  ottla_backup_completed_timestamp_seconds: metric('Unix time at which the last backup completed.', 'backup'),
+  ottla_backup_overdue_timestamp_seconds: metric('Unix time from which the next backup is overdue.', 'backup'),
   ottla_backup_expected_interval_seconds: metric('Longest time between two backups, if the Helm chart schedules them.'),
-  ottla_backup_problems: metric('Things that this run has reported as missing or not proven.', 'backup'),
-  ottla_backup_unsaved_records: metric(
-    'Offsets that were written since, in the partitions that it has saved.',
-    'backup',
-  ),
+  ottla_backup_problems: metric('Problems that the last backup reported.', 'backup'),
+  ottla_backup_unsaved_records: metric('Records written to the backed-up partitions since the last backup.', 'backup'),
 
   // Metrics of mirrors and restores
   ottla_topic_copy: metric(
@@ -196,23 +217,25 @@ export const METRICS = {
     'mirror',
   ),
   ottla_mirror_lag_seconds: metric(
-    'Age of the state of the source that this cluster has. It grows if the mirror stops.',
+    'Replication lag of the mirror in seconds. It keeps growing if the mirror stops.',
     'mirror',
   ),
-  ottla_mirror_lag_records: metric('Offsets that this cluster lacked at the last contact with the source.', 'mirror'),
-  ottla_mirror_silent_seconds: metric('Time since the last report. A running mirror reports every second.', 'mirror'),
+  ottla_mirror_lag_records: metric('Replication lag in records, as of the last contact with the source.', 'mirror'),
+  ottla_mirror_silent_seconds: metric('Time since the mirror last reported. It reports every second.', 'mirror'),
   ottla_mirror_first_copy: metric('1 until the mirror has caught up for the first time.', 'mirror'),
   ottla_mirror_partitions: metric('Partitions of the mirror.', 'mirror'),
   ottla_mirror_stopped_partitions: metric('Partitions whose source has diverged or is deleted.', 'mirror'),
-  ottla_mirror_problems: metric('Problems that the status of the mirror lists.', 'mirror'),
+  ottla_mirror_problems: metric('Problems listed by ottla mirror status.', 'mirror'),
 
   // Request metrics
   kafka_network_requestmetrics_requests_total: metric(
     'Requests of an API. FetchConsumer and FetchFollower are parts of Fetch.',
     'request',
   ),
-  kafka_network_requestmetrics_totaltimems: metric('Recent time from request to response, ms.', 'request', 'quantile'),
-  kafka_network_requestchannel_requestqueuesize: metric('Requests in progress behind another one of their connection.'),
+  kafka_network_requestmetrics_totaltimems: metric('Recent request latency in milliseconds.', 'request', 'quantile'),
+  kafka_network_requestchannel_requestqueuesize: metric(
+    'Pipelined requests in progress, not counting the first of each connection.',
+  ),
   kafka_server_socket_server_metrics_connection_count: metric('Open connections.', 'listener'),
   kafka_server_fetchsessioncache_numincrementalfetchsessions: metric('Fetch sessions.'),
   ottla_request_failures_total: metric('Requests that failed as a whole.', 'request'),
@@ -231,12 +254,16 @@ export const METRICS = {
     'Groups that wait for their assignment.',
   ),
   kafka_coordinator_group_groupmetadatamanager_numoffsets: metric('Committed offsets.'),
-  ottla_groups: metric('Groups of a type (classic, consumer, share, streams) in a state.', 'type', 'state'),
+  ottla_groups: metric('Groups by type (classic, consumer, share, streams) and state.', 'type', 'state'),
   kafka_consumergroup_members: metric('Members of a group.', 'consumergroup'),
   kafka_consumergroup_current_offset: metric('Committed offset.', 'consumergroup', 'topic', 'partition'),
   kafka_consumergroup_lag: metric('High watermark minus committed offset.', 'consumergroup', 'topic', 'partition'),
-  kafka_consumergroup_lag_sum: metric('Lag of all partitions with a known lag.', 'consumergroup', 'topic'),
-  ottla_consumergroup_unknown_lags: metric('Lags whose high watermark or share state is not available.'),
+  kafka_consumergroup_lag_sum: metric(
+    'Consumer lag, summed over the partitions whose lag is known.',
+    'consumergroup',
+    'topic',
+  ),
+  ottla_consumergroup_unknown_lags: metric('Partitions of groups whose consumer lag could not be determined.'),
 
   ottla_dead_letters_total: metric(
     'Dead letters of share groups that were written, or that failed for good.',
@@ -244,19 +271,19 @@ export const METRICS = {
   ),
 
   // Client metrics
-  ottla_client_metrics_dropped_total: metric('Values from clients that were left out because of a limit.'),
+  ottla_client_metrics_dropped_total: metric('Client metric values that were dropped because of a limit.'),
 
   // Process metrics
   ottla_event_loop_delay_seconds: metric('Recent delay of a timer that is due every 100 ms.', 'quantile'),
-  ottla_event_loop_blocked_seconds_total: metric('Sum of these delays.'),
+  ottla_event_loop_blocked_seconds_total: metric('Total delay of the event loop.'),
   ottla_memory_bytes: metric('Memory in use.', 'component'),
-  ottla_memory_limit_bytes: metric('Limit of the components that have one.', 'component'),
+  ottla_memory_limit_bytes: metric('Memory limit of a component, if it has one.', 'component'),
   process_resident_memory_bytes: metric('Resident memory.'),
   process_cpu_seconds_total: metric('CPU time.'),
-  process_start_time_seconds: metric('Start of the process, since 1970.'),
+  process_start_time_seconds: metric('Unix time at which the process started.'),
   process_open_fds: metric('Open files and sockets. Only on Linux.'),
   process_max_fds: metric('Limit of open files and sockets. Only on Linux.'),
-  ottla_metrics_omitted_series: metric('Series beyond the limit of their metric.'),
+  ottla_metrics_omitted_series: metric('Series that were left out because their metric has too many.'),
 }
 
 export type MetricName = keyof typeof METRICS

@@ -42,7 +42,7 @@ export const SECTIONS: Readonly<Record<string, (site: Site, run: Run) => Promise
     await checkDeadDisk(site, site.machine(3))
   },
 
-  async 'Upgrade and rollback'(site, run) {
+  async 'Rolling upgrade and rollback'(site, run) {
     for (const label of ['new', 'old'] as const) {
       for (const machine of VOTERS.map(id => site.machine(id))) {
         await machine.shell(`cp /opt/packages/${label}.tgz ottla.tgz`)
@@ -111,7 +111,7 @@ export const SECTIONS: Readonly<Record<string, (site: Site, run: Run) => Promise
     assert.deepEqual(roles.filter((role: string) => role !== 'observer').length, 3)
   },
 
-  async 'Moving from Kafka'(site, run) {
+  async 'Migrate from Kafka in place'(site, run) {
     await site.destroy(...VOTERS)
     const machines = await Promise.all(VOTERS.map(id => site.install(id)))
     await Promise.all(machines.map(machine => startKafka(machine, site.properties(machine.id))))

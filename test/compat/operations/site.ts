@@ -8,7 +8,7 @@ import { eventually } from '../../support/wait.js'
 import { bootMachine, type Machine, type Place } from './machine.js'
 import { Runbook } from './runbook.js'
 
-export const PRODUCTION = 'Going to production'
+export const PRODUCTION = 'Install the cluster'
 export const VERSIONS = { old: '100.0.0', new: '100.1.0' } as const
 export const WAIT_MS = 180_000
 
