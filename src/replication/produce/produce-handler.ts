@@ -2,12 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import {
-  type AppendPolicy,
-  type CheckedRecords,
-  checkProduceRecords,
-  validateHeader,
-} from '#protocol/records/validate.js'
+import { checkProduceRecords, validateHeader } from '#protocol/records/validate.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'
 import { explainReadOnly } from '../../config/copy-writer.js'
 import type { PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
@@ -17,7 +12,6 @@ import type { ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 import { HEAVY_BYTES, type WorkBudget } from '../../runtime/work-budget.js'
-import type { LeaderState } from '../partition/leader.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { ProduceChecks } from '../permission-checks.js'
@@ -29,8 +23,9 @@ import { DirectoryWait, prepareAppend } from './directory-wait.js'
 import type { FirstSequences } from './first-sequences.js'
 import type { GatheredAppends } from './gathered-appends.js'
 import { KeptRequest } from './kept-request.js'
+import { type Need, PendingProduce } from './pending-produce.js'
 import { ProduceRequestReader } from './produce-request.js'
-import { type ErrorDetails, ProduceResults, responseBytesMax, writeResponse } from './produce-response.js'
+import { responseBytesMax, writeResponse } from './produce-response.js'
 import type { Later, SchemaCheck, SchemaCheckedBatch } from './schema-check.js'
 import { type TransactionalBatch, TransactionVerification, type VerificationRetry } from './transaction-verification.js'
 
@@ -59,21 +54,6 @@ const WIDE_PARTITIONS_MIN = 16
  * because Kafka applies the timeout only to replication.
  */
 const DIRECTORY_TIMEOUT_MS_MIN: Millis = 1000
-
-/** What a batch needs before it can be appended: time on the event loop, or a check of its schema ids or records. */
-type Need = 'time' | 'schemas' | 'records'
-
-/** The intermediate results of a request that takes several turns, by the position of each batch in the request. */
-interface Findings {
-  /** The positions of the batches whose schema ids have passed validation. */
-  readonly schemas: Set<number>
-  /** Validation results from worker threads. A result is valid only while the topic still has the same `policy`. */
-  readonly records: Map<number, { readonly policy: AppendPolicy; readonly checked: CheckedRecords }>
-  /** The batches that have failed. With `isExplained`, the response includes the error message. */
-  readonly errors: Map<number, { readonly error: Error; readonly isExplained: boolean }>
-  /** The partition's LeaderState when each batch was appended, to detect a later change of leader. */
-  readonly leaders: (LeaderState | null)[]
-}
 
 export interface ProduceHandlerOptions {
   readonly topics: TopicIndex
@@ -105,29 +85,13 @@ export interface ProduceHandlerOptions {
 export class ProduceHandler {
   readonly #options: ProduceHandlerOptions
   readonly #request = new ProduceRequestReader()
-  #results = new ProduceResults()
-  /** For each result: its partition (null after an error), and the end offset of the appended records. */
-  #partitions: (Partition | null)[] = []
-  #ends: number[] = []
-  /** The positions of the request's topics to which the client may not write; null if there are none. */
-  #denied: Set<number> | null = null
-  #hasErrors = false
-  #mustWait = false
-  /** The reason why the current batch cannot be appended yet, or null. */
-  #need: Need | null = null
-  /** The batches that were skipped because their log directory is not ready; null if there are none. */
-  #skipped: DirectoryWait | null = null
-  /** The request's deadline; null until the request first waits for a log directory. */
-  #timeoutAt: Millis | null = null
-  /** The validation results collected while the request is deferred; null until it first has to wait. */
-  #findings: Findings | null = null
-  /** The verification of the request's transaction; null if it has no transactional batches. */
-  #verification: TransactionVerification | null = null
+  #pending: PendingProduce
   #time = 0
   #timeIn = -1
 
-  constructor(options: ProduceHandlerOptions) {
+  constructor(options: ProduceHandlerOptions, pending = new PendingProduce()) {
     this.#options = options
+    this.#pending = pending
   }
 
   /** Handles one Produce request. If it is malformed, throws ProtocolError and appends nothing. */
@@ -135,30 +99,24 @@ export class ProduceHandler {
     const request = this.#request
     request.read(raw.buffer, raw.start, raw.end, raw.apiVersion)
     const { acks } = request
-    const results = this.#results
-    results.count = 0
+    const pending = this.#pending
+    pending.reset()
     raw.channel.hasWideRequests = request.partitionCount >= WIDE_PARTITIONS_MIN
-    results.throttleMs = raw.channel.throttle?.onProduce(raw.end - raw.start, acks !== ACKS_NONE) ?? 0
-    this.#hasErrors = false
-    this.#mustWait = false
-    this.#verification = null
-    this.#denied = null
-    this.#need = null
-    this.#skipped = null
+    pending.results.throttleMs = raw.channel.throttle?.onProduce(raw.end - raw.start, acks !== ACKS_NONE) ?? 0
     if (!this.#rejectsWhole(raw)) {
       const nowMs = this.#wallTime()
-      if (this.#verification !== null && !this.#beginVerification(raw, nowMs)) return this.#continueLater(raw, -1)
+      if (pending.verification !== null && !this.#beginVerification(raw, nowMs)) return this.#continueLater(raw, -1)
       const allowInternal = isAdminClient(raw)
       let i = 0
       for (; i < request.partitionCount; i++) {
         this.#append(raw, i, nowMs, allowInternal)
-        if (this.#need !== null) break
+        if (pending.need !== null) break
       }
       this.#options.work.end(raw.channel, raw.end - raw.start)
-      if (this.#need !== null || this.#skipped !== null) return this.#continueLater(raw, i)
+      if (pending.need !== null || pending.skipped !== null) return this.#continueLater(raw, i)
     }
     if (acks === ACKS_NONE) this.#respondNothing(raw)
-    else if (this.#mustWait) this.#respondLater(raw)
+    else if (pending.mustWait) this.#respondLater(raw)
     else this.#respond(raw)
   }
 
@@ -170,18 +128,10 @@ export class ProduceHandler {
   #continueLater(raw: RawRequest, next: number): void {
     const kept = new KeptRequest(raw)
     const response = raw.channel.responses.defer('serial', kept.copiedBytes)
-    const rest = new ProduceHandler(this.#options)
-    ;[rest.#results, this.#results] = [this.#results, rest.#results]
-    ;[rest.#partitions, this.#partitions] = [this.#partitions, rest.#partitions]
-    ;[rest.#ends, this.#ends] = [this.#ends, rest.#ends]
-    rest.#hasErrors = this.#hasErrors
-    rest.#denied = this.#denied
-    rest.#verification = this.#verification
-    rest.#need = this.#need
-    rest.#skipped = this.#skipped
-    const leaders = rest.#partitions.slice(0, rest.#results.count).map(partition => partition?.leader ?? null)
-    rest.#findings = { schemas: new Set(), records: new Map(), errors: new Map(), leaders }
-    rest
+    const pending = this.#pending
+    this.#pending = new PendingProduce()
+    pending.defer()
+    new ProduceHandler(this.#options, pending)
       .#finish(kept, response, next)
       .catch(error => {
         this.#options.logger.error({ err: error }, 'a Produce request that took several turns failed')
@@ -192,22 +142,23 @@ export class ProduceHandler {
   }
 
   async #finish(raw: RawRequest, response: Response, next: number): Promise<void> {
+    const pending = this.#pending
     const request = this.#request
     request.read(raw.buffer, raw.start, raw.end, raw.apiVersion)
     if (next < 0) await this.#verify(raw)
     let positions = Array.from({ length: request.partitionCount }, (_, i) => i).slice(Math.max(0, next))
     for (;;) {
       await this.#appendAll(raw, positions)
-      const skipped = this.#skipped
+      const { skipped } = pending
       if (skipped === null || !(await this.#waitFor(skipped))) break
-      this.#skipped = null
+      pending.skipped = null
       positions = skipped.positions
       for (const i of positions) {
         const failure = skipped.failures.get(this.#partitionOf(raw, i)!)
-        if (failure !== undefined) this.#findings!.errors.set(i, { error: failure, isExplained: false })
+        if (failure !== undefined) pending.findings!.errors.set(i, { error: failure, isExplained: false })
       }
     }
-    for (const i of this.#skipped?.positions ?? []) this.#fail(i, ErrorCode.REQUEST_TIMED_OUT, -1, null)
+    for (const i of pending.skipped?.positions ?? []) pending.fail(i, ErrorCode.REQUEST_TIMED_OUT, -1, null)
     this.#inTurn(() => this.#respondDeferred(raw, response))
   }
 
@@ -223,10 +174,11 @@ export class ProduceHandler {
 
   /** Verifies the transaction. Waits for the producer state to load, then checks with the coordinator if needed. */
   async #verify(raw: RawRequest): Promise<void> {
-    const verification = this.#verification!
-    for (let cold = this.#skipped; cold !== null; cold = this.#skipped) {
+    const pending = this.#pending
+    const verification = pending.verification!
+    for (let cold = pending.skipped; cold !== null; cold = pending.skipped) {
       const isInTime = await this.#waitFor(cold)
-      this.#skipped = null
+      pending.skipped = null
       for (const [partition, error] of cold.failures) verification.reject(partition, errorCodeOf(error))
       for (const partition of isInTime ? [] : [...verification.replicas()]) {
         if (cold.has(partition)) verification.reject(partition, ErrorCode.REQUEST_TIMED_OUT)
@@ -237,37 +189,38 @@ export class ProduceHandler {
   }
 
   #waitFor(wait: DirectoryWait): Promise<boolean> {
-    this.#timeoutAt ??= this.#options.clock.now() + Math.max(DIRECTORY_TIMEOUT_MS_MIN, this.#request.timeoutMs)
-    return wait.until(this.#timeoutAt)
+    this.#pending.timeoutAt ??= this.#options.clock.now() + Math.max(DIRECTORY_TIMEOUT_MS_MIN, this.#request.timeoutMs)
+    return wait.until(this.#pending.timeoutAt)
   }
 
   /** Appends the batches at `positions`, waiting for CPU time or checks as needed. Skips logs that are not ready. */
   async #appendAll(raw: RawRequest, positions: readonly number[]): Promise<void> {
+    const pending = this.#pending
     const { work } = this.#options
     const allowInternal = isAdminClient(raw)
     let at = 0
     const proceed = (): void => {
       const nowMs = this.#wallTime()
-      this.#need = null
+      pending.need = null
       for (; at < positions.length; at++) {
         this.#append(raw, positions[at]!, nowMs, allowInternal)
-        if (this.#need !== null) break
+        if (pending.need !== null) break
       }
       work.end(raw.channel, raw.end - raw.start)
     }
     while (at < positions.length) {
-      if (this.#need === 'time') await work.later(raw.channel, raw.end - raw.start, () => this.#inTurn(proceed))
+      if (pending.need === 'time') await work.later(raw.channel, raw.end - raw.start, () => this.#inTurn(proceed))
       else {
-        if (this.#need !== null) await this.#check(raw, positions[at]!, this.#need)
+        if (pending.need !== null) await this.#check(raw, positions[at]!, pending.need)
         this.#inTurn(proceed)
       }
     }
   }
 
-  /** Checks a batch's schema ids or records, and stores the result in `#findings`. */
+  /** Checks a batch's schema ids or records, and stores the result in the request's `findings`. */
   async #check(raw: RawRequest, i: number, need: Need): Promise<void> {
     const { clock, work, runJob, schemaCheck } = this.#options
-    const findings = this.#findings!
+    const findings = this.#pending.findings!
     const partition = this.#partitionOf(raw, i)
     if (partition === undefined) return
     const at = this.#request.recordsAt[i]!
@@ -294,7 +247,7 @@ export class ProduceHandler {
   }
 
   #needsSchemaCheck(i: number, partition: Partition): boolean {
-    return partition.config.schemaValidation != null && this.#findings?.schemas.has(i) !== true
+    return partition.config.schemaValidation != null && this.#pending.findings?.schemas.has(i) !== true
   }
 
   /** Prepares a batch for the check of its schema ids. Throws InvalidRecordError if its header is invalid. */
@@ -352,12 +305,13 @@ export class ProduceHandler {
 
   /** Starts to verify the transaction. Returns false if that must wait for the coordinator or for producer state. */
   #beginVerification(raw: RawRequest, nowMs: number): boolean {
-    const verification = this.#verification!
+    const pending = this.#pending
+    const verification = pending.verification!
     for (const partition of verification.replicas()) {
       const loading = partition.log.prepare()
-      if (loading !== null) (this.#skipped ??= new DirectoryWait(this.#options, raw.channel)).add(partition, loading)
+      if (loading !== null) (pending.skipped ??= new DirectoryWait(this.#options, raw.channel)).add(partition, loading)
     }
-    return this.#skipped === null && verification.begin(nowMs)
+    return pending.skipped === null && verification.begin(nowMs)
   }
 
   /** Prepares the transaction's verification. Returns true if it fails the request for mixing several producers. */
@@ -382,25 +336,19 @@ export class ProduceHandler {
       const partition = request.partitionIndex[i]!
       batches.push({ position: i, topic: topic!, partition, baseSequence: batch.baseSequence(buffer, at) })
     }
-    this.#verification = new TransactionVerification(transactionalId, producer, apiVersion, batches)
+    this.#pending.verification = new TransactionVerification(transactionalId, producer, apiVersion, batches)
     return false
   }
 
   #failAll(code: ErrorCode, message: string | null): void {
     const details = message === null ? null : { recordErrors: [], message }
-    for (let i = 0; i < this.#request.partitionCount; i++) this.#fail(i, code, -1, details)
-  }
-
-  #fail(i: number, code: number, logStartOffset: number, details: ErrorDetails | null): void {
-    this.#results.set(i, code, -1, -1, logStartOffset)
-    this.#results.details[i] = details
-    this.#partitions[i] = null
-    this.#hasErrors = true
+    for (let i = 0; i < this.#request.partitionCount; i++) this.#pending.fail(i, code, -1, details)
   }
 
   #append(raw: RawRequest, i: number, nowMs: number, allowInternal: boolean): void {
+    const pending = this.#pending
     const topic = this.#topicOf(raw, i)
-    const verdict = this.#verification?.verdictOf(i)
+    const verdict = pending.verification?.verdictOf(i)
     const isRejected = verdict !== undefined && verdict.code !== ErrorCode.NONE
     const code = isRejected ? verdict.code : this.#checkPartition(raw, i, topic, allowInternal)
     if (code === ErrorCode.NONE) {
@@ -409,16 +357,16 @@ export class ProduceHandler {
       else this.#refuseCopy(i, partition)
     } else {
       const message = verdict?.message ?? null
-      this.#fail(i, code, -1, message === null ? null : { recordErrors: [], message })
+      pending.fail(i, code, -1, message === null ? null : { recordErrors: [], message })
       if (code === ErrorCode.NOT_LEADER_OR_FOLLOWER) this.#addLeaderHint(raw, i, topic!)
     }
-    if (this.#hasErrors && this.#need === null) this.#noteRefusal(raw, i, topic)
+    if (pending.hasErrors && pending.need === null) this.#noteRefusal(raw, i, topic)
   }
 
   /** Reports a batch that was refused, unless its partition is known to have records. */
   #noteRefusal({ buffer }: RawRequest, i: number, topic: HostedTopic | undefined): void {
     const { partitionIndex, recordsAt, recordsBytes } = this.#request
-    const [index, at, code] = [partitionIndex[i]!, recordsAt[i]!, this.#results.errorCode[i]!]
+    const [index, at, code] = [partitionIndex[i]!, recordsAt[i]!, this.#pending.results.errorCode[i]!]
     if (code === ErrorCode.NONE || (topic?.hosted[index]?.log.logEndOffset ?? 0) > 0) return
     if (recordsBytes[i]! < batch.BATCH_HEADER_BYTES || batch.magic(buffer, at) !== batch.CURRENT_MAGIC) return
     this.#options.firstSequences.noteRefusal(topic?.name, index, buffer, at, code)
@@ -427,7 +375,7 @@ export class ProduceHandler {
   #refuseCopy(i: number, partition: Partition): void {
     const message = explainReadOnly(partition.topic.name, partition.config.copyWriter!)
     this.#failAppend(i, partition, apiError('POLICY_VIOLATION'))
-    this.#results.details[i] = { recordErrors: [], message }
+    this.#pending.results.details[i] = { recordErrors: [], message }
   }
 
   #topicOf(raw: RawRequest, i: number): HostedTopic | undefined {
@@ -458,9 +406,10 @@ export class ProduceHandler {
    * batches skip transaction verification, so they must not be appended if the ACLs change while the request waits.
    */
   #isDenied(raw: RawRequest, i: number, topic: HostedTopic | undefined, checks: ProduceChecks): boolean {
+    const pending = this.#pending
     const request = this.#request
     const position = request.partitionTopic[i]!
-    if (this.#denied?.has(position)) return true
+    if (pending.denied?.has(position)) return true
     let name = topic?.name
     if (name === undefined) {
       // Skip unknown topic ids: ACLs need a name. Check an unknown name only at its first partition, as it may be long.
@@ -469,7 +418,7 @@ export class ProduceHandler {
       name = raw.buffer.utf8Slice(at, at + request.topicBytes[position]!)
     }
     if (checks.topic.allows(raw.channel.session, name)) return false
-    this.#denied = (this.#denied ?? new Set<number>()).add(position)
+    pending.denied = (pending.denied ?? new Set<number>()).add(position)
     return true
   }
 
@@ -496,24 +445,25 @@ export class ProduceHandler {
   #addLeaderHint(raw: RawRequest, i: number, topic: HostedTopic): void {
     if (raw.apiVersion < LEADER_FROM) return
     const index = this.#request.partitionIndex[i]!
-    this.#results.hints[i] = this.#options.leaderHint(topic, index, raw.channel.listenerName)
+    this.#pending.results.hints[i] = this.#options.leaderHint(topic, index, raw.channel.listenerName)
   }
 
   #appendTo(raw: RawRequest, i: number, partition: Partition, nowMs: number, guard: VerificationGuard | null): void {
+    const pending = this.#pending
     const { acks, recordsAt } = this.#request
-    const findings = this.#findings
+    const { findings } = pending
     const found = findings?.errors.get(i)
     if (found !== undefined) {
       this.#failAppend(i, partition, found.error)
-      if (found.isExplained) this.#results.details[i] ??= { recordErrors: [], message: found.error.message }
+      if (found.isExplained) pending.results.details[i] ??= { recordErrors: [], message: found.error.message }
       return
     }
     try {
       if (this.#skips(raw, i, partition)) return
       const records = findings?.records.get(i)
       const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
-      if (checked === null) this.#need = this.#findNeed(raw, i, partition)
-      if (this.#need !== null) return
+      if (checked === null) pending.need = this.#findNeed(raw, i, partition)
+      if (pending.need !== null) return
       findings?.records.delete(i)
       const info = partition.appender.appendFromClient(
         raw.buffer,
@@ -525,29 +475,30 @@ export class ProduceHandler {
       )
       const end = info.lastOffset + 1
       partition.topic.traffic.produces++
-      this.#results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
-      this.#partitions[i] = partition
-      this.#ends[i] = end
+      pending.results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
+      pending.partitions[i] = partition
+      pending.ends[i] = end
       if (findings !== null) findings.leaders[i] = partition.leader
-      if (acks === ACKS_ALL) this.#mustWait ||= !partition.commitsAtOnce && end > partition.highWatermark
-      else this.#mustWait ||= !partition.durability.isStored(end)
+      if (acks === ACKS_ALL) pending.mustWait ||= !partition.commitsAtOnce && end > partition.highWatermark
+      else pending.mustWait ||= !partition.durability.isStored(end)
     } catch (error) {
-      if (error instanceof LargeBatchError) this.#need = 'records'
+      if (error instanceof LargeBatchError) pending.need = 'records'
       else this.#failAppend(i, partition, error)
     }
   }
 
   /** Skips the batch if its log is not ready, or if an earlier batch of its partition was skipped. */
   #skips(raw: RawRequest, i: number, partition: Partition): boolean {
-    if (this.#skipped?.has(partition) !== true) {
+    const pending = this.#pending
+    if (pending.skipped?.has(partition) !== true) {
       const preparing = prepareAppend(partition.log)
       if (preparing === null) return false
-      this.#skipped ??= new DirectoryWait(this.#options, raw.channel)
-      this.#skipped.add(partition, preparing)
+      pending.skipped ??= new DirectoryWait(this.#options, raw.channel)
+      pending.skipped.add(partition, preparing)
     }
-    this.#skipped!.positions.push(i)
-    this.#results.set(i, ErrorCode.REQUEST_TIMED_OUT, -1, -1, -1)
-    this.#partitions[i] = null
+    pending.skipped!.positions.push(i)
+    pending.results.set(i, ErrorCode.REQUEST_TIMED_OUT, -1, -1, -1)
+    pending.partitions[i] = null
     return true
   }
 
@@ -583,13 +534,14 @@ export class ProduceHandler {
     }
     const details = error instanceof InvalidRecordError && error.recordErrors.length > 0 ? error : null
     const isSilent = details === null && WITHOUT_LOG_START.has(code)
-    this.#fail(i, code, isSilent ? -1 : partition.log.logStartOffset, details)
+    this.#pending.fail(i, code, isSilent ? -1 : partition.log.logStartOffset, details)
   }
 
   /** With acks=0 there is no response. After an error the connection is closed, so that the producer notices it. */
   #respondNothing(raw: RawRequest): void {
-    if (this.#hasErrors) {
-      const code = this.#results.errorCode.find((each, i) => i < this.#results.count && each !== ErrorCode.NONE)
+    const pending = this.#pending
+    if (pending.hasErrors) {
+      const code = pending.results.errorCode.find((each, i) => i < pending.results.count && each !== ErrorCode.NONE)
       raw.channel.refuse(`records sent with acks=0 were rejected with error ${code}`)
     }
     this.#note(raw, null)
@@ -597,44 +549,47 @@ export class ProduceHandler {
 
   /** Registers the results whose records are not written yet, so that a failed write can correct the response. */
   #note(raw: RawRequest, target: Buffer | null): void {
+    const pending = this.#pending
     const { appends } = this.#options
-    const results = this.#results
+    const { results } = pending
     for (let i = 0; i < results.count; i++) {
-      const partition = this.#partitions[i]!
-      if (partition === null || this.#ends[i]! <= partition.log.logEndOffset) continue
+      const partition = pending.partitions[i]!
+      if (partition === null || pending.ends[i]! <= partition.log.logEndOffset) continue
       const errorAt = target === null ? 0 : results.errorAt[i]!
-      appends.note(partition, this.#ends[i]!, target, errorAt, raw.apiVersion, raw.channel)
+      appends.note(partition, pending.ends[i]!, target, errorAt, raw.apiVersion, raw.channel)
     }
   }
 
   #respond(raw: RawRequest): void {
+    const pending = this.#pending
     const { responses } = raw.channel
-    responses.reserve(responseBytesMax(this.#request, this.#results))
+    responses.reserve(responseBytesMax(this.#request, pending.results))
     const target = responses.buffer
     const { apiVersion, correlationId, buffer } = raw
-    const end = writeResponse(target, responses.at, apiVersion, correlationId, buffer, this.#request, this.#results)
+    const end = writeResponse(target, responses.at, apiVersion, correlationId, buffer, this.#request, pending.results)
     responses.commit(end)
     this.#note(raw, target)
     const { acknowledgements } = this.#options
-    const { count, errorAt } = this.#results
+    const { count, errorAt } = pending.results
     for (let i = 0; i < count; i++) {
-      const partition = this.#partitions[i]!
-      if (partition === null || !partition.dependsOnLeadership(this.#ends[i]!)) continue
-      acknowledgements.add(partition, this.#ends[i]!, raw.channel, target, errorAt[i]!, this.#request.timeoutMs)
+      const partition = pending.partitions[i]!
+      if (partition === null || !partition.dependsOnLeadership(pending.ends[i]!)) continue
+      acknowledgements.add(partition, pending.ends[i]!, raw.channel, target, errorAt[i]!, this.#request.timeoutMs)
     }
   }
 
   /** Responds to a request whose appends took several event loop turns. */
   #respondDeferred(raw: RawRequest, response: Response): void {
-    const results = this.#results
+    const pending = this.#pending
+    const { results } = pending
     for (let i = 0; i < results.count; i++) {
-      const partition = this.#partitions[i]!
+      const partition = pending.partitions[i]!
       if (partition === null) continue
       // The write at the end of an earlier turn failed.
-      if (partition.log.failure !== null) this.#fail(i, ErrorCode.KAFKA_STORAGE_ERROR, -1, null)
+      if (partition.log.failure !== null) pending.fail(i, ErrorCode.KAFKA_STORAGE_ERROR, -1, null)
       // This broker was a follower in the meantime, so other records may have these offsets now.
-      else if (partition.leader !== this.#findings!.leaders[i])
-        this.#fail(i, lostLeadershipCode(this.#request.acks === ACKS_ALL), -1, null)
+      else if (partition.leader !== pending.findings!.leaders[i])
+        pending.fail(i, lostLeadershipCode(this.#request.acks === ACKS_ALL), -1, null)
     }
     response.allowNext?.()
     if (this.#request.acks === ACKS_NONE) {
@@ -644,18 +599,19 @@ export class ProduceHandler {
   }
 
   #respondLater(raw: RawRequest, response = raw.channel.responses.defer('free', 0)): void {
+    const pending = this.#pending
     const { clock } = this.#options
     const request = this.#request
-    const results = this.#results
+    const { results } = pending
     const { apiVersion, correlationId, buffer } = raw
     const target = Buffer.allocUnsafe(responseBytesMax(request, results))
     const end = writeResponse(target, 0, apiVersion, correlationId, buffer, request, results)
-    const deadline = this.#timeoutAt ?? clock.now() + Math.max(this.#timeoutMsMin(), request.timeoutMs)
+    const deadline = pending.timeoutAt ?? clock.now() + Math.max(this.#timeoutMsMin(), request.timeoutMs)
     const frame = target.subarray(0, end)
     const delayed = new DelayedProduce(this.#options, raw.channel, response, frame, deadline, request.timeoutMs)
     for (let i = 0; i < results.count; i++) {
-      const partition = this.#partitions[i]!
-      if (partition !== null) delayed.add(partition, this.#ends[i]!, results.errorAt[i]!, request.acks === ACKS_ALL)
+      const partition = pending.partitions[i]!
+      if (partition !== null) delayed.add(partition, pending.ends[i]!, results.errorAt[i]!, request.acks === ACKS_ALL)
     }
     this.#note(raw, target)
     delayed.start()
@@ -667,7 +623,8 @@ export class ProduceHandler {
     const needsAll = this.#request.acks === ACKS_ALL
     const waitsForQueue = (partition: Partition | null): boolean =>
       partition === null || (partition.log.io.mode !== 'inline' && (!needsAll || partition.isr.length === 1))
-    return this.#partitions.slice(0, this.#results.count).every(waitsForQueue) ? DIRECTORY_TIMEOUT_MS_MIN : 0
+    const { partitions, results } = this.#pending
+    return partitions.slice(0, results.count).every(waitsForQueue) ? DIRECTORY_TIMEOUT_MS_MIN : 0
   }
 }
 
