@@ -1,20 +1,23 @@
 /**
- * The hook with which tests watch reused buffers. Code that reuses a buffer reports the end of each ownership here.
- * The tests' guard then overwrites the bytes, so a late reader gets garbage in every run, not another client's records
- * once in a while. docs/internals/buffers.md names the owners.
+ * A hook that lets tests detect reads of a buffer after its release. Code that reuses a buffer calls the hook whenever
+ * an owner is done with the buffer. The test's guard then overwrites the bytes. A late reader therefore gets garbage in
+ * every run, instead of another client's records once in a while. docs/internals/buffers.md names the owners.
  */
 export interface BufferGuard {
-  /** A buffer goes back to its pool. Nothing may read, write or release it until `onTake`. */
+  /** Called when a buffer returns to its pool. Nothing may read, write or release the buffer until `onTake`. */
   onRelease(buffer: Uint8Array): void
-  /** A buffer leaves its pool. */
+  /** Called when a buffer is taken from its pool. */
   onTake(buffer: Uint8Array): void
-  /** The first `length` bytes of a shared buffer, such as the receive buffer, are no longer valid. */
+  /** Called when the first `length` bytes of a shared buffer, such as the receive buffer, stop being valid. */
   onExpire(buffer: Uint8Array, length: number): void
 }
 
 const KEY = Symbol.for('ottla.bufferGuard')
 
-/** The guard of this thread, or undefined outside of tests. It is global, so it also reaches the bundle. */
+/**
+ * Returns this thread's guard, or undefined outside of tests. The guard is a global variable, so that bundled code
+ * finds it too.
+ */
 export function bufferGuard(): BufferGuard | undefined {
   return (globalThis as { [KEY]?: BufferGuard })[KEY]
 }

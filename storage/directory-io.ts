@@ -62,7 +62,9 @@ export interface DirectoryIo {
 
   /** Whether all operations on a folder, such as `PartitionLog.directoryPath`, have completed, except housekeeping. */
   isWritten(folder: string): boolean
-  /** Resolves when that is true of the currently queued operations. Rejects with a disk error. */
+  /**
+   * Resolves when the folder's currently queued operations, except housekeeping, are done. Rejects with a disk error.
+   */
   whenWritten(folder: string): Promise<void>
   /** Resolves when the currently queued operations of all folders have completed. */
   whenAllWritten(): Promise<void>
@@ -90,9 +92,9 @@ export interface DirectoryIo {
   /** Measures the free space off the event loop. Returns null if `disk.space` currently asks the disk directly. */
   measureSpace(): Promise<void> | null
   /**
-   * From now on, lets concurrent syncs of logs share one sync of the whole file system, and runs small operations on
-   * the event loop while the device is fast. Resolves with false if that is not possible. Call this only for a
-   * shutdown, because such a sync waits for all writes of all programs.
+   * Switches to a mode that closes many logs faster. Concurrent syncs of logs then share one sync of the whole file
+   * system, and small operations run on the event loop while the device is fast. Resolves with false if the system does
+   * not support that. Call this only for a shutdown, because such a sync waits for the writes of all programs.
    */
   shareSyncs(): Promise<boolean>
   /** Drops the operations that have not started, as a crash would, and closes all files. */

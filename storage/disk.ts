@@ -78,13 +78,13 @@ export interface DiskThreads {
   stat(path: string): Promise<{ readonly size: number; readonly modifiedMs: number } | null>
   setModifiedTime(path: string, timeMs: number): Promise<void>
   space(path: string): Promise<{ totalBytes: number; usableBytes: number }>
-  /** Whether the file system depends on a server, as NFS and FUSE do. Even a read of cached bytes may wait for it. */
+  /** Whether the file system depends on a server, as NFS and FUSE do. There, even a read of cached bytes may block. */
   isRemote?(path: string): Promise<boolean>
   /** Reads the start of a file from the device, and not from the page cache, if the file system allows that. */
   probe(path: string): Promise<void>
   /**
-   * Returns a function that syncs the whole file system of a locked log directory, and resolves with whether that has
-   * succeeded. Returns null if the system might not report a failed write in this way.
+   * Returns a function that syncs the whole file system of a locked log directory, and resolves with whether the sync
+   * has succeeded. Returns null if such a sync might not report failed writes on this system.
    */
   fileSystemSync?(path: string): Promise<(() => Promise<boolean>) | null>
   /** Creates the GroupWriter of one log directory; null if this runtime has none. */

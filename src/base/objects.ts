@@ -3,7 +3,10 @@ export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** Returns a view of `target` in which the methods of `own` replace its own. All other members must be methods too. */
+/**
+ * Returns a proxy of `target` whose methods are overridden by those in `own`. The proxy can forward only methods, so
+ * `target` must have no other members.
+ */
 export function withMethods<T extends object>(target: T, own: Partial<T>): T {
   return new Proxy(target, {
     get: (_, name) =>

@@ -5,7 +5,7 @@ export class SpareBuffers {
   readonly #spare: Buffer[] = []
   readonly #countMax: number
 
-  /** Without `countMax`, it keeps as many buffers as were in use at once. */
+  /** The pool keeps at most `countMax` buffers. By default, it keeps as many as were ever in use at the same time. */
   constructor(countMax = Infinity) {
     this.#countMax = countMax
   }

@@ -115,7 +115,7 @@ export class BrokerRole {
   readonly #absent: AbsentReplicas
   readonly #logEnds: LogEndReporter
   readonly #pauses: PauseWatch
-  /** Asks other brokers for their time, and for records to repair a replica. */
+  /** The connections to the other brokers, used to compare clocks and to fetch records for the repair of a replica. */
   readonly #peers: ConnectedBrokers
   readonly #clusterClock: ClusterClock | undefined
   readonly #topicMaker: TopicMaker

@@ -22,7 +22,7 @@ export class DynamicConfig implements MetadataSubscriber {
   #image: MetadataImage | null = null
   /** The warnings about overridden settings that have been logged and still apply. */
   #overridden: ReadonlySet<string> = new Set()
-  /** The same for dynamic options that are ignored or have no effect. */
+  /** The warnings about ignored or ineffective dynamic configs that have been logged and still apply. */
   #ignored: ReadonlySet<string> = new Set()
   readonly #logger: Logger
   readonly #onChange: (config: BrokerConfig) => void

@@ -11,7 +11,7 @@ import { SHARE_TOPIC, TRANSACTION_TOPIC } from '../controller/internal-topics.js
 
 const MIN_ISR = 'min.insync.replicas'
 
-/** The dynamic options that decide whether records survive a failure, and for how long they are kept. */
+/** The dynamic configs that decide whether records survive a failure, and for how long they are kept. */
 const DURABILITY_OPTIONS: readonly BrokerOptionName[] = [
   MIN_ISR,
   'unclean.leader.election.enable',
@@ -35,7 +35,7 @@ const DURABILITY_OPTIONS: readonly BrokerOptionName[] = [
   'transaction.partition.verification.enable',
 ]
 
-/** The options that are stored as min.insync.replicas of an internal topic when that topic is created. */
+/** The broker configs that are stored as min.insync.replicas of an internal topic when that topic is created. */
 export const MIN_ISR_OF_TOPICS: ReadonlyMap<string, BrokerOptionName> = new Map([
   [TRANSACTION_TOPIC, 'transaction.state.log.min.isr'],
   [SHARE_TOPIC, 'share.coordinator.state.topic.min.isr'],
@@ -43,7 +43,7 @@ export const MIN_ISR_OF_TOPICS: ReadonlyMap<string, BrokerOptionName> = new Map(
 
 export interface ConfigLayers {
   readonly nodeId: number
-  /** The options from the properties file, the flags and the environment. */
+  /** The configs from the properties file, the flags and the environment. */
   readonly staticConfig: ConfigMap
   readonly clusterConfig: ConfigMap
   readonly brokerConfig: ConfigMap
@@ -54,7 +54,7 @@ export interface ConfigLayers {
 export interface OverriddenSetting {
   /** The static setting, such as 'log.retention.hours=24'. */
   readonly setting: string
-  /** What applies instead, such as 'the cluster default log.retention.ms=1000'. */
+  /** The value that overrides the static setting, such as 'the cluster default log.retention.ms=1000'. */
   readonly winner: string
   /** The commands that make the static value apply. */
   readonly commands: readonly string[]
@@ -79,7 +79,8 @@ function findDynamicOverride(layers: ConfigLayers, name: string): OverriddenSett
 
   // The cluster default of min.insync.replicas cannot be removed while eligible leader replicas are enabled.
   const clusterCommand = name === MIN_ISR ? `set --cluster ${name}=${wanted}` : `unset --cluster ${name}`
-  // Change the cluster default first, so that it never applies to this broker in between.
+  // Change the cluster default before removing the per-broker value. Otherwise the old default would apply to this
+  // broker between the two commands.
   const commands = [
     ...(differs(ofCluster) ? [clusterCommand] : []),
     ...(ofBroker === undefined ? [] : [`unset --broker ${nodeId} ${name}`]),
@@ -92,7 +93,10 @@ function findDynamicOverride(layers: ConfigLayers, name: string): OverriddenSett
   }
 }
 
-/** Reports only a static value that is higher. A lower one is usually left over from when the cluster was smaller. */
+/**
+ * Reports an internal topic whose min.insync.replicas is lower than the static config asks for. The opposite case is
+ * not reported: a lower static value is usually left over from when the cluster was smaller.
+ */
 function findTopicOverride(
   { staticConfig, minIsrOf }: ConfigLayers,
   topic: string,
@@ -107,7 +111,7 @@ function findTopicOverride(
   }
 }
 
-/** Writes a value so that equal settings have equal text, whatever their unit, case or order. */
+/** Formats a config value so that equal values have equal text, whatever their unit, case or order. */
 function normalize(name: string, text: string): string {
   const parsed = parseValue(name, findOption('broker', name)!, text)
   if (!parsed.ok) return text

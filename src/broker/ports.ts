@@ -20,7 +20,10 @@ export interface BrokerPorts {
    * process gets the same id as its predecessor, no unsynced write was lost. This call blocks on the disk.
    */
   readonly pageCacheId?: (files: readonly string[]) => string | null
-  /** How much a log grows between two resume points. The simulator lowers it, because its logs are tiny. */
+  /**
+   * The number of bytes by which a log grows between two resume points (see ResumePoint). The simulator lowers it,
+   * because its logs are tiny.
+   */
   readonly resumeStepBytes?: number
   /** Worker threads that compress and decompress large batches. If omitted, the event loop does the work. */
   readonly batchThreads?: BatchThreads

@@ -17,7 +17,10 @@ export class Telemetry {
   /** The metrics that clients have pushed. Null before the first telemetry request. */
   metrics: PushedMetrics | null = null
   readonly #parts: ClientTelemetryParts
-  /** Whether the HTTP server may be on only because the test controls need it. */
+  /**
+   * True if the test controls are enabled and there is no OTLP endpoint. The HTTP server may then be running only for
+   * the controls, and not to export metrics.
+   */
   readonly #isForTests: boolean
   #loaded: Promise<ClientTelemetry> | null = null
 
@@ -29,8 +32,8 @@ export class Telemetry {
   }
 
   /**
-   * Whether clients are offered KIP-714. A node for tests offers it only if there is a subscription, because librdkafka
-   * logs a line for each client that is given an instance id.
+   * Whether the node offers client metrics (KIP-714). A node for tests offers them only if a subscription exists,
+   * because librdkafka logs a line for each client that is given an instance id.
    */
   get isAdvertised(): boolean {
     if (!this.#isForTests) return this.isExported

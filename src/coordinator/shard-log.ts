@@ -13,7 +13,7 @@ export interface AppendedTransaction {
 /** The log of a shard: the partition that this broker leads. */
 export interface ShardLog extends ShardLimits {
   readonly startOffset: number
-  /** Whether the first records may be lost here, so that the shard must wait for their repair. */
+  /** True if this replica may have lost its first records. The shard must then wait until they are repaired. */
   readonly mayStartEarlier?: boolean
   readonly endOffset: number
   /** The partition's leader epoch, which is also the coordinator epoch. It can rise without a change of leader. */

@@ -86,7 +86,7 @@ export interface ShardMachine<Command, Response, Rec extends ShardRecord>
 export interface ShardLimits {
   /** The largest batch in bytes (`max.message.bytes` of the topic). */
   readonly batchBytesMax: number
-  /** True while the wall clock is in doubt, so that nothing may be removed for its age. */
+  /** True while the other brokers do not confirm this node's wall clock. The shard must then expire nothing. */
   readonly isExpirySuspended?: boolean
 }
 

@@ -54,7 +54,7 @@ export class ProducerIdBlocks {
     return id
   }
 
-  /** Whether the cluster has jumped to its own range since it allocated the current block. */
+  /** Whether the current block was allocated before the cluster jumped to its own range of producer ids. */
   get #isBeforeJump(): boolean {
     return this.#next < OWN_PRODUCER_ID_MIN && this.#clusterNextId() >= OWN_PRODUCER_ID_MIN
   }

@@ -1,13 +1,17 @@
 /*
- * A producer that is not restarted when it moves to another cluster keeps its producer id. If the new cluster gives the
- * same id to another producer, it acknowledges the batches of one as duplicates of the other's, and stores nothing.
+ * Keeps the producer ids of two clusters apart when topics move from one to the other.
  *
- * Every cluster counts its ids from 0. So a cluster that receives topics of another one jumps, once, to a range of its
- * own. The start is a hash, because the other cluster may have jumped too. Foreign producer ids begin at 2^44.
+ * A producer that switches to another cluster without a restart keeps its producer id. If the new cluster gives the
+ * same id to a second producer, it mistakes the batches of one for duplicates of the other's. It then acknowledges
+ * those batches without storing them.
+ *
+ * Every cluster counts its ids from 0. So a cluster that receives topics from another cluster jumps, once, to a range
+ * of its own. The start of the range is a hash, because the other cluster may have jumped too. All ranges start below
+ * 2^44, where the foreign producer ids begin.
  */
 import { createHash } from 'node:crypto'
 
-/** The lowest producer id of a cluster that has jumped. No cluster gets this far by counting. */
+/** The lowest producer id of a cluster that has jumped to its own range. Counting from 0 never gets this far. */
 export const OWN_PRODUCER_ID_MIN = 2 ** 40
 const OWN_RANGE_START_MAX = 2 ** 43
 

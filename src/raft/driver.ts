@@ -63,7 +63,7 @@ export interface RaftDriverOptions {
   readonly snapshotLimits: SnapshotLimits
   /** The node fetches no more metadata while this many bytes wait to be written. */
   readonly unwrittenBytesMax: number
-  /** The result of `repairFolder`. */
+  /** The damage that `repairFolder` found in the metadata folder at startup, or null. */
   readonly damageAtStart?: string | null
   /** Called once when the metadata log cannot be written or read any more. The node must stop. */
   readonly onFault: (error: Error) => void
@@ -146,7 +146,7 @@ export class RaftDriver implements MetadataLog {
       snapshots,
       replaceLog: rewrites => this.#snapshotter.replaceLog(rewrites),
       onUnreadable: offset => {
-        // No follower can fetch this batch, so only another leader can commit anything.
+        // No follower can fetch past an unreadable batch, so this leader could never commit it. Let another voter lead.
         if (offset >= this.highWatermark && !this.#raft.isOnlyVoter) this.resign(this.#raft.epoch)
       },
     })
@@ -273,7 +273,10 @@ export class RaftDriver implements MetadataLog {
     return this.#snapshotter.take()
   }
 
-  /** Checks `quorum-state`, the snapshots and the log off the event loop, and repairs them. See `scrubber.repairs`. */
+  /**
+   * Checks `quorum-state`, the snapshots and the log off the event loop, and repairs any damage. The repairs are listed
+   * in `scrubber.repairs`.
+   */
   async scrub(pace?: Pace): Promise<void> {
     if (this.#state !== 'running') return
     const { log, logger } = this.#options

@@ -10,7 +10,7 @@ export interface BrokerView {
   isActive(brokerId: number): boolean
   /** Whether the given log directory is online on that broker, according to the metadata. */
   hasDirectory(brokerId: number, directoryId: string): boolean
-  /** False for Kafka and older versions. */
+  /** Whether a broker keeps integrity records for its logs. Kafka and older versions of Ottla do not. */
   keepsIntegrityRecords?(brokerId: number): boolean
 }
 

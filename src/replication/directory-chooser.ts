@@ -248,7 +248,10 @@ export class DirectoryChooser {
   }
 }
 
-/** Ids are random, so one that differs in a single character is damaged, and does not belong to another topic. */
+/**
+ * Whether the topic id `found` is a damaged form of `expected`. Topic ids are random, so an id that differs in only one
+ * character does not belong to another topic.
+ */
 function isDamagedId(found: string | null, expected: string): boolean {
   return found !== null && [...expected].filter((char, at) => char !== found[at]).length === 1
 }

@@ -44,7 +44,7 @@ export function alignLeftFutureLog(future: PartitionLog, log: PartitionLog, caus
   alignFutureLog(future, log)
 }
 
-/** Whether a future ends with records that the log never had or has truncated. */
+/** Whether a future replica ends with records that the current log never had, or has truncated since. */
 export function hasOtherRecords(future: PartitionLog, log: PartitionLog): boolean {
   const last = future.logEndOffset - 1
   if (last >= log.logEndOffset) return true

@@ -311,7 +311,7 @@ export class FutureReplicas {
       this.#wait(partition, future, waiting)
       return false
     }
-    // The move starts again when the repair is done.
+    // Do not copy from a damaged log. The move to the other directory starts again when the repair is done.
     const [damage] = log.state.damagedSegments[0]?.damage ?? []
     if (damage !== undefined) throw knownDamage(damage)
     log.writeGathered()

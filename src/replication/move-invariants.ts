@@ -9,7 +9,7 @@ export function expectFutureLog(future: PartitionLog): void {
   if (future.state.hasPlainName) assert.fail(`moves complete: ${future.directoryPath} is a replica, and not a copy`)
 }
 
-/** Asserts that a future replica has the partition and the end offset of the log that it replaces. */
+/** Asserts that a future replica has the same topic id, partition and end offset as the log that it replaces. */
 export function expectCompleteFutureLog(future: PartitionLog, log: PartitionLog): void {
   const isSame = future.topicId === log.topicId && future.partition === log.partition
   if (isSame && future.logEndOffset === log.logEndOffset && log.gatheredBytes === 0) return

@@ -11,7 +11,9 @@ export interface FetchChecks {
   readonly topic: RepeatedCheck
   /** Checks the CLUSTER_ACTION permission, which followers need in order to fetch. */
   readonly cluster: RepeatedCheck
-  /** Checks the ALTER permission on the cluster, which consumers also need for the staging partition of a mirror. */
+  /**
+   * Checks the ALTER permission on the cluster. A consumer needs it, besides READ, for a mirror's staging partition.
+   */
   readonly staging: RepeatedCheck
 }
 

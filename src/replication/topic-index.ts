@@ -46,7 +46,10 @@ const NAME_BYTES_MAX = 249
 type Cache = (CacheEntry | undefined)[]
 
 interface CacheEntry {
-  /** A copy with memory of its own. A small Buffer would keep a whole slab of Node's buffer pool alive. */
+  /**
+   * A copy of the topic's name or id. It is not a Buffer, because a small Buffer keeps a whole slab of Node's buffer
+   * pool alive.
+   */
   readonly bytes: Uint8Array
   readonly topic: HostedTopic
 }

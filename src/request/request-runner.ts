@@ -14,7 +14,7 @@ export interface ErrorCounter {
   errors: number
 }
 
-/** The runner finds the audit log among the services of a node. */
+/** The part of a node's services that the runner needs for audit logging. */
 interface AuditServices {
   readonly audit?: RequestAudit
 }

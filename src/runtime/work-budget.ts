@@ -4,12 +4,15 @@ import type { Clock, Millis } from './ports.js'
 const BUDGET_MS: Millis = 8
 /** Work shorter than this is negligible: it neither makes its connection heavy nor schedules a budget reset. */
 const NOTED_MS: Millis = 1
-/** A request of this size makes its connection heavy too. */
+/** A request of at least this size makes its connection heavy, however little time it takes. */
 export const HEAVY_BYTES = 32 * 1024
 
 /** A connection, or another source of work. */
 export interface WorkSource {
-  /** Stops reading until the returned function is called. Returns null if reading is stopped in this way already. */
+  /**
+   * Stops reading from the connection until the returned function is called. Returns null if an earlier call has
+   * already stopped it.
+   */
   yieldReading?(): (() => void) | null
 }
 
@@ -26,9 +29,10 @@ interface Waiter {
  *
  *   | new requests, until the budget is spent | waiting work, with a budget of its own | timers, input | ...
  *
- * Under overload, heavy connections take turns: each stops reading after its request, and the one that was served
- * longest ago goes on first. So no connection overtakes another twice, and the next requests wait in their sockets,
- * which costs no copy. Light connections always read, and their waiting requests alternate with those of heavy ones.
+ * A connection is *heavy* if its last request was slow (NOTED_MS) or large (HEAVY_BYTES), and otherwise *light*. Under
+ * overload, heavy connections take turns: each stops reading after its request, and the one that was served longest ago
+ * continues first. So no connection overtakes another twice. Their next requests wait in the sockets, where they need
+ * not be copied. Light connections never stop reading, and their waiting work alternates with that of heavy ones.
  */
 export class WorkBudget {
   readonly #clock: Clock
@@ -36,7 +40,7 @@ export class WorkBudget {
   /** When the current request began its first step; -1 outside of requests. */
   #since: Millis = -1
   #isScheduled = false
-  /** The connections whose last request was heavy, each with the time at which it ended. */
+  /** The heavy connections, each with the time at which its last request ended. */
   readonly #servedAt = new WeakMap<WorkSource, Millis>()
   /** The waiting work of light and of heavy connections. The first element of each runs next. */
   readonly #light: Waiter[] = []
@@ -55,12 +59,15 @@ export class WorkBudget {
     return true
   }
 
-  /** Like `admit`, for a request that goes on in any case, because waiting would cost more than its work. */
+  /**
+   * Starts to time the current request without checking the budget. Use it instead of `admit` if deferring the request
+   * would cost more than its work.
+   */
   begin(): void {
     if (this.#since < 0) this.#since = this.#clock.now()
   }
 
-  /** Ends the current request, which has `bytes`, and charges the time since its first admitted step. */
+  /** Ends the current request, whose size is `bytes`, and charges the time since its first step to the budget. */
   end(source: WorkSource, bytes: number): void {
     if (this.#since < 0) return
     const now = this.#clock.now()
@@ -75,7 +82,8 @@ export class WorkBudget {
     const readOn = isOverloaded ? source.yieldReading?.() : null
     if (readOn == null) return
     const resume = (): void => {
-      // Count the next request twice, so that it still fits the budget for new requests if it takes longer.
+      // Reserve twice the time of the last request for this connection's next one. That request then still fits the
+      // budget for new requests, even if it takes longer.
       this.#spentMs += 2 * elapsedMs
       readOn()
     }

@@ -127,7 +127,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   #frameSize = -1
   /** The size of the previous request. It determines which buffer the next socket read uses. */
   #lastFrameBytes = 0
-  /** The server's shared buffer that `nextBuffer` has offered last. */
+  /** The shared receive buffer that `nextBuffer` has returned most recently. */
   #sharedTarget: Buffer | null = null
   readonly #sizeReader = new FrameSizeReader()
   /** Assembles a request that spans several socket reads. It has no buffer while `#frameSize` is -1. */
@@ -136,7 +136,10 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   readonly #held = new HeldInput()
   /** True while the socket is not read because the next request must wait. Only `resume` clears it. */
   #paused = false
-  /** True while the socket is not read because other connections have their turn. Requests that were read go on. */
+  /**
+   * True while the socket is not read, so that other connections get their turn. Requests that were already read are
+   * still processed.
+   */
   #isYielding = false
   /** True once no more requests are accepted; `#paused` then stays true. Earlier requests still get their responses. */
   #refused = false

@@ -286,7 +286,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       return found
     })
     if (location === null) return
-    // A prefetch goes on past these records, so that the next fetches find theirs without a thread.
+    // The prefetch also loads the records after these into the page cache, so the next fetches need no thread.
     await log.prefetch(location)
     const buffer = this.#takeBuffer(location.length)
     try {

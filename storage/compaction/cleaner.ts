@@ -27,7 +27,10 @@ export interface LogCleanerOptions {
 
 /** The cleaner yields to the event loop after it has planned this many logs. */
 const PLANS_PER_SLICE = 200
-/** The pause before an uncleanable log is tried again. It doubles, because each attempt may read the whole log. */
+/**
+ * The first pause before an uncleanable log is tried again. The pause doubles after each failure, because each attempt
+ * may read the whole log.
+ */
 const RETRY_MS_MIN = 60_000
 const RETRY_MS_MAX = 3_600_000
 
@@ -39,7 +42,10 @@ export interface UncleanableLog {
   readonly bytes: number
 }
 
-/** A failed compaction. The log is tried again after `pauseMs`, or as soon as one of the other values has changed. */
+/**
+ * A failed compaction. The log is tried again after `pauseMs`, or as soon as its config or its log start offset changes
+ * or it is truncated.
+ */
 interface Failure extends UncleanableLog {
   readonly failedAtMs: number
   readonly pauseMs: number
@@ -63,8 +69,8 @@ export interface CleaningReport {
  * Compacts one directory's logs, one at a time, highest dirty ratio first. Call `clean` in a loop, and wait
  * `log.cleaner.backoff.ms` whenever it finds nothing to compact.
  *
- * A log with a damaged or oversized batch is uncleanable. Kafka skips such a log until the broker restarts. We try it
- * again, because the cause may go away: an option is raised, the batch is deleted, or the disk reads it correctly.
+ * A log with a damaged or oversized batch is uncleanable. Kafka skips such a log until the broker restarts. We retry
+ * it, because the cause may go away: a size limit is raised, the batch is deleted, or the disk reads it correctly.
  */
 export class LogCleaner {
   readonly #options: LogCleanerOptions
@@ -75,7 +81,7 @@ export class LogCleaner {
     this.#options = options
   }
 
-  /** Lists the uncleanable logs. A log stays in the list during further attempts. */
+  /** Lists the uncleanable logs. A log stays in the list while its compaction is being retried. */
   uncleanableLogs(): UncleanableLog[] {
     return this.#compactedLogs().flatMap(log => this.#failures.get(log) ?? [])
   }
@@ -107,14 +113,16 @@ export class LogCleaner {
       if (index % PLANS_PER_SLICE === PLANS_PER_SLICE - 1) await pace?.(0)
       const failure = this.#failures.get(log)
       if (failure !== undefined && !isRetryDue(failure, nowMs)) continue
-      // Without its damaged batches, compaction would misjudge keys and transactions.
+      // Skip a log with damaged or possibly lost batches. Without them, compaction would misjudge keys and
+      // transactions.
       if (log.state.damagedSegments.length > 0 || log.state.integrity.isDoubted) continue
       const plan = await this.#plan(log, nowMs)
       if (plan === null || plan.cleanableBytes === 0) {
         this.#failures.delete(log)
         continue
       }
-      // Retry an uncleanable log whatever its dirty ratio is, so that it does not stay listed without a cause.
+      // Retry an uncleanable log even if its dirty ratio is low. Otherwise it would stay listed after the cause is
+      // gone.
       const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || plan.isOverdue || failure !== undefined
       if (isWanted && (best === null || plan.dirtyRatio > best.plan.dirtyRatio)) best = { log, plan }
     }
@@ -144,8 +152,8 @@ export class LogCleaner {
     const earlier = this.#failures.get(log)
     const report = { log, plan, result: null, uncleanable: null, uncleanableBefore: earlier?.reason ?? null }
     try {
-      // Compaction removes a value because of a later record and its COMMIT marker. If a power failure took those
-      // afterwards, the key would have no value at all, although its old one was on disk.
+      // Sync the log first. Compaction removes an old value because a later record, and perhaps its COMMIT marker,
+      // replaces it. If a power failure then lost the unsynced later record, the key would have no value at all.
       await log.sync().catch(error => {
         throw log.isClosed && directory.offline === null ? new CompactionAbortedError('the log was closed') : error
       })
@@ -168,7 +176,7 @@ export class LogCleaner {
 
 function isRetryDue({ log, failedAtMs, pauseMs, config, logStartOffset, truncations }: Failure, nowMs: number) {
   if (log.config !== config || log.logStartOffset !== logStartOffset) return true
-  // Use the distance in either direction, because the wall clock may have been set back.
+  // Compare the absolute difference, because the wall clock may have been set back.
   return log.state.truncations !== truncations || Math.abs(nowMs - failedAtMs) >= pauseMs
 }
 

@@ -32,7 +32,7 @@ export class CompactionFilter {
   readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
   /** Whether to keep tombstones of magic 0 and 1. They lack a delete horizon, so the segment's age decides. */
   retainsLegacyTombstones = true
-  /** The offset after the last tombstone or marker that was removed because its time had passed. */
+  /** The offset after the last tombstone or marker that was removed because its `delete.retention.ms` had passed. */
   purgedBelow = 0
 
   constructor(options: CompactionFilterOptions) {

@@ -15,7 +15,7 @@ interface OngoingAborted {
 export class CompactionTransactions {
   /** Called for an aborted transaction whose marker stays, because the new segment must index it. */
   onMarkerKept: (transaction: AbortedTransaction) => void = () => {}
-  /** Called for the marker of an aborted transaction whose batches were taken for committed, as no index lists it. */
+  /** Called for an ABORT marker that no transaction index lists. The scan has treated its batches as committed. */
   onUnindexed: (offset: number) => void = () => {}
   /** Aborted transactions that the scan has not reached yet, sorted by their first offset. */
   #ahead: AbortedTransaction[] = []

@@ -86,12 +86,16 @@ export class CompactionWriter {
   }
 }
 
-/** Replaces the consecutive segments `old` with finished new ones. After a crash, all of them are in use or none is. */
+/**
+ * Replaces the consecutive segments `old` with the finished segments `added`. After a crash, the log has either all of
+ * the new segments or none of them.
+ */
 export function swapSegments(state: LogState, old: readonly Segment[], added: readonly Segment[], nowMs: number): void {
   const { disk } = state.environment
   const [first, ...others] = added
   expectReplaceable(state, old, first!)
-  // A start ignores the `.swap` files behind a `.cleaned` file, so the rename of the first segment commits them all.
+  // Rename the first segment last. At startup, `.swap` files that follow a `.cleaned` file are ignored, so that one
+  // rename commits the whole swap.
   for (const segment of others) segment.changeSuffix(swapSuffix)
   if (others.length > 0) disk.syncDirectory(state.place.path)
   first!.changeSuffix(swapSuffix)

@@ -189,7 +189,8 @@ class Compaction {
     } else if (!transactions.isDiscardable(buffer, at) && !batch.isControl(buffer, at)) {
       const cursor = this.#cursor
       const firstOffset = batch.baseOffset(buffer, at)
-      // Do not open a batch below the dirty range. If it was deleted, its records must not keep the log uncleanable.
+      // Do not read the records of a batch below the dirty range. Such a batch may already be deleted, and a bad record
+      // in it must not keep the log uncleanable.
       const count = lastOffset < firstDirtyOffset ? 0 : batch.recordsCount(buffer, at)
       const isCompressed = batch.compressionCode(buffer, at) !== 0
       const recordBytesMax = isCompressed ? this.#state.config.maxDecompressedMessageBytes : Infinity
@@ -382,7 +383,8 @@ class Compaction {
       this.#bytesRead += at
       position += at
     }
-    // The new segment gets a digest of its own, which would hide a damaged offset for good.
+    // Refuse a segment that does not match its recorded digest. The compacted segment would get a new digest, which
+    // would hide a damaged base offset forever.
     if (isWhole && (recorded?.digest ?? digest) !== digest) throw this.#uncleanable(segment, 0)
     return true
   }

@@ -28,7 +28,7 @@ export class OffsetMap {
   /** `bytesMax` limits the map's memory. `loadFactor` is the fraction of its slots that may be filled. */
   constructor(bytesMax: number, loadFactor: number) {
     this.#slotsMax = Math.max(SLOTS_FIRST, Math.floor(bytesMax / SLOT_BYTES))
-    // Hold at least one key, or compaction would repeat the same round for ever.
+    // The map must hold at least one key, or compaction would repeat the same round forever.
     this.#keysMax = Math.max(1, Math.floor(this.#slotsMax * Math.min(loadFactor, LOAD_FACTOR_MAX)))
   }
 

@@ -6,9 +6,12 @@ import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } fro
 
 /** An offset checkpoint file. Its content is cached in memory, so that unchanged content is not rewritten. */
 export class CheckpointFile {
-  /** Set for a file whose offsets delete records. It then gets a seal, and is ignored if that does not match. */
+  /**
+   * Set if a wrong offset in this file could delete records. The file then gets a seal (see integrity/seal.ts), and its
+   * content is ignored if it does not match the seal.
+   */
   lineage: Lineage | null = null
-  /** Whether the content that was loaded had no seal. A job that deletes empty files may have removed it. */
+  /** True if the file had no seal when it was loaded. Seals are empty files, which a cleanup job may have deleted. */
   isUnsealed = false
   readonly #disk: Disk
   readonly #path: string

@@ -41,7 +41,7 @@ export interface LogDirectoryOptions {
   readonly onRestored?: (path: string, why: string) => void
   /** A record is assumed to stay in the page cache until this many newer bytes are appended. Default: 1 GiB. */
   readonly recentBytesMax?: number
-  /** How much a log grows between two resume points. Default: 1 MiB. */
+  /** The number of bytes by which a log grows between two resume points (see ResumePoint). Default: 1 MiB. */
   readonly resumeStepBytes?: number | undefined
   /** The I/O mode and its clocks (ms). If this is omitted, or the disk has no `threads`, all I/O is inline. */
   readonly io?: {
@@ -69,7 +69,10 @@ const DEFAULT_RECENT_BYTES_MAX = 1024 * 1024 * 1024
 /** How many logs are closed at the same time. */
 const CLOSING_MAX = 16
 const SHARED_CLOSING_MAX = 1000
-/** From this many unsynced logs on, their syncs are shared. A shared sync also waits for other programs' writes. */
+/**
+ * A shutdown with at least this many unsynced logs syncs the whole file system instead of each log. With fewer logs
+ * that does not pay, because such a sync also waits for other programs' writes.
+ */
 const SHARED_SYNC_LOGS_MIN = 500
 
 /** Locks the directory and reads its metadata. On failure, throws a LogError that says how to fix the problem. */
@@ -376,7 +379,10 @@ export class LogDirectory {
     this.#environment.onSuspect = onSuspect
   }
 
-  /** Returns the segments that were reported as damaged since the last call, and whether each was examined. */
+  /**
+   * Returns the segments that were reported as suspect since the last call. `isExamined` is true if the damage is
+   * already confirmed.
+   */
   takeSuspects(): { readonly log: PartitionLog; readonly baseOffset: number; readonly isExamined: boolean }[] {
     const suspects = [...this.#environment.suspects]
     this.#environment.suspects.clear()
@@ -413,7 +419,7 @@ export class LogDirectory {
     return this.#environment.guardedAsync('writing recovery points', write)
   }
 
-  /** Notes how far the busy logs are written, so that a start after a kill checks little. Throws LogError. */
+  /** Saves a resume point for each busy log, so that recovery after a kill has little to check. Throws LogError. */
   *checkpointResumePoints(): Generator<void, void, void> {
     if (this.#isLoaded && this.offline === null) yield* this.#resumeCheckpoint.update(this.#logs, this.#resumeStepBytes)
   }
@@ -478,7 +484,8 @@ export class LogDirectory {
   }
 
   async #closeLogs(): Promise<void> {
-    // Stop the resume points, which would drop each log that is closed. A kill may still end this shutdown.
+    // Stop updating the resume points first. An update drops the points of closed logs, but we still need them if the
+    // process is killed during this shutdown.
     this.#resumeCheckpoint.close()
     const unsynced = [...this.#logs.values()].filter(({ state }) => state.isModified || state.folder.areNamesDirty)
     const sharesSyncs = unsynced.length >= SHARED_SYNC_LOGS_MIN && (await this.io.shareSyncs())
@@ -521,7 +528,8 @@ export class LogDirectory {
     const logs = name === plain ? this.#logs : this.#futures
     const log = new PartitionLog(state)
     logs.set(plain, log)
-    // The later segments are lost. Close this one again, so that the scrubber can check it against its digest.
+    // The last segment was closed once, so the segments after it are lost. Close it again, so that it gets no appends
+    // and the scrubber can check it against its digest.
     if (state.active.recorded !== null) log.roll(nowMs)
     if (isResumed) this.#resumeCheckpoint.keep(name, log, resumePoint!)
     yield

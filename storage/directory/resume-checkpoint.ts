@@ -7,14 +7,20 @@ import type { ResumePoint } from '../log/resume-point.js'
 
 const VERSION = 1
 
-/** A log gets a new resume point when it has grown by one step. Recovery checks less than that again after a kill. */
+/**
+ * A log gets a new resume point whenever it has grown by this many bytes (one *step*). After a kill, recovery checks
+ * only what was appended since the last point.
+ */
 export const RESUME_STEP_BYTES = 1024 * 1024
-/* Each of these costs as much as one step is worth, so that the work stays a small share of the appends. */
+/*
+ * Resume points cost more with many producers, many logs or a large file. So each of the following amounts requires one
+ * more step of appends between two points, which keeps their cost small compared with that of the appends.
+ */
 const PRODUCERS_OF_A_STEP = 64
 const LOGS_OF_A_STEP = 1024
 const FILE_BYTES_OF_A_STEP = 16 * 1024
 
-/** A resume point as a line of the file, and the counters of its log when it was taken. */
+/** A resume point, formatted as a line of the file, and its log's counters at the time when it was taken. */
 interface Taken {
   readonly line: string
   readonly bytesAppended: number
@@ -24,21 +30,22 @@ interface Taken {
 /**
  * The file `resume-checkpoint` of a log directory, with the ResumePoint of each log that has had many appends:
  *
- *   1 LINEAGE PAGE_CACHE_ID        the version, and the processes for which the file counts
+ *   1 LINEAGE PAGE_CACHE_ID        the version, and two ids that a process must share to use the file
  *   orders-0 {"endOffset":...}     one line per log
  *   5d1e0a7c                       the CRC-32C of the lines above
  *
- * The file is never synced, because it counts only until the machine restarts. It is in the directory's root, so that
- * no append waits for it.
+ * The file is never synced, because it is valid only until the machine restarts. It is in the root of the log
+ * directory, and not in a partition's folder, so that no append waits for it in a write queue.
  */
 export class ResumeCheckpoint {
   readonly #environment: LogEnvironment
   readonly #path: string
-  /** The file has this name just before it takes the place of the old one. */
+  /** The path to which new content is written before it replaces the old file. */
   readonly #nextPath: string
   #taken = new Map<PartitionLog, Taken>()
-  /** The size of the file, and the directory's `bytesAppended` when its points were taken. */
+  /** The size of the file when it was last written. */
   #fileBytes = 0
+  /** The directory's `bytesAppended` when the points were last updated. */
   #bytesAppended = 0
   #isWriting = false
   #isClosed = false
@@ -49,7 +56,7 @@ export class ResumeCheckpoint {
     this.#nextPath = `${this.#path}.next`
   }
 
-  /** Returns the points by the name of their log. If they do not count for this process, removes the file instead. */
+  /** Returns the resume points by log name. If this process cannot use the file, removes it and returns no points. */
   load(isClean: boolean): ReadonlyMap<string, ResumePoint> {
     const { disk, lineage } = this.#environment
     if (disk.exists(this.#nextPath)) disk.rename(this.#nextPath, this.#path)
@@ -63,12 +70,15 @@ export class ResumeCheckpoint {
     return new Map(lines.map(line => [line.slice(0, line.indexOf(' ')), JSON.parse(line.slice(line.indexOf(' ')))]))
   }
 
-  /** Keeps a point at which recovery has resumed, for the case that this process is killed too. */
+  /** Keeps a point from which recovery has resumed, so that it can be used again if this process is killed too. */
   keep(name: string, log: PartitionLog, point: ResumePoint): void {
     this.#taken.set(log, toTaken(name, log, point))
   }
 
-  /** Removes the other points from the file, which has `count`. Later appends could make them seem to fit. */
+  /**
+   * Rewrites the file with only the points that were passed to `keep`. `count` is the number of points that were
+   * loaded. A rejected point must not stay in the file, because later appends could make it seem valid again.
+   */
   dropUnkept(count: number): void {
     if (count === this.#taken.size) return
     this.remove()
@@ -97,7 +107,7 @@ export class ResumeCheckpoint {
     if (!isSame) void this.#write()
   }
 
-  /** Takes and writes no more points. */
+  /** Stops taking and writing resume points. */
   close(): void {
     this.#isClosed = true
   }
@@ -124,7 +134,8 @@ export class ResumeCheckpoint {
       this.#fileBytes = text.length
       const { disk } = environment
       disk.writeFile(this.#nextPath, Buffer.concat([text, Buffer.from(`${checksumText(text)}\n`)]))
-      // Remove the old file first. If a rename replaces a file, ext4 writes the new one to the device.
+      // Remove the old file first. When a rename replaces a file, ext4 flushes the new file to the device, which is
+      // slow.
       disk.remove(this.#path)
       disk.rename(this.#nextPath, this.#path)
       await environment.io.whenWritten(environment.path)
@@ -141,7 +152,7 @@ function isCurrent(log: PartitionLog, { rewrites }: Taken): boolean {
   return !log.isClosed && log.state.rewrites === rewrites
 }
 
-/** Returns a new point if the log has grown enough, and otherwise `earlier` while that is right. */
+/** Returns a new point if the log has grown enough. Otherwise returns `earlier` if it is still valid, or null. */
 function takeIfDue(name: string, log: PartitionLog, earlier: Taken | undefined, stepBytes: number): Taken | null {
   const { state } = log
   const kept = earlier !== undefined && isCurrent(log, earlier) ? earlier : null

@@ -6,10 +6,14 @@ import type { SegmentReading } from './segment-reading.js'
 
 /** Checks that a segment's transaction index has an entry for each marker that aborts records. */
 export class AbortCheck {
-  /** The producers that have written records since their last marker, and those that have a marker in this segment. */
+  /** The producers that have written records in this segment since their last marker. */
   readonly #open = new Set<number>()
+  /** The producers that have a marker in this segment. */
   readonly #ended = new Set<number>()
-  /** The offsets of the ABORT markers. A producer id means that the records, if any, are in an earlier segment. */
+  /**
+   * The offsets of the ABORT markers. The value is null if the marker aborts records of this segment. Otherwise it is
+   * the producer's id, and the aborted records, if there are any, are in an earlier segment.
+   */
   readonly #markers = new Map<number, number | null>()
   readonly #reading: SegmentReading
 
@@ -31,7 +35,7 @@ export class AbortCheck {
     this.#ended.add(producerId)
   }
 
-  /** Resolves with null if a file is damaged. */
+  /** Resolves with whether the index lists every aborted transaction, or with null if a file is damaged. */
   isComplete(): Promise<boolean | null> {
     const { segment, state, toOffset } = this.#reading
     return this.#reading.lookUp(() => {
@@ -42,7 +46,8 @@ export class AbortCheck {
       const unindexed = [...this.#markers].flatMap(([offset, producerId]) => (offsets.has(offset) ? [] : [producerId]))
       if (unindexed.length === 0 || unindexed.includes(null)) return unindexed.length === 0
 
-      // Compaction and retention may have removed the earlier records, and the entry with them.
+      // The remaining markers need an entry only if the producer snapshot shows a transaction that is open at the start
+      // of this segment. If compaction or retention has removed that transaction's records, its entry may be gone too.
       const before = segment.baseOffset > state.integrity.gapsEnd ? state.snapshots.load(segment.baseOffset) : null
       if (before?.endOffset !== segment.baseOffset) return true
       return unindexed.every(producerId => (before.get(producerId!)?.transactionStart ?? -1) < state.localStartOffset)

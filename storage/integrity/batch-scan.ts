@@ -16,12 +16,12 @@ const BATCH_BYTES_MAX = 256 * 1024 * 1024
 
 /** The part of a segment file to scan, and what is known about it. */
 export interface ScanRange {
-  /** The name of the file, for the reasons of damage. */
+  /** The name of the file, which is used in descriptions of damage. */
   readonly name: string
-  /** Where a batch begins, and where the scan ends. */
+  /** The byte range to scan. `position` must be the start of a batch. */
   readonly position: number
   readonly endPosition: number
-  /** No batch has offsets outside this range. */
+  /** The range of offsets in which all batches must lie. */
   readonly fromOffset: number
   readonly toOffset: number
   /** Fills `target` from `position` on. Bytes that cannot be read must become zeros. */
@@ -33,9 +33,9 @@ export interface ScanRange {
 /**
  * Checks the batches of a segment, and finds the next intact batch after each damaged one.
  *
- * The checksum omits the base offset and the leader epoch, so the neighbours must confirm them. A base offset that has
- * grown looks like a gap, but the next batch then goes backwards. In a log with real gaps, that may also be the fault
- * of the next batch, so both count as damaged.
+ * A batch's checksum does not cover its base offset and leader epoch, so the scan checks these against the neighbouring
+ * batches. A base offset that is too high looks like a gap, but the next batch's offset then goes backwards. In a log
+ * with real gaps, either of the two batches may be the wrong one, so both count as damaged.
  */
 export class BatchScan {
   readonly damage: Damage[] = []
@@ -46,9 +46,9 @@ export class BatchScan {
   #memory = Buffer.alloc(0)
   /** The position in the file at which `#batch.buffer` begins. */
   #bufferPosition = 0
-  /** The start of the damage that the scan is in. */
+  /** The start of the damaged range that the scan is passing through; null while the batches are intact. */
   #open: { readonly position: number; readonly reason: string } | null = null
-  /** The position of a batch that its predecessor has made doubtful. */
+  /** The position of a batch that counts as damaged because its offsets overlap those of the batch before it. */
   #doubtedPosition = -1
   #wasEpochWrong = false
 
@@ -148,7 +148,7 @@ export class BatchScan {
     // Several batches with the same unexpected epoch are no damage: very old versions of Kafka have written such logs.
     const epoch = leaderEpochAt(buffer, at)
     const wasWrong = this.#wasEpochWrong
-    // Before the first known epoch, only a later one is wrong.
+    // If the log knows no epoch for this batch, the batch is wrong only if its epoch is later than the next batch's.
     const nextEpoch = this.#range.epochOf(last) < 0 && hasNext ? this.#range.epochOf(nextFirst) : -1
     this.#wasEpochWrong = this.#isEpochWrong(epoch, last) || (nextEpoch >= 0 && epoch > nextEpoch)
     if (!this.#wasEpochWrong || wasWrong) return null

@@ -7,24 +7,31 @@ import type { ReadResult } from '../log/log-types.js'
 import { readRecordsUnblocked } from '../log/unblocked-read.js'
 import { baseOffsetAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 
-/** The offset at which a read began, and the offset from which the log that was read has no gaps. */
+/**
+ * What the reader knows about the offsets and epochs that the batches must have. The read began at `fromOffset`, and
+ * the log has no gaps from `gapsBelow` on.
+ */
 export interface KnownOrder {
   readonly fromOffset: number
   readonly gapsBelow: number
-  /** The leader epoch before `fromOffset`. Old versions of Kafka let epochs fall, but only below `gapsBelow`. */
+  /**
+   * The leader epoch before `fromOffset`. No batch may have a lower epoch, except below `gapsBelow`, where old versions
+   * of Kafka may have written such batches.
+   */
   readonly epochMin?: number
-  /** The exact leader epoch of an offset, if the log is at hand; -1 if it is unknown. */
+  /** Returns the exact leader epoch of an offset, or -1 if it is unknown. Absent if the log is on another broker. */
   readonly epochOf?: (offset: number) => number
 }
 
 const ANY_GAPS: KnownOrder = { fromOffset: 0, gapsBelow: Infinity }
 
 /**
- * Checks batches that were read from a log, and returns the size of those that can be used. It stops at a batch that is
- * incomplete or has a later epoch than `epochMax`. Throws LogError CORRUPT_MESSAGE if a batch is damaged.
+ * Checks batches that were read from a log, and returns the total size of those that can be used. It stops at a batch
+ * that is incomplete or has a later epoch than `epochMax`. Throws LogError CORRUPT_MESSAGE if a batch is damaged.
  *
- * A damaged base offset looks like a gap, until the next batch goes backwards. So a batch after a gap is left for the
- * next read if its successor is not here. The last batch of a log has none, so `gaps` must explain each gap too.
+ * A damaged base offset looks like a gap, until the next batch goes backwards. So a batch that follows a gap is left
+ * for the next read, unless its successor is in `records` too. The last batch of a log has no successor, so a gap also
+ * counts as damage if it is not below `gaps.gapsBelow`.
  */
 export function checkBatches(records: Buffer, epochMax = Infinity, gaps = ANY_GAPS): number {
   let at = 0
@@ -68,7 +75,7 @@ function damaged(offset: number, problem: string): LogError {
   return new LogError('CORRUPT_MESSAGE', `the batch at offset ${offset} is damaged: ${problem}`)
 }
 
-/** Like `readRecordsUnblocked` up to the log end, for readers that act on the records. It checks the batches. */
+/** Like `readRecordsUnblocked` up to the log end, but checks the batches. Use it if you act on the records' content. */
 export function readChecked(
   log: PartitionLog,
   offset: number,
@@ -94,7 +101,7 @@ export function readChecked(
   return found instanceof Promise ? found.then(check) : check(found)
 }
 
-/** Has the segments examined from which a read at `offset` may have got its batches. */
+/** Reports the segment with `offset` and the next one as suspect, because a read may have got batches from either. */
 export function suspectOffset({ state }: PartitionLog, offset: number): void {
   const index = Math.max(0, state.segmentIndexOf(offset))
   for (const segment of state.segments.slice(index, index + 2)) state.environment.suspect(segment.pathOf(logSuffix))

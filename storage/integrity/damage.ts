@@ -1,6 +1,7 @@
 /**
- * What a segment needs:
- * - unexamined: it is known to be damaged, but not where;
+ * The ways in which a segment can be damaged:
+ *
+ * - unexamined: the segment is known to be damaged, but not where;
  * - batches: some of its bytes are not the batches that were written;
  * - outdated: its batches are valid, but other replicas show that they are wrong or incomplete;
  * - file: its file was deleted or resized, and only an open descriptor still reads the batches;
@@ -8,7 +9,10 @@
  */
 export type DamageKind = 'unexamined' | 'batches' | 'outdated' | 'file' | 'derived'
 
-/** A damaged part of a segment. Either range may be empty: a lost file has no bytes, and garbage has no offsets. */
+/**
+ * A damaged part of a segment, as a range of offsets and a range of bytes. Either range may be empty: a lost file has
+ * no bytes, and garbage between two consecutive batches has no offsets.
+ */
 export interface Damage {
   readonly kind: DamageKind
   /** The offsets that cannot be read: from the end of the last intact batch to the start of the next one. */
@@ -33,7 +37,10 @@ export class DamageError extends Error {
   }
 }
 
-/** Marks all of a segment as damaged. The kinds `file` and `derived` get empty ranges, which block no read. */
+/**
+ * Returns damage that covers a whole segment. For the kinds `file` and `derived`, the ranges are empty, because the
+ * batches can still be read.
+ */
 export function wholeDamage(
   { baseOffset, size }: { readonly baseOffset: number; readonly size: number },
   toOffset: number,

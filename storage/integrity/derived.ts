@@ -11,13 +11,14 @@ import { NO_DAMAGE } from './damage.js'
 import { SegmentReading } from './segment-reading.js'
 
 /**
- * Rebuilds the transaction indexes and producer snapshots from the segment `first` on, and clears the damage of the
- * kind `derived`. State that was built from damaged batches has spread to the later snapshots, so this goes on until a
- * snapshot is right. Returns false if it meets damage in `first`. Rejects with LogError.
+ * Rebuilds the transaction indexes and producer snapshots from the segment `first` on, and clears damage of the kind
+ * `derived`. Producer state that was built from damaged batches has spread to later snapshots, so the rebuild continues
+ * until it finds a snapshot that is already right. Returns false if `first` cannot be read. Rejects with LogError.
  */
 export async function rebuildDerived(log: PartitionLog, first: Segment): Promise<boolean> {
   const { state } = log
-  // A snapshot is useless if compaction has removed the marker of a transaction that is open in it.
+  // If compaction has removed markers after the start of `first`, replay the whole log. A replay from a snapshot would
+  // never end a transaction that is open in the snapshot and has lost its marker.
   const isFromStart = state.integrity.purgedBelow > first.baseOffset
   let segment = isFromStart ? state.segments[0]! : first
   const producers = isFromStart ? new ProducerState(segment.baseOffset) : await loadProducers(state, segment)
@@ -45,8 +46,9 @@ async function loadProducers(state: LogState, segment: Segment): Promise<Produce
 }
 
 /**
- * Applies all batches of a segment, including those that arrive meanwhile, and rewrites its transaction index. Returns
- * the next segment, undefined if the log has taken over `producers`, or null if the segment is damaged.
+ * Applies all batches of a segment to `producers`, including those that are appended meanwhile, and rewrites the
+ * segment's transaction index. Returns the next segment, or null if this one is damaged. After the active segment,
+ * `producers` becomes the log's producer state, and the result is undefined.
  */
 async function replay(
   log: PartitionLog,
@@ -81,7 +83,7 @@ async function replay(
   return state.segments[state.segmentIndexOf(segment.baseOffset) + 1]
 }
 
-/** Writes the snapshot at the end of a closed segment, unless it is right. Says which it was. */
+/** Returns true if the snapshot at the end of a closed segment is right. Otherwise rewrites it and returns false. */
 async function updateSnapshot(reading: SegmentReading, producers: ProducerState): Promise<boolean> {
   const { state, segment } = reading
   const offset = state.endOffsetOf(segment)
@@ -93,7 +95,10 @@ async function updateSnapshot(reading: SegmentReading, producers: ProducerState)
   return false
 }
 
-/** The stored state may know further producers, whose batches retention or compaction has removed. */
+/**
+ * Whether a stored snapshot matches the replayed state. The snapshot may have extra producers without an open
+ * transaction, because retention or compaction may have removed their batches.
+ */
 function agrees(stored: ProducerState, replayed: ProducerState): boolean {
   const known = new Map(stored.activeProducers().map(producer => [producer.producerId, producer]))
   for (const { producerId, producerEpoch, lastSequence, currentTransactionStartOffset } of replayed.activeProducers()) {

@@ -2,8 +2,9 @@ import { readInt32 } from '#protocol/records/batch.js'
 import { baseOffsetAt } from '../segment/any-batch.js'
 
 /**
- * Adds a batch to a digest, which starts at 0. The digest covers what the batch's checksum omits, its base offset and
- * leader epoch, and that checksum itself. It is a sum, so the digests of adjacent ranges can be added with `addDigest`.
+ * Adds a batch to a digest, which starts at 0. The digest covers the batch's checksum, and the two fields that the
+ * checksum omits: the base offset and the leader epoch. A digest is a sum, so `addDigest` can combine the digests of
+ * adjacent ranges.
  */
 export function digestBatch(digest: number, buffer: Uint8Array, at: number): number {
   const offset = baseOffsetAt(buffer, at)

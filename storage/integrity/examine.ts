@@ -16,7 +16,7 @@ export interface DigestedRange {
   readonly fromOffset: number
   toOffset: number
   digest: number
-  /** How many of the offsets belong to a batch. */
+  /** The number of offsets in the range that batches cover. It is less than the range's length if there are gaps. */
   offsetCount: number
 }
 
@@ -33,14 +33,15 @@ export async function examineSegment(
   pace?: Pace,
   onRebuilt?: (reason: string) => void,
 ): Promise<DigestedRange[]> {
-  // No scan can clear this damage, because the batches look intact.
+  // Leave an outdated segment marked. Its batches look intact, so a scan would wrongly clear the mark.
   const isOutdated = (): boolean => segment.damage[0]?.kind === 'outdated'
   if (isOutdated()) return []
   const reading = new SegmentReading(log.state, segment, pace)
   const files = await measureFiles(reading)
   segment.isLost = files.logBytes < 0 && reading.size > 0
   const isInPlace = reading.isClosed ? files.logBytes === reading.size : files.logBytes >= reading.size
-  // Open the file anew, in case another file has replaced it. If it is gone, an open descriptor is all that is left.
+  // Reopen the file, in case another program has replaced it. But keep the descriptor of a file that is missing or
+  // resized, because it may be the only way left to read the batches.
   if (isInPlace && reading.isClosed) segment.closeIdleFiles()
   const indexes = await IndexCheck.read(reading)
   const scan = await reading.scan(0, reading.size, segment.baseOffset)
@@ -54,14 +55,14 @@ export async function examineSegment(
     else damage.push(...reading.wholeDamage('file', describeFile(reading, files.logBytes)))
   }
   if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes, aborts, onRebuilt)))
-  // The segment may have been marked during the scan.
+  // The segment may have been marked as outdated during the scan.
   if (isOutdated()) return []
   if (damage.length > 0) {
     log.markDamaged(segment, damage)
     return []
   }
 
-  // A log that another program wrote may have gaps that its record does not know.
+  // Add any unknown gap to the integrity record. A log that Kafka or another program wrote may have such gaps.
   const withGap = ranges.findLast(range => range.offsetCount < range.toOffset - range.fromOffset)
   if (withGap !== undefined && withGap.toOffset > log.state.integrity.contiguousFrom) log.noteGap(withGap.toOffset)
   if (reading.isClosed && segment.recorded?.digest == null) {
@@ -69,7 +70,7 @@ export async function examineSegment(
     log.state.integrity.noteChange()
   }
   if (reading.isClosed) segment.closeIdleFiles()
-  // Other replicas may have batches between the last one here and the next segment.
+  // Extend the last range to the start of the next segment, because other replicas may have batches up to there.
   if (ranges.length === 0) ranges.push({ fromOffset: segment.baseOffset, toOffset: 0, digest: 0, offsetCount: 0 })
   ranges.at(-1)!.toOffset = reading.toOffset
   return ranges.filter(({ fromOffset, toOffset }) => fromOffset < toOffset)
@@ -82,7 +83,10 @@ interface Files {
   readonly indexBytes: ReadonlyMap<string, number>
 }
 
-/** Asks the file system, because the write queue's view of the folder knows nothing of what other programs did. */
+/**
+ * Returns the sizes of a segment's files. It asks the file system, because the write queue's view of the folder does
+ * not show changes by other programs.
+ */
 async function measureFiles(reading: SegmentReading): Promise<Files> {
   const { environment, place } = reading.state
   const prefix = `${place.path}/${offsetName(reading.segment.baseOffset)}`
@@ -120,7 +124,7 @@ async function digestRanges(scan: BatchScan, checks: readonly (IndexCheck | Abor
   return ranges
 }
 
-/** Combines the damage that the scan has met with what only the integrity record can show. */
+/** Returns the damage that the scan has found, plus any that a comparison with the integrity record reveals. */
 function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, logBytes: number): Damage[] {
   const { segment, size, toOffset, recorded } = reading
   const damage = [...scan.damage]
@@ -148,7 +152,10 @@ function describeFile({ segment: { baseOffset }, size }: SegmentReading, logByte
   return describeSize({ baseOffset, size: Math.max(0, logBytes) }, size)
 }
 
-/** Rebuilds wrong indexes of a segment with intact batches. Returns the damage that needs the producer state too. */
+/**
+ * Checks the indexes of a segment whose batches are intact. Rebuilds the offset and time indexes if they are wrong.
+ * Returns damage of the kind `derived` if the transaction index must be rebuilt, because that needs the producer state.
+ */
 async function checkDerived(
   reading: SegmentReading,
   files: Files,
@@ -159,7 +166,8 @@ async function checkDerived(
   const { segment } = reading
   const wrong = indexes.findWrong(files.indexBytes)
   if (wrong !== null) await reading.attempt(() => segment.rebuildOffLoop(wrong))
-  // Older versions of Kafka write other entries, so a segment that they may have written proves no fault.
+  // Report the rebuild only for a segment that we wrote or examined before. Older versions of Kafka write different
+  // index entries, which are no sign of damage.
   const isOurs = segment.baseOffset >= reading.state.integrity.gapsBelow || segment.recorded?.digest != null
   if (wrong !== null && isOurs) onRebuilt?.(`${offsetName(segment.baseOffset)}${wrong} is damaged or missing`)
 
@@ -172,6 +180,6 @@ async function checkDerived(
 async function isAbortedIntact(reading: SegmentReading): Promise<boolean> {
   const { segment, isClosed } = reading
   if ((await reading.lookUp(() => segment.checkAborted())) === null) return false
-  // That check may have read a copy in memory, but an upload reads the file.
+  // `checkAborted` may have used a cached copy. Read the file of a closed segment too, because an upload will do so.
   return !isClosed || !segment.hasAbortedIndex || (await reading.attempt(() => segment.aborted.readAll())) !== null
 }

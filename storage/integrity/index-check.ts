@@ -7,7 +7,7 @@ import type { SegmentReading } from './segment-reading.js'
 const OFFSET_ENTRY_BYTES = 8
 const TIME_ENTRY_BYTES = 12
 
-/** Compares a segment's offset and time indexes with its batches. Each entry must describe one of them. */
+/** Compares a segment's offset and time indexes with its batches. Each index entry must describe one of the batches. */
 export class IndexCheck {
   maxTimestamp = -1
   readonly #reading: SegmentReading
@@ -17,7 +17,7 @@ export class IndexCheck {
   #offsetAt = 0
   #timeAt = 0
 
-  /** Reads both indexes. One that cannot be read counts as wrong. */
+  /** Reads both indexes. An index that cannot be read counts as wrong. */
   static async read(reading: SegmentReading): Promise<IndexCheck> {
     const readAll = async (name: 'offsetIndex' | 'timeIndex'): Promise<Buffer | null> => {
       const found = await reading.lookUp(() => {
@@ -54,7 +54,7 @@ export class IndexCheck {
   findWrong(sizes: ReadonlyMap<string, number>): string | null {
     const { isClosed, segment, size, toOffset } = this.#reading
     const [offsets, times] = [this.#offsets, this.#times]
-    // An open index does not notice that another program has replaced its file.
+    // Check the sizes on disk too, because an open index does not notice that another program has replaced its file.
     const isResized = (suffix: string, entries: Buffer): boolean =>
       isClosed ? sizes.get(suffix) !== entries.length : sizes.get(suffix) === -1
     if (offsets === null || isResized(indexSuffix, offsets)) return indexSuffix

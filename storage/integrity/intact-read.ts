@@ -5,14 +5,14 @@ import { SegmentReading } from './segment-reading.js'
 
 /** The answer of a replica that was asked for the batches from some offset on. */
 export type IntactBatches =
-  /** The replica has no other batches up to `nextOffset`. */
+  /** `batches` contains everything that the replica has from the requested offset up to `nextOffset`. */
   | { readonly kind: 'intact'; readonly batches: Buffer; readonly nextOffset: number }
   /** The replica cannot supply any offset below `nextOffset`. */
   | { readonly kind: 'damaged' | 'absent'; readonly nextOffset: number }
 
 /**
- * Reads about one MiB of the batches in [fromOffset, toOffset), and checks them. It stops at damage, and reports damage
- * that was not known yet as a suspicion. Rejects with LogError if the log changes meanwhile.
+ * Reads and checks about one MiB of the batches in [fromOffset, toOffset). Stops at the first damage, and reports the
+ * segment as suspect if that damage is new. Rejects with LogError if the log changes meanwhile.
  */
 export async function readIntact(log: PartitionLog, fromOffset: number, toOffset: number): Promise<IntactBatches> {
   const { state } = log

@@ -9,7 +9,10 @@ import { setEndAside } from '../set-aside/dropped-records.js'
 import { wholeDamage } from './damage.js'
 import { integrityName, type RecordContent, readRecord } from './record-format.js'
 
-/** Reads the record of a folder. Removes it if it is damaged, or if Kafka or an older version has run since. */
+/**
+ * Reads the integrity record in a log's folder. Removes the file and returns null if it is damaged, belongs to another
+ * log, or is void because Kafka or an older Ottla has run since.
+ */
 export function loadRecord(environment: LogEnvironment, folder: string, log: string): RecordContent | null {
   const { lineage, disk, onRestored } = environment
   if (lineage === null) return null
@@ -25,9 +28,10 @@ export function loadRecord(environment: LogEnvironment, folder: string, log: str
 }
 
 /**
- * Adds an empty segment in place of each lost one, so that the log keeps its start offset and no reader skips the hole.
- * Segments that are lost at the end get none: the log is shorter, and fetches them like any follower that is behind.
- * Also removes the segments that retention had deleted before a power failure.
+ * Makes the list of segments match the integrity record. Adds an empty segment in place of each lost one, so that the
+ * log keeps its start offset and no reader skips the hole. Segments that are lost at the log's end are not replaced:
+ * the log is just shorter, and fetches them like any follower that is behind. Also removes the segments that retention
+ * had deleted, but that a power failure has brought back.
  */
 export function alignSegments(
   segments: Segment[],
@@ -43,7 +47,10 @@ export function alignSegments(
   return all
 }
 
-/** Marks the closed segments that differ from the record, or whose repair the previous process has not finished. */
+/**
+ * Adopts the integrity record. Marks a closed segment as damaged if its size differs from the record, or if the
+ * previous process did not finish its repair.
+ */
 export function applyRecord(state: LogState, content: RecordContent): void {
   state.integrity.adopt(content)
   state.abortedCheckpoint.isStored = content.hasAborted === true
@@ -55,7 +62,7 @@ export function applyRecord(state: LogState, content: RecordContent): void {
     const [, size = segment.size, maxTimestamp = null, digest = null] = listed.get(baseOffset) ?? []
     if (listed.has(baseOffset)) segment.recorded = { size, maxTimestamp, digest }
     else state.integrity.noteChange()
-    // The record lists each synced segment, unless the record is an old copy. The segment may then be one too.
+    // A synced segment that is not listed means that the record is an outdated copy. The segment may be outdated too.
     if (!listed.has(baseOffset) && toOffset <= state.recoveryPoint) state.environment.suspect(segment.pathOf(logSuffix))
 
     const [, isOutdated, reason = describeSize(segment, size)] = damaged.get(baseOffset) ?? []
@@ -65,19 +72,22 @@ export function applyRecord(state: LogState, content: RecordContent): void {
   if (state.integrity.isStale && !state.integrity.isDoubted) state.integrity.doubtStart(0)
 }
 
-/** If the last segment is listed, the later ones are lost. It may get appends, so it must leave the list first. */
+/**
+ * Removes the last segment from the integrity record, because it may get appends now. The record lists only closed
+ * segments, so if it lists the last one, the segments after it are lost.
+ */
 export function unlistLastSegment({ integrity, active: { baseOffset } }: LogState, content: RecordContent): void {
   const isListed = (content.segments.at(-1)?.[0] ?? -1) >= baseOffset
   integrity.hasLostTail ||= isListed
   if (!isListed && content.firstOffset <= baseOffset) return
-  // The segment keeps the gaps that compaction has left in it.
+  // The truncation below lowers `compactedBelow`, but the gaps that compaction has left remain. Keep them on record.
   if (integrity.compactedBelow > baseOffset) integrity.gapsBelow = integrity.contiguousFrom
   integrity.noteTruncation(baseOffset, baseOffset)
 }
 
 /**
- * Empties the last segment if it has the content of a later one. Its batches are valid, so recovery would take the
- * missing offsets for a gap. `orphans` are the base offsets of indexes that had no segment.
+ * Empties the last segment if its file has the content of a later segment. Those batches are valid, so recovery would
+ * mistake the missing offsets for a gap. `orphans` are the base offsets of indexes that had no segment.
  */
 export function dropForeignEnd(
   state: LogState,
@@ -92,7 +102,8 @@ export function dropForeignEnd(
   const first = baseOffsetAt(header, 0)
   if (first === active.baseOffset) return
 
-  // A closed segment never grows, and it begins with a gap only if the record explains that.
+  // The content is foreign if a closed segment has grown, if it begins with a gap that the integrity record does not
+  // explain, or if its first offset belongs to a later segment.
   const hasGrown = listed.some(([baseOffset, size]) => baseOffset === active.baseOffset && size < active.size)
   const wasClosed = listed.length > 0 || orphans.includes(first)
   const isUnexplained =
@@ -108,7 +119,10 @@ export function dropForeignEnd(
   integrity.hasLostTail = true
 }
 
-/** Whether the second batch shows that only the header of the first is damaged. Recovery then keeps the others. */
+/**
+ * Whether the second batch contradicts the first one's header. Then only that header is damaged, and recovery can keep
+ * the other batches.
+ */
 function isContradicted({ file, size }: Segment, header: Buffer): boolean {
   const position = completeSizeAt(header, 0, size)
   if (position === 0) return true
@@ -118,8 +132,9 @@ function isContradicted({ file, size }: Segment, header: Buffer): boolean {
 }
 
 /**
- * Gives the last segment its digest back if it was closed, and the later ones are lost. The caller must then close it
- * again: appends would void the digest, and nothing else shows a wrong base offset in a gap that compaction has left.
+ * Restores the recorded digest of the last segment, if that segment was closed and the later ones are lost. The caller
+ * must then close it again, because appends would invalidate the digest. Only the digest can reveal a damaged base
+ * offset among the gaps that compaction has left.
  */
 export function recallLastSegment({ active }: LogState, content: RecordContent): void {
   const [, size, maxTimestamp = null, digest = null] =
@@ -133,11 +148,14 @@ export function describeSize({ baseOffset, size }: { baseOffset: number; size: n
   return `${offsetName(baseOffset)}${logSuffix} ${problem}`
 }
 
-/** Takes a log without a record as it is. Call this when its end offset is known. */
+/**
+ * Starts an integrity record for a log that has none, from its current files. Call this once its end offset is known.
+ */
 export function adoptLog(state: LogState): void {
   const { integrity, config, environment, logStartOffset } = state
   integrity.isComplete = integrity.isEnabled
-  // Within a lineage, a log that has lost its record may also have lost segments.
+  // In a new lineage, no log has a record yet, so we trust the files. Otherwise the record may have been lost, and
+  // segments with it.
   if (environment.lineage?.isNew === true) integrity.noteDeleted(logStartOffset)
   else if (integrity.isEnabled) {
     const { baseOffset } = state.segments[0]!

@@ -17,8 +17,8 @@ export interface FolderDamage {
 type Listed = RecordContent['segments'][number]
 
 /**
- * Checks the segments in the folder of a log that is not open, and changes nothing. It cannot tell whether Kafka or an
- * older version has deleted or compacted segments since the integrity record was written.
+ * Checks the segments in the folder of a log that is not open, and changes nothing. If Kafka or an older Ottla has
+ * deleted or compacted segments since the integrity record was written, the check cannot tell that from damage.
  */
 export async function checkFolder(
   disk: Disk,

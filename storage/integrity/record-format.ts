@@ -7,7 +7,7 @@ export const integrityName = 'integrity-checkpoint'
 
 const VERSION = 1
 
-/** What a closed segment must look like. The timestamp and the digest are null until somebody has computed them. */
+/** What a closed segment must look like. The timestamp and the digest are null until they have been computed. */
 export interface RecordedSegment {
   readonly size: number
   readonly maxTimestamp: number | null
@@ -16,7 +16,10 @@ export interface RecordedSegment {
 
 export interface RecordContent {
   readonly lineage: string
-  /** `topic-partition`. Another log's record would invent lost segments, and justify deletions. */
+  /**
+   * The log's name, `topic-partition`. It exposes a record that was copied from another log, which would report
+   * segments as lost, or cause them to be deleted.
+   */
   readonly log: string
   readonly firstOffset: number
   readonly deletedBelow: number
@@ -24,7 +27,9 @@ export interface RecordContent {
   readonly compactedBelow: number
   readonly gapsBelow: number
   readonly doubtedStart: number
-  /** Whether the log has the file `txnindex-checkpoint`, which may be lost together with the indexes that it lists. */
+  /**
+   * Whether the log has a `txnindex-checkpoint`. This reveals a loss of that file together with the indexes it lists.
+   */
   readonly hasAborted?: boolean
   /** The closed segments that are synced, ascending. */
   readonly segments: readonly [baseOffset: number, size: number, maxTimestamp: number | null, digest: number | null][]

@@ -8,31 +8,35 @@ const FACTS = ['deletedBelow', 'purgedBelow', 'compactedBelow', 'gapsBelow'] as 
 const GAP_RESERVE_MAX = 2 ** 24
 
 /**
- * What a log should have. With this record, a start can tell a lost file from retention, and a hole from compaction.
+ * Records which segments and gaps a log should have, in the file `integrity-checkpoint`. At startup, this lets us tell
+ * a lost file from one that retention deleted, and missing batches from a gap that compaction left.
  *
- * The file must never promise more than a crash leaves. So a segment is listed only after it is synced, and is removed
- * from the list, durably, before the log deletes or changes it. A log with a single plain segment needs no file.
- * Without a lineage, nothing is written.
+ * The file must never list anything that a crash could take away. So a segment is listed only after it is synced, and
+ * is durably removed from the list before the log deletes or changes it. A log with one segment and nothing else to
+ * record needs no file. Nothing is written if the log directory has no lineage.
  */
 export class IntegrityRecord {
-  /** Retention has given up the segments below this offset. A power failure may bring their files back. */
+  /** Retention has deleted the segments below this offset. A power failure may bring their files back. */
   firstOffset = 0
-  /** Below this offset, somebody has deleted the records on purpose, as with DeleteRecords. */
+  /** The records below this offset were deleted on purpose, as with DeleteRecords. */
   deletedBelow = 0
-  /** Compaction has removed a tombstone or a marker just below this offset, here or on a replica that we copied. */
+  /** The offset after the last tombstone or marker that compaction has removed, here or on a replica that we copied. */
   purgedBelow = 0
   /** Below this offset, compaction may have rewritten segments. */
   compactedBelow = 0
-  /** Below this offset, offsets may be missing between batches for other reasons, as in a mirrored topic. */
+  /** Below this offset, there may be gaps between batches that compaction did not cause, as in a mirrored topic. */
   gapsBelow = 0
-  /** Where the local log started when its record was lost. It may have lost segments too. -1 once that is settled. */
+  /**
+   * Set if the log has lost its integrity record, and so may have lost segments too. It is the offset at which the
+   * local log then started, or 0 if only the gaps between segments are in doubt. It is -1 if nothing is in doubt.
+   */
   doubtedStart = -1
-  /** Whether a missing file, or a missing entry in it, means that there is nothing to record. */
+  /** True if the record is known to be complete: if the file or an entry is missing, there was nothing to record. */
   isComplete: boolean
-  /** Whether the start has found that the log lost records at its end. */
+  /** True if the checks at startup have found that the log may have lost records at its end. */
   hasLostTail = false
   readonly #log: LogState
-  /** The base offsets that the file may list. A write in progress may leave its old or its new content. */
+  /** The base offsets that the file may list. During a write, it includes those of both the old and the new content. */
   #listed: readonly number[] = []
   #stored: Buffer | null = null
   #isDirty = false
@@ -41,7 +45,10 @@ export class IntegrityRecord {
   #syncing: Promise<void> | null = null
   /** The segments that begin in this range are being rewritten, and are not listed. */
   #held = NOTHING_HELD
-  /** How far `gapsBelow` is raised beyond a gap. It grows, so that a log with many gaps seldom waits for a sync. */
+  /**
+   * How far `noteGap` raises `gapsBelow` beyond the gap. The reserve grows with each write, so that a log with many
+   * gaps seldom waits for a sync.
+   */
   #gapReserve = 0
 
   constructor(log: LogState) {
@@ -66,20 +73,23 @@ export class IntegrityRecord {
     return this.doubtedStart >= 0
   }
 
-  /** True until other replicas or the uploads confirm where the local log starts, or that moves for a known reason. */
+  /**
+   * Whether the log may have lost its first segments. The doubt ends when other replicas or the uploaded segments
+   * confirm where the local log starts, or when that start moves for a known reason.
+   */
   get isStartDoubted(): boolean {
     const { doubtedStart } = this
     return doubtedStart === this.#log.localStartOffset && doubtedStart > this.#log.highestRemoteOffset + 1
   }
 
-  /** Whether a repair may lower the log start offset again. Nobody may act on that offset meanwhile. */
+  /** Whether a repair may still lower the log start offset. Until that is settled, nothing may rely on this offset. */
   get mayStartEarlier(): boolean {
     return this.isStartDoubted && !this.#log.isTiered
   }
 
   /**
-   * Whether the cleaner has visited segments that this record does not know to be compacted. The record is then an old
-   * copy, and so may be any of the compacted segments.
+   * Whether this record is an outdated copy: the cleaner has compacted segments that the record does not know to be
+   * compacted. Any of the compacted segments may then be an outdated copy too.
    */
   get isStale(): boolean {
     const { segments, cleanedOffset } = this.#log
@@ -97,12 +107,12 @@ export class IntegrityRecord {
     return Math.max(this.gapsBelow, this.compactedBelow)
   }
 
-  /** No batch that begins after this offset follows a gap. */
+  /** The highest offset at which a gap may end. Every batch after it begins where the previous one ends. */
   get gapsEnd(): number {
     return this.isEnabled ? Math.max(this.contiguousFrom, this.#log.cleanedOffset) : Infinity
   }
 
-  /** Takes over the content of the file. */
+  /** Initializes this record from the content of its file. */
   adopt(content: RecordContent): void {
     this.copyFacts(content)
     this.firstOffset = content.firstOffset
@@ -111,7 +121,9 @@ export class IntegrityRecord {
     this.#isDirty = false
   }
 
-  /** Takes over what is known about the records, for a copy of a log. */
+  /**
+   * Copies the offsets that describe deletions, compaction and gaps from the record of the log that this one copies.
+   */
   copyFacts(other: Pick<RecordContent, (typeof FACTS)[number] | 'doubtedStart'>): void {
     this.deletedBelow = other.deletedBelow
     this.doubtedStart = other.doubtedStart
@@ -126,7 +138,10 @@ export class IntegrityRecord {
     this.#isDirty = this.isEnabled
   }
 
-  /** Call this before the log gets a gap that ends at `endOffset`. Recovery would otherwise doubt that base offset. */
+  /**
+   * Records that the log will have a gap that ends at `endOffset`. Call this before the gap is written, or recovery
+   * would treat the base offset after it as damaged.
+   */
   noteGap(endOffset: number): void {
     if (endOffset <= this.gapsBelow) return
     this.gapsBelow = endOffset + this.#gapReserve
@@ -147,25 +162,28 @@ export class IntegrityRecord {
     this.noteChange()
   }
 
-  /** Whether deleting the segments below `offset` needs a write of the file first. Without a file, they look lost. */
+  /**
+   * Whether the file must be written before the segments below `offset` are deleted. That is the case if it lists one
+   * of them, or if it does not exist yet. Otherwise the next start would report those segments as lost.
+   */
   listsBelow(offset: number): boolean {
     return this.isEnabled && offset > 0 && (this.#stored === null || this.#listed.some(listed => listed < offset))
   }
 
-  /** Call this before deleting the segments below `offset`. */
+  /** Removes the segments below `offset` from the record. Call this before deleting them. */
   release(offset: number): void {
     this.firstOffset = Math.max(this.firstOffset, offset)
     if (this.listsBelow(offset)) this.store()
     this.noteChange()
   }
 
-  /** Does the write of `release` in advance, without delaying the appends of the log. */
+  /** Like `release`, but writes the file in the background, so that the log's appends do not wait for it. */
   releaseAsync(offset: number): Promise<void> {
     this.firstOffset = Math.max(this.firstOffset, offset)
     return this.sync(() => this.#log.recoveryPoint)
   }
 
-  /** Call this before rewriting the segments that begin in [from, to), and `resume` afterwards. */
+  /** Stops listing the segments that begin in [from, to). Call this before rewriting them, and `resume` afterwards. */
   hold(from: number, to: number): void {
     this.#held = { from, to }
     this.store()
@@ -198,7 +216,9 @@ export class IntegrityRecord {
     this.#isDirty = true
   }
 
-  /** Writes the file off the event loop if it has changed. `syncedEnd` tells how far the log is synced. */
+  /**
+   * Writes the file off the event loop if it has changed. `syncedEnd` returns the offset up to which the log is synced.
+   */
   async sync(syncedEnd: () => number): Promise<void> {
     while (this.#syncing !== null) await this.#syncing
     const writing = this.#write(syncedEnd())
@@ -213,7 +233,7 @@ export class IntegrityRecord {
     const log = this.#log
     const content = this.#content(syncedEnd)
     const bytes = formatRecord(content)
-    // A segment that is closed but not synced yet is listed by a later call.
+    // Stay dirty if a closed segment is not synced yet, so that a later call lists it.
     this.#isDirty = syncedEnd < log.active.baseOffset
     if (this.#stored === null ? isTrivial(content) : bytes.equals(this.#stored)) return
 

@@ -9,15 +9,16 @@ import { wholeDamage } from './damage.js'
 import { SegmentReading } from './segment-reading.js'
 
 /**
- * Replaces consecutive closed segments by new ones with the same offsets, all at once and as safely as compaction does.
- * The log stays as it is until `finish`. Each method rejects with LogError if the log has changed meanwhile.
+ * Replaces consecutive closed segments by new ones that cover the same offsets. The replacement is atomic and survives
+ * a crash, like that of compaction. The log does not change until `finish`. Each method rejects with LogError if the
+ * log has changed meanwhile.
  */
 export class SegmentRewrite {
   readonly #log: PartitionLog
   readonly #old: readonly SegmentReading[]
   readonly #nowMs: number
   readonly #writers: CompactionWriter[] = []
-  /** The number of old segments whose base offset has got its new segment. */
+  /** The number of old segments for which a new segment with the same base offset has been started. */
   #begun = 0
 
   constructor(log: PartitionLog, old: readonly Segment[], nowMs: number) {
@@ -35,7 +36,7 @@ export class SegmentRewrite {
     })
   }
 
-  /** Keeps each old boundary, and splits a segment whose new batches take more room than a segment has. */
+  /** Returns the writer for a batch. A new segment starts at each old segment's base offset, and when one is full. */
   #writerFor(batch: Buffer): CompactionWriter {
     const baseOffset = baseOffsetAt(batch, 0)
     this.#beginUpTo(baseOffset)
@@ -54,8 +55,8 @@ export class SegmentRewrite {
   }
 
   /**
-   * Sets the damaged files aside, and puts the new segments in their place. These count as damaged until
-   * `rebuildDerived` has run. `purgedBelow` is that of the replicas which have supplied batches.
+   * Sets the damaged files aside, and puts the new segments in their place. The new segments count as damaged until
+   * `rebuildDerived` has run. `purgedBelow` is the highest such offset of the replicas that have supplied batches.
    */
   async finish(cause: SetAsideCause, purgedBelow: number): Promise<void> {
     const { state } = this.#log
@@ -79,7 +80,7 @@ export class SegmentRewrite {
     })
   }
 
-  /** The damaged segments that still have a file with some content. */
+  /** Returns the damaged segments whose file still exists and is not empty. */
   *#findFiles(calls: FileCalls): FileSteps<Segment[]> {
     const found: Segment[] = []
     for (const { segment, name } of this.#old.filter(({ segment }) => segment.damage.length > 0)) {
@@ -88,7 +89,10 @@ export class SegmentRewrite {
     return found
   }
 
-  /** Removes the new segments, unless they are in use. The next start does that if the log cannot be changed now. */
+  /**
+   * Removes the new segments, unless `finish` has put them in use. If the log is closed or offline, the next start
+   * removes them instead.
+   */
   discard(): void {
     const { environment, isClosed, place } = this.#log.state
     if (isClosed || environment.failure !== null) return

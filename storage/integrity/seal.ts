@@ -1,11 +1,11 @@
 /*
- * Kafka's checkpoint files have no checksum, and one changed digit in them can delete records. So an empty file beside
- * each holds its checksum in the name:
+ * Kafka's checkpoint files have no checksum, and one changed digit in them can delete records. So each such file gets a
+ * *seal*: an empty file beside it, whose name contains the checksum.
  *
  *   leader-epoch-checkpoint.5d1e0a7c-9f03b2e4.crc      CRC-32C of the lineage, then of the content
  *
- * The new seal is created before the content changes, and the old ones are removed afterwards. After a crash, the
- * content matches one of them. Seals of another lineage say nothing, because Kafka may have rewritten the file since.
+ * The new seal is created before the content changes, and the old seals are removed afterwards. So after a crash, the
+ * content matches one of them. Seals of another lineage are ignored, because Kafka may have rewritten the file since.
  */
 
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
@@ -18,7 +18,10 @@ export function checksumText(content: Uint8Array): string {
   return crc32c(content, 0, content.length).toString(16).padStart(8, '0')
 }
 
-/** Seals the content that `path` is about to get. Call the result when that is durable: it removes the old seals. */
+/**
+ * Creates the seal for the content that `path` is about to get. Returns a function that removes the old seals. Call it
+ * once the new content is durable.
+ */
 export function addSeal(disk: Disk, lineage: Lineage | null, path: string, content: Uint8Array): () => void {
   if (lineage === null) return () => {}
   const seal = prefixOf(lineage, path) + checksumText(content) + SEAL_SUFFIX
@@ -30,8 +33,8 @@ export function addSeal(disk: Disk, lineage: Lineage | null, path: string, conte
 }
 
 /**
- * Returns false if `path` has no seal of this lineage. Throws an Error if its content matches none of its seals. A
- * missing file passes.
+ * Checks a file against its seals. Returns true if one matches or if the file is missing, and false if the file has no
+ * seal of this lineage. Throws an Error if it has seals, but none matches.
  */
 export function expectSealed(disk: Disk, lineage: Lineage | null, path: string): boolean {
   if (lineage === null || !disk.exists(path)) return true

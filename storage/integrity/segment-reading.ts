@@ -9,16 +9,19 @@ import type { RecordedSegment } from './record-format.js'
 
 /** The largest page (folio) in the page cache. A page is evicted only if the dropped range covers all of it. */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024
-/** How far ahead of a read the page cache is examined. Read-ahead must not have reached that far. */
+/**
+ * How many pages ahead of a read we check what is cached. It must exceed the kernel's read-ahead, or we would mistake
+ * pages that our own scan has loaded for pages that consumers use.
+ */
 const PROBED_PAGES = 16
 
 /** Called with the size of each read. It may delay the next one, or reject to end the work. */
 export type Pace = (bytes: number) => Promise<void>
 
 /**
- * Reads a segment as it was at one moment, off the event loop. Each step rejects with LogError OFFSET_OUT_OF_RANGE if
- * the log was truncated or closed since, or the segment was removed. Bytes that were not in the page cache are evicted
- * again, so that a scan displaces nothing that consumers read.
+ * Reads a segment as it was when this object was created, off the event loop. Each step rejects with LogError
+ * OFFSET_OUT_OF_RANGE if the log has been truncated or closed since, or the segment removed. Bytes that were not in the
+ * page cache before are evicted after the read, so that a scan does not displace what consumers read.
  */
 export class SegmentReading {
   readonly state: LogState
@@ -26,7 +29,10 @@ export class SegmentReading {
   readonly size: number
   readonly toOffset: number
   readonly isClosed: boolean
-  /** The segment's entry in the integrity record. A segment that was rolled meanwhile has one for more batches. */
+  /**
+   * The segment's entry in the integrity record, or null if the segment was active when the reading began. An entry
+   * from a later roll would cover more batches than this reading does.
+   */
   readonly recorded: RecordedSegment | null
   readonly name: string
   readonly #truncations: number
@@ -48,7 +54,7 @@ export class SegmentReading {
     this.#pace = pace
   }
 
-  /** Marks the part of the segment that this reading covers. */
+  /** Returns damage that covers all of the segment that this reading sees. */
   wholeDamage(kind: DamageKind, reason: string): readonly Damage[] {
     return wholeDamage({ baseOffset: this.segment.baseOffset, size: this.size }, this.toOffset, kind, reason)
   }
@@ -107,7 +113,7 @@ export class SegmentReading {
       length = await this.#readOrRetry(target, position)
     } catch (error) {
       this.expectUnchanged()
-      // A bad sector is repaired like any other damage. Taking the directory offline would lose all of its replicas.
+      // Treat a bad sector as damage, and repair it. Taking the directory offline would lose all of its replicas.
       const isLost = isMissing(error) || (error as NodeJS.ErrnoException).code === 'EIO'
       if (!isLost) throw this.state.environment.fail(`reading ${this.#folder}`, error)
     }

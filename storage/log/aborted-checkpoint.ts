@@ -4,12 +4,12 @@ import type { AbortedDigest } from '../segment/aborted-index.js'
 import type { LogState } from './log-state.js'
 
 /**
- * The file `txnindex-checkpoint` of a log. A `.txnindex` has no checksum, and most segments rightly have none, so only
- * a scan of all batches could tell that one is lost or changed. This file lists the digest of each, so that the start
- * can tell without a scan. A log that never had an aborted transaction has no such file.
+ * The file `txnindex-checkpoint` of a log, which lists a digest of each transaction index. A `.txnindex` has no
+ * checksum, and most segments rightly have no such index. Without this file, only a scan of all batches could show at
+ * startup that an index is lost or changed. A log that never had an aborted transaction has no such file.
  *
- * The file only decides which segments are scanned. It needs no sync: if it is outdated, because of a crash or because
- * Kafka has used the directory, the scan finds the index intact.
+ * The file only decides which segments are scanned, so it needs no sync. If it is outdated, because of a crash or
+ * because Kafka has used the directory, the only cost is a scan that finds the index intact.
  */
 export class AbortedCheckpoint {
   /** Whether a transaction index may have changed since the file was written. */
@@ -30,7 +30,9 @@ export class AbortedCheckpoint {
     this.hasAborted = true
   }
 
-  /** Returns the digests by base offset. Returns null if the file is malformed, or is missing although `isStored`. */
+  /**
+   * Returns the digests by base offset. Returns null if the file is malformed, or if it should exist but is missing.
+   */
   read(): ReadonlyMap<number, AbortedDigest> | null {
     try {
       const digests = readAbortedCheckpoint(this.#log.environment.disk, this.#log.pathOf(abortedCheckpointName))

@@ -97,7 +97,9 @@ export class EpochFile {
     return this.#log.integrity.isEnabled ? this.#log.environment.lineage : null
   }
 
-  /** Derives the epochs of the local records anew from the batches. Call this when a repair has changed them. */
+  /**
+   * Rebuilds the epochs of the local records from their batches. Call this when a repair has changed batches' epochs.
+   */
   async rebuild(): Promise<void> {
     const log = this.#log
     const { truncations, segments } = log
@@ -141,8 +143,8 @@ export class EpochFile {
   }
 
   /**
-   * Whether the log has remote records, or batches with a leader epoch. During recovery the log ends at the recovery
-   * point so far, and the epochs below that point were synced.
+   * Whether the epoch file must have entries, because the log has remote records or batches with a leader epoch. This
+   * also holds during recovery: the log then still ends at the recovery point, below which the epochs were synced.
    */
   #mustHaveEpochs(): boolean {
     const { hasRemotePart, localStartOffset, logEndOffset, segments } = this.#log
@@ -182,7 +184,8 @@ export class EpochFile {
   #addEpoch(history: EpochHistory, { buffer, at }: ScannedBatch): void {
     const epoch = leaderEpochAt(buffer, at)
     const { folder, partition } = this.#log
-    // An epoch that no leader has had yet is damage. It would hide all later epochs, and keep a follower from fetching.
+    // Ignore an epoch above the partition's current leader epoch, because it must be damaged. In the history, it would
+    // hide all later epochs, and keep a follower from fetching.
     if (epoch <= history.latestEpoch || epoch > (this.#lineage?.leaderEpochOf(folder.topicId, partition) ?? epoch))
       return
     history.assign(epoch, Math.max(this.#log.logStartOffset, baseOffsetAt(buffer, at)))

@@ -22,15 +22,16 @@ export interface RepairOptions {
 }
 
 /**
- * Rebuilds missing indexes, and transaction indexes that may be wrong, while a log is opened. It reads no batch of
- * other segments, and never changes a batch.
+ * Rebuilds missing indexes, and transaction indexes that may be wrong, while a log is opened. It reads only the batches
+ * of the affected segments, and never changes a batch.
  *
- * A transaction index is suspect if it is malformed or does not match `txnindex-checkpoint`. The checkpoint may be
- * outdated, so an index that it does not list is also suspect if somebody has removed files: another index of its
- * segment, a transaction index that is listed, or the checkpoint's content.
+ * A transaction index is suspect if it is malformed or does not match `txnindex-checkpoint`. An index that the
+ * checkpoint does not list is normally trusted, because the checkpoint may just be outdated. It is suspect too if there
+ * is evidence that somebody has removed files: another index of its segment, a listed transaction index or the
+ * checkpoint's content is missing.
  *
- * The sign of a removal must outlast a crash during the repair. So a transaction index is made durable before the other
- * indexes of its segment, and the checkpoint is emptied before a listed index is restored.
+ * That evidence must survive a crash during the repair. So a transaction index is made durable before the other indexes
+ * of its segment, and the checkpoint is emptied before a listed index is restored.
  */
 export function* repairIndexes(state: LogState, options: RepairOptions): Generator<void, void, void> {
   const { unindexed, recoveryPoint, notes } = options
@@ -49,7 +50,7 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     const count = segment.hasAbortedIndex ? segment.aborted.digest.count : 0
     if (!isIntact || count !== (listed?.count ?? 0)) abortedCheckpoint.noteChange()
     abortedCheckpoint.hasAborted ||= count > 0
-    // The repair of a damaged segment rebuilds its indexes. Its batches would only mislead the producer state.
+    // Skip a damaged segment: its repair rebuilds its indexes, and its batches would give a wrong producer state.
     if (segment.damage.length > 0) {
       abortedCheckpoint.hasAborted ||= listed !== undefined
       producers = null
@@ -57,7 +58,8 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     }
     if (segment.baseOffset >= recoveryPoint) continue
 
-    // Follow the producers through a segment that is read anyway. Loading them again might replay the whole log.
+    // Also scan an unsuspected segment if it is read anyway, to keep `producers` current. Loading the producer state
+    // again for a later segment might replay the whole log.
     if (isSuspect || (producers !== null && (suspectsUnlisted || unindexed.has(segment)))) {
       producers ??= state.loadProducers(segment.baseOffset)
       const found = yield* findAborted(segment, producers, isIntact ? findRemoteAborts(state, segment) : new Map())

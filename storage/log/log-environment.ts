@@ -63,11 +63,14 @@ export class LogEnvironment {
   readonly setAside: SetAsideStore
   /** Limits background syncs to two logs at a time, so that they do not slow down syncs that clients wait for. */
   readonly backgroundSyncs = new Limiter(2)
-  /** Called when a log gets a time by which `flush.ms` requires a sync, or when that time may have changed. */
+  /** Called when the deadline by which `flush.ms` requires a log's sync is set, or may have changed. */
   onFlushDue: ((log: TimedFlush) => void) | null = null
-  /** Null if the logs keep no integrity records. It is set before they are loaded. */
+  /** The lineage of this process; null if the logs keep no integrity records. It is set before the logs are loaded. */
   lineage: Lineage | null = null
-  /** The files that may be damaged, each with whether it was examined already. The listener removes them. */
+  /**
+   * The paths of the files that may be damaged. The value is true if the file was already examined.
+   * `LogDirectory.takeSuspects` empties this map.
+   */
   readonly suspects = new Map<string, boolean>()
   onSuspect: (() => void) | null = null
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
@@ -113,7 +116,10 @@ export class LogEnvironment {
     return this.offlineError(cause)
   }
 
-  /** Like `fail`, for an operation that has changed nothing. A segment file that is lost or cut is then only damage. */
+  /**
+   * Like `fail`, for a read. If a segment's file is missing or too short, the segment counts as damaged, and the
+   * directory stays online.
+   */
   failRead(path: string, cause: unknown): Error {
     return this.isDamage(cause) ? this.#damaged(cause as DamageError) : this.fail(`reading ${path}`, cause)
   }
@@ -124,7 +130,7 @@ export class LogEnvironment {
     return (isMissing(error) || isShortRead === true) && this.isRepaired(path)
   }
 
-  /** Whether somebody repairs this file if it is reported with `suspect`. */
+  /** Whether this file will be repaired if it is reported with `suspect`. */
   isRepaired(path: string): boolean {
     return this.lineage !== null && SEGMENT_FILE.test(path)
   }

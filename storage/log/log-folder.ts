@@ -8,7 +8,7 @@ import type { LogState } from './log-state.js'
  */
 export class LogFolder {
   readonly #log: LogState
-  /** The content of `partition.metadata`; null if the file is missing. It changes only if it is damaged. */
+  /** The topic id in `partition.metadata`; null if the file is missing. Once set, it changes only if it was damaged. */
   #topicId: string | null
   #isTopicIdSynced = true
   /** How many times files were created, renamed or removed. `#nameChangesSynced` never exceeds it. */

@@ -46,7 +46,10 @@ export interface LoadLogOptions {
   readonly recoveryPoint: number
   /** Where recovery may begin, because the previous process was only killed. */
   readonly resumePoint?: ResumePoint | undefined
-  /** Whether no checksum vouches for `logStartOffset`. It is then limited to what the integrity record confirms. */
+  /**
+   * True if the checkpoint with `logStartOffset` had no seal, and so may be damaged. The offset is then used only as
+   * far as the integrity record confirms it.
+   */
   readonly isStartUnsealed?: boolean
   readonly nowMs: number
   /**
@@ -130,10 +133,11 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   let recovery = yield* findLogEnd(state, options, isResumed ? point : null, notes)
   if (record === null) adoptLog(state)
   else recallLastSegment(state, record)
-  // Deleted records must not come back if the checkpoint of the log start offsets is damaged.
+  // Apply the deletions in the integrity record too, so that deleted records stay deleted if the checkpoint of the log
+  // start offsets is damaged.
   const { deletedBelow } = state.integrity
   if (deletedBelow > state.logStartOffset && deletedBelow <= state.logEndOffset) moveStart(state, deletedBelow)
-  // A young log has no checkpoint yet, but its indexes still show that its only segment is lost.
+  // A new log has no recovery point yet. If its only segment is lost, the remaining index files still reveal that.
   const isShort = state.logEndOffset < options.recoveryPoint || (hadIndexes && content.segments.size === 0)
   state.integrity.hasLostTail ||= state.integrity.isEnabled && isShort
   if (state.integrity.hasLostTail && recovery?.truncated == null) {
@@ -161,7 +165,8 @@ function* findLogEnd(
   if (from === Infinity) {
     try {
       state.logEndOffset = state.active.readNextOffset()
-      // A clean shutdown leaves the log end offset as recovery point, so one of the two is damaged if they differ.
+      // After a clean shutdown, the recovery point equals the log end offset. If they differ, one of them is damaged,
+      // so recover the last segment.
       const isConfirmed = state.logEndOffset === options.recoveryPoint || state.integrity.isForeign
       if (!isConfirmed || state.active.damage.length > 0) from = state.active.baseOffset
     } catch (error) {
@@ -281,7 +286,7 @@ function removeLeftovers(options: LoadLogOptions, place: LogPlace, content: Fold
 function removeLater({ environment, path: folder, nowMs }: LoadLogOptions, name: string): void {
   const path = `${folder}/${name}`
   const deleted = name.endsWith(deletedSuffix) ? path : path + deletedSuffix
-  // Temporary files are small, so a rename would be no faster.
+  // Remove a temporary file at once. It is small, so a rename would be no faster.
   if (name.endsWith('.tmp')) environment.disk.remove(path)
   else {
     if (deleted !== path) environment.disk.rename(path, deleted)

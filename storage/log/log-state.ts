@@ -59,11 +59,14 @@ export class LogState {
   highestRemoteOffset = -1
   /** The bytes that this process has appended. */
   bytesAppended = 0
-  /** Counts the times that a truncation or a repair has changed what is derived from the batches. */
+  /** Counts the truncations and repairs that have changed the state derived from the batches, such as the producers. */
   rewrites = 0
   /** Whether the cleaner is rewriting segments of this log. */
   isCompacting = false
-  /** The lowest limits that the log has had in this process. A leader may have deleted records under them. */
+  /**
+   * The lowest retention limits that this log has had since the process started. The leader may have deleted records
+   * under these limits, even if the current ones are higher.
+   */
   readonly lowestRetention = { ms: Infinity, bytes: Infinity }
   #config: LogConfig
   /** The segments in ascending order. There is always at least one, and only the last segment changes its size. */
@@ -198,7 +201,7 @@ export class LogState {
    */
   get hasOwnStart(): boolean {
     const { logStartOffset, segments, folder, integrity } = this
-    // An entry for a doubted start would delete the records again that a repair brings back.
+    // Write no entry while the start is in doubt. It would delete the records again that a repair brings back.
     const mayReappear = logStartOffset > 0 && folder.areNamesDirty && !integrity.isStartDoubted
     return this.#wasTiered || logStartOffset > segments[0]!.baseOffset || mayReappear
   }

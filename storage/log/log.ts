@@ -395,8 +395,10 @@ export class PartitionLog {
 
   /**
    * Raises the log start offset (for DeleteRecords, or to follow the leader). Returns whether it moved. Throws
-   * OFFSET_OUT_OF_RANGE above the log end offset. The caller checks the high watermark. Somebody must have asked for
-   * the deletion of the records below `deletedBelow`. Any others are set aside unless they have expired.
+   * OFFSET_OUT_OF_RANGE above the log end offset. The caller checks the high watermark.
+   *
+   * The records below `deletedBelow` were deleted on purpose. Retention sets any other records below `offset` aside
+   * instead of deleting them, unless they have expired.
    */
   advanceStart(offset: number, deletedBelow = offset): boolean {
     if (offset > this.state.logEndOffset) throw outOfRange(this.state, offset)
@@ -408,7 +410,7 @@ export class PartitionLog {
 
   /**
    * Applies retention and returns the deleted segments. Their files are removed after `file.delete.delay.ms`. Ages are
-   * measured at `expiryMs`, which is -Infinity while the clock is in doubt.
+   * measured against `expiryMs`. It is -Infinity while the wall clock is unconfirmed, so that nothing expires by time.
    */
   deleteOldSegments(nowMs: number, highWatermark: number, expiryMs = nowMs): readonly DeletedSegment[] {
     this.#appender.write()
@@ -426,7 +428,9 @@ export class PartitionLog {
     state.environment.suspect(segment.pathOf(logSuffix), true)
   }
 
-  /** Has the segments replaced by another replica's, although their batches are valid. Throws LogError. */
+  /**
+   * Marks segments as outdated, so that a repair replaces their valid batches with another replica's. Throws LogError.
+   */
   markOutdated(segments: readonly Segment[], reason: string, nowMs: number): void {
     const { state } = this
     if (segments.includes(state.active)) this.roll(nowMs)
@@ -436,7 +440,10 @@ export class PartitionLog {
     for (const segment of closed) state.environment.suspect(segment.pathOf(logSuffix), true)
   }
 
-  /** Lowers the log start offset, and marks all from `baseOffset` to the first segment as lost. Throws LogError. */
+  /**
+   * Lowers the log start offset, and marks the offsets from `baseOffset` to the first segment as lost, so that a repair
+   * fetches them. Throws LogError.
+   */
   restoreStart(baseOffset: number, logStartOffset: number, nowMs: number): void {
     const { state } = this
     const toOffset = state.segments[0]!.baseOffset
@@ -522,7 +529,7 @@ export class PartitionLog {
     const found: AbortedTransaction[] = []
     environment.reading(this.state.place.path, () => {
       for (let index = Math.max(0, this.state.segmentIndexOf(from)); index < segments.length; index++) {
-        // A damaged segment may have the marker that aborts records before it.
+        // Fail at a damaged segment, because it may contain the marker that aborts some of the requested records.
         const [damage] = segments[index]!.damage
         if (damage !== undefined && this.state.abortedCheckpoint.hasAborted) throw knownDamage(damage)
         if (segments[index]!.collectAborted(from, to, found)) break

@@ -163,7 +163,8 @@ export class LogReader {
   /** Returns an upper bound of the offsets in the located slice. */
   offsetBehind({ segment, position, length, firstBatchOffset }: ReadLocation): number {
     const { segments, logEndOffset, abortedCheckpoint } = this.#state
-    // The bound selects the aborted transactions of a fetch. One that is too low would show their records.
+    // A fetch uses this bound to select its aborted transactions. If a damaged index made the bound too low, consumers
+    // would see aborted records as committed.
     const mustBeRight = abortedCheckpoint.hasAborted
     const known = segment!.offsetBehind(position + length, mustBeRight)
     if (known !== -1) return known
@@ -185,7 +186,10 @@ export class LogReader {
     )
   }
 
-  /** Returns the number of bytes that were read. If that is too few, another program has cut the file. */
+  /**
+   * Returns `count`, the number of bytes that were read. After a short read, it reports the segment as suspect, because
+   * another program must have truncated the file.
+   */
   #whole({ segment, length }: ReadLocation, count: number): number {
     if (count < length && !segment!.isRemoved) this.#state.environment.suspect(segment!.pathOf(logSuffix))
     return count

@@ -27,7 +27,9 @@ const CHUNK_BYTES = 1024 * 1024
 const BATCH_BYTES_MAX = 256 * 1024 * 1024
 /** How many bytes after a corrupt batch are searched for an intact batch. */
 const SEARCHED_BYTES_MAX = 64 * 1024 * 1024
-/** More than any codec packs into a byte, because each record has its own offset delta. */
+/**
+ * An upper bound for the records per byte of a batch. No codec packs more, because each record's offset delta differs.
+ */
 const OFFSETS_PER_BYTE_MAX = 64
 /** How many bytes are checked before other work may run. */
 const YIELD_BYTES = 4 * CHUNK_BYTES
@@ -66,7 +68,9 @@ export class LogRecovery {
   #producers: ProducerState | null = null
   #scannedSegments = 0
   #scannedBytes = 0
-  /** What the transaction index of the current segment said about remote records, before it was truncated. */
+  /**
+   * The entries of the current segment's transaction index that depend on remote records, saved before its truncation.
+   */
   #remoteAborts: RemoteAborts = new Map()
   #bytesUntilYield = YIELD_BYTES
 
@@ -82,7 +86,9 @@ export class LogRecovery {
     this.#isWhole = isWhole
   }
 
-  /** `resume` must fit the log: see `fitsResumePoint`. */
+  /**
+   * Runs the recovery. If `resume` is given, it begins there; the caller must have checked it with `fitsResumePoint`.
+   */
   *run(resume: ResumePoint | null): Generator<void, RecoveryReport | null, void> {
     const state = this.#state
     const firstUnsynced = firstUnsyncedIndex(state, this.#recoveryPoint)
@@ -98,7 +104,8 @@ export class LogRecovery {
       segment.markUnsynced()
       const gap = index > first ? this.#gapBefore(segment) : null
       if (gap === null && index > first) previousEnd = state.logEndOffset
-      // A repair rebuilds nothing beyond a snapshot that is right, so carry no producer state out of a damaged segment.
+      // Drop the producer state after a damaged segment, because it is incomplete. If we wrote snapshots from it, the
+      // later repair might not correct them: it stops at the first snapshot that is right.
       if ((state.segments[index - 1]?.damage.length ?? 0) > 0) this.#producers = null
       if (gap === null && this.#skipsKnownDamage(segment)) continue
       const isResumed = index === first && resume !== null
@@ -134,7 +141,7 @@ export class LogRecovery {
     }
   }
 
-  /** Leaves a closed segment alone that is marked for repair. */
+  /** Skips a closed segment that is already marked for repair. Returns whether it did. */
   #skipsKnownDamage(segment: Segment): boolean {
     const state = this.#state
     if (segment === state.active) segment.damage = NO_DAMAGE
@@ -143,17 +150,21 @@ export class LogRecovery {
     return true
   }
 
-  /** Marks damage among synced batches. Returns the position of the next intact batch, or null to truncate the log. */
+  /**
+   * Handles a bad batch in the synced part of the log, which a crash cannot have torn, by marking it for repair.
+   * Returns the position of the next intact batch, or null if the log must be truncated here instead.
+   */
   #skipSynced(segment: Segment, { position, reason }: Damage): number | null {
     const state = this.#state
     const nextBase = segment === state.active ? Infinity : state.endOffsetOf(segment)
     const listedEnd = segment.recorded === null ? 0 : nextBase
-    // A kill loses no write that the process has made, so it can only have cut the last one.
+    // If only the process was killed, all of its writes count as synced. A kill can tear only the very last write.
     const syncedEnd =
       state.environment.lineage?.wasKilled === true ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
     if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
     const offsetMax = Math.min(syncedEnd, nextBase - 1)
-    // The checksum omits the base offset. If nothing else limits it, the damaged bytes must have room for the gap.
+    // The checksum of the next intact batch does not cover its base offset, so we need an upper bound for that offset.
+    // If no other bound is known, the skipped bytes must be enough to hold the skipped offsets.
     const explained = Math.max(state.logEndOffset, state.integrity.gapsEnd, state.checkpointedRecoveryPoint)
     const intact = this.#findIntact(segment, position, skipped =>
       offsetMax < Infinity ? offsetMax : explained + skipped * OFFSETS_PER_BYTE_MAX,
@@ -168,7 +179,10 @@ export class LogRecovery {
     return endPosition
   }
 
-  /** Moves past damaged batches. Only the checkpoint file can tell which leader epochs begin among them. */
+  /**
+   * Advances the log end offset past damaged batches. Takes the leader epochs that begin among them from the epoch
+   * file.
+   */
   #skipTo(offset: number): void {
     const state = this.#state
     for (const [epoch, start] of this.#knownEpochs) {
@@ -208,15 +222,17 @@ export class LogRecovery {
   #mayBeCompacted(segment: Segment): boolean {
     const state = this.#state
     if (segment === state.active) return false
-    // Without an integrity record, nothing tells how far an interrupted compaction has come.
+    // Without an integrity record, we cannot tell how far an interrupted compaction got, so any segment may have gaps.
     const isUnknown = state.config.cleanupPolicy.compact && !state.integrity.isComplete
     return isUnknown || state.endOffsetOf(segment) <= Math.max(state.cleanedOffset, state.integrity.compactedBelow)
   }
 
   /**
-   * Removes an empty last segment after a gap that the crash has caused: it has lost the batch for which the segment
-   * was rolled, or the last batches of a compacted log, which the cleaner always keeps. Otherwise the log would end at
-   * an offset that no follower can reach. The segment before it ends at `previousEnd`.
+   * Removes an empty last segment if the crash has left a gap before it. Otherwise the log would end at an offset that
+   * no follower can reach. `previousEnd` is the end offset of the segment before the gap.
+   *
+   * Such a gap arises if the crash has lost the batch for which the segment was rolled. It also arises if a compacted
+   * log has lost its last batches, which the cleaner would never remove.
    */
   #undoJump(previousEnd: number): void {
     const state = this.#state
@@ -238,7 +254,7 @@ export class LogRecovery {
     return position
   }
 
-  /** Like `#startIn`, but takes over what the previous process had derived from the batches before `point`. */
+  /** Like `#startIn`, but restores the indexes, producers and epochs up to `point` without reading the batches. */
   #resumeAt(segment: Segment, point: ResumePoint): number {
     const state = this.#state
     const { endOffset } = point
@@ -248,7 +264,7 @@ export class LogRecovery {
     segment.setTimestamps(...point.maxTimestamp, 0)
     this.#producers = ProducerState.restore(point.producers, endOffset)
 
-    // The epoch file is right only below the recovery point.
+    // The epoch file can be trusted only below the recovery point. The resume point supplies the later epochs.
     const syncedEnd = Math.min(this.#recoveryPoint, endOffset)
     state.logEndOffset = syncedEnd
     const known = state.epochFile.readAllEntries()
@@ -358,8 +374,9 @@ export class LogRecovery {
   }
 
   /**
-   * The checksum omits the base offset and the leader epoch. If either jumps ahead, it must fit the next batch. For
-   * the last batch, the integrity record and the metadata decide. Returns what is wrong, or null.
+   * Checks a batch's base offset and leader epoch, which its checksum does not cover. If either jumps ahead, it must be
+   * consistent with the next batch. The last batch has no next one, so it is checked against the integrity record and
+   * the cluster metadata instead. Returns what is wrong, or null.
    */
   #doubtHeader(segment: Segment, at: number, nextPosition: number): string | null {
     const { integrity, environment, folder, partition, epochs, logEndOffset, checkpointedRecoveryPoint } = this.#state
@@ -370,7 +387,7 @@ export class LogRecovery {
     const hasNext = completeSizeAt(next, 0, segment.size - nextPosition) > 0 && magic(next, 0) === CURRENT_MAGIC
     const nextEpoch = hasNext ? leaderEpochAt(next, 0) : -1
     const epochMax = environment.lineage?.leaderEpochOf(folder.topicId, partition) ?? Infinity
-    // The epoch file is synced before the recovery point passes a batch, so it has the epochs of all earlier ones.
+    // The epoch of a batch below the recovery point must be in the epoch file, which is synced before that point moves.
     const isListed = last >= checkpointedRecoveryPoint || this.#knownEpochs.some(([known]) => known >= epoch)
     const isUnheardOf = epoch > epochMax || (!isListed && !integrity.isForeign && this.#knownEpochs.length > 0)
     const isEpochWrong = hasNext ? nextEpoch < epoch && nextEpoch >= epochs.latestEpoch : isUnheardOf
@@ -379,7 +396,7 @@ export class LogRecovery {
     if (first === logEndOffset) return null
 
     const nextFirst = hasNext ? baseOffsetAt(next, 0) : Infinity
-    // The name of the next segment confirms the last batch of a closed one.
+    // The last batch of a closed segment is confirmed if it ends at the next segment's base offset.
     const isConfirmed = segment !== this.#state.active && last + 1 === this.#state.endOffsetOf(segment)
     const isExplained =
       integrity.isForeign || first <= integrity.contiguousFrom || isConfirmed || this.#mayBeCompacted(segment)
@@ -463,7 +480,7 @@ export class LogRecovery {
     const isSearched =
       size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
     const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint
-    // The controller still relies on the replicas of a killed process, so it must hear of any shorter log.
+    // After a kill, the controller assumes that this replica has lost nothing. So report even a torn last write.
     state.integrity.hasLostTail ||= state.integrity.isEnabled && state.environment.lineage!.wasKilled === true
     if (!wasSynced && isSearched && this.#isEnd(index, position)) return
     state.integrity.hasLostTail = state.integrity.isEnabled

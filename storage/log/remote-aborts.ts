@@ -6,9 +6,9 @@ import type { AbortedTransaction } from './log-types.js'
 export type RemoteAborts = ReadonlyMap<number, AbortedTransaction>
 
 /**
- * Returns the entries of a segment's transaction index that depend on remote records, by the offset of their marker.
- * A rebuild must keep them. It could derive them only from a producer snapshot, and if that is damaged, the local
- * batches do not tell that a transaction was open before them.
+ * Returns the entries of a segment's transaction index that depend on remote records, by the offset of their marker. A
+ * rebuild of the index must keep these entries. The local batches do not show that a transaction began in a remote
+ * segment, and the producer snapshot that does show it may be damaged.
  */
 export function findRemoteAborts(state: LogState, segment: Segment): RemoteAborts {
   const entries: AbortedTransaction[] = []
@@ -18,7 +18,10 @@ export function findRemoteAborts(state: LogState, segment: Segment): RemoteAbort
   return new Map(entries.filter(isRemote).map(entry => [entry.lastOffset, entry]))
 }
 
-/** Returns the index entry for the batch at `at`, or null. `ended` is the result of replaying that batch. */
+/**
+ * Returns the transaction index entry for the batch at `at`, or null if the batch aborts nothing. `ended` is the
+ * transaction that ended when the batch was replayed.
+ */
 export function abortedBy(
   buffer: Buffer,
   at: number,

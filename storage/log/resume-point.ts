@@ -9,14 +9,14 @@ import type { RecentBatches } from './recent-batches.js'
 type SegmentEnd = readonly [baseOffset: number, size: number, aborted: AbortedDigest]
 
 /**
- * All that recovery would derive from the batches below `endOffset`. If only the process has died, the operating system
- * still has these batches, so recovery can begin here instead of at the recovery point:
+ * Everything that recovery would derive from the batches below `endOffset`. If only the process has died, the operating
+ * system still has these batches, so recovery can begin here instead of at the recovery point:
  *
  *   |------- synced -------|------ written, and skipped after a kill ------|-- checked --|
  *                    recovery point                                    endOffset
  *
- * A Kafka producer snapshot is not enough for that. It has only the last batch of each producer, and a producer whose
- * broker was killed sends up to five again.
+ * Kafka's producer snapshot could not serve this purpose. It has only the last batch of each producer, but a producer
+ * may send up to five batches again after its broker was killed.
  */
 export interface ResumePoint {
   readonly topicId: string | null
@@ -55,14 +55,18 @@ export function takeResumePoint(state: LogState, recent: RecentBatches): ResumeP
   }
 }
 
-/** The index of the segment in which recovery begins. It has the last synced batch, whose indexes may be unsynced. */
+/**
+ * Returns the index of the segment in which recovery begins. That is the segment with the last synced batch, because
+ * the index entries of that batch may not be synced.
+ */
 export function firstUnsyncedIndex(state: LogState, recoveryPoint: number): number {
   return Math.max(0, state.segmentIndexOf(recoveryPoint - 1))
 }
 
 /**
- * Whether the files of a log that is being opened still lead to `point`. A truncation or a compaction may have followed
- * it, the kill may have come before a queued write, and somebody may have changed the files since. Reads one header.
+ * Whether `point` still matches the files of a log that is being opened. It may not: the log may have been truncated or
+ * compacted after the point was taken, the kill may have dropped a queued write, or somebody may have changed the
+ * files. Reads only one batch header.
  */
 export function fitsResumePoint(state: LogState, point: ResumePoint, recoveryPoint: number): boolean {
   const [baseOffset, size, aborted] = point.segments.at(-1)!
@@ -77,7 +81,7 @@ export function fitsResumePoint(state: LogState, point: ResumePoint, recoveryPoi
   if (segment.baseOffset !== baseOffset || segment.size < size) return false
   if (segment.hasAbortedIndex ? !segment.aborted.verify(aborted) : aborted.count > 0) return false
 
-  // Two logs that have a batch with the same offset and leader epoch are equal up to that batch.
+  // Checking the last batch is enough: if it has the same offset and leader epoch, all earlier batches are equal too.
   const header = segment.file.read(point.lastPosition, HEADER_BYTES_MAX)
   const batchBytes = size - point.lastPosition
   if (completeSizeAt(header, 0, batchBytes) !== batchBytes) return false

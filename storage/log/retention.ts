@@ -19,7 +19,9 @@ export interface RetentionPlan {
   rolls: boolean
   /** Whether an uploaded segment cannot be deleted until `repairSnapshots` has run and the log is synced. */
   needsSync: boolean
-  /** The segments below the log start offset that nobody has asked to delete, and that have not expired. */
+  /**
+   * The segments below the log start offset that have not expired and were not deleted on purpose. They are set aside.
+   */
   doubted: Segment[]
 }
 
@@ -99,7 +101,8 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     const bytes = tiering?.localRetentionBytes ?? config.retentionBytes
     const ms = tiering?.localRetentionMs ?? config.retentionMs
     if (bytes >= 0) sweep(`${kind}retention.bytes`, segment => bytesLeft - bytes >= segment.size)
-    // The object store has an intact copy of a damaged segment, so drop it instead of repairing it.
+    // Drop the local segments up to a damaged one that was uploaded. The object store has it intact, so it needs no
+    // repair.
     const dropsBelow = tiering === null ? 0 : endOfUploadedDamage(state)
     sweep('local.retention.bytes', segment => segment.baseOffset < dropsBelow)
     const timeOf = (segment: Segment): number =>
@@ -114,7 +117,10 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
   return plan
 }
 
-/** Whether only the leader's word justifies the deletion of a segment below the log start offset. */
+/**
+ * Whether a segment below the log start offset is being deleted only because the leader's log starts later. That is so
+ * if neither a deliberate deletion nor this replica's retention limits explain it.
+ */
 function isDoubted(state: LogState, segment: Segment, bytesLeft: number, nowMs: number): boolean {
   const { integrity, lowestRetention } = state
   if (!integrity.isEnabled || segment.size === 0 || segment.needsRewrite) return false

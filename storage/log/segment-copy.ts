@@ -31,8 +31,9 @@ function describe({ baseOffset, size, largestTimestamp }: Segment, nextOffset: n
 
 /**
  * Rebuilds any missing or damaged producer snapshot at the end of an uploaded segment. Once local retention deletes the
- * segment, the producer state can only be loaded from that snapshot. Damaged batches would give a wrong one, so
- * `readUploaded` then derives it from the object store, or gives null if it cannot yet. Rejects with LogError.
+ * segment, the producer state can only be loaded from that snapshot. If the local segment is damaged, it would give a
+ * wrong snapshot. `readUploaded` then derives the snapshot from the object store, or resolves with null if it cannot do
+ * so yet. Rejects with LogError.
  */
 export async function repairSnapshots(
   state: LogState,
@@ -57,8 +58,9 @@ export async function repairSnapshots(
 /**
  * Prepares a closed segment for its upload. Rejects with LogError if there is no such segment, or if it is damaged.
  *
- * An uploaded segment is never repaired, and the replicas delete theirs. So the segment is examined before its upload,
- * and again before the upload counts. A repair in between would hide damage that was uploaded, so that fails too.
+ * An uploaded segment is never repaired, and the replicas delete their local copies. So the segment is examined twice:
+ * before the upload, and again before the upload is recorded as finished. The upload also fails if the segment was
+ * repaired in between, because we may have uploaded the damaged bytes.
  */
 export async function copyOf(log: PartitionLog, baseOffset: number): Promise<SegmentUpload> {
   const { state } = log

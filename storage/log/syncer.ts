@@ -20,7 +20,7 @@ export class Syncer {
   /** The offset up to which the sync in progress will make the log durable. */
   #target = 0
   #unflushedSinceMs = Infinity
-  /** When the first record was appended after the latest sync began; Infinity if none was. */
+  /** The time of the first append since the latest sync began; Infinity if there was none. */
   #appendedAfterSyncMs = Infinity
   readonly #onUnflushed: () => void
 
@@ -158,7 +158,8 @@ export class Syncer {
       this.#unflushedSinceMs = Infinity
       return
     }
-    // Count from the first record that the sync has missed. Otherwise a busy log would be overdue for ever.
+    // Restart the `flush.ms` interval at the first record that the sync has missed. Otherwise a busy log, which is
+    // never fully synced, would always be overdue.
     if (isWhole && this.#appendedAfterSyncMs !== Infinity) this.#unflushedSinceMs = this.#appendedAfterSyncMs
     this.#onUnflushed()
   }
@@ -193,7 +194,7 @@ export class Syncer {
     try {
       await file.sync()
     } catch (error) {
-      // A write queue still lists a file that another program has deleted.
+      // Ignore a missing file. With a write queue, `exists` is still true for a file that another program has deleted.
       if (!isMissing(error)) throw error
     } finally {
       file.close()

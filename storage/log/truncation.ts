@@ -84,8 +84,9 @@ export function truncateTo(
 }
 
 /**
- * Truncates a log within a damaged segment. The position of `offset` may be unknown, and the segment's intact records
- * must stay. So its file is kept as it is, and a new segment begins at `offset`. The repair drops the later batches.
+ * Truncates a log at an offset inside a damaged segment. The file position of `offset` may be unknown, and the
+ * segment's intact records must be kept. So the file stays as it is, and a new segment begins at `offset`. The repair
+ * later drops the old segment's batches from `offset` on.
  */
 function truncateDamaged(
   state: LogState,

@@ -54,7 +54,7 @@ export class ProducerEntry {
     this.transactionStart = -1
   }
 
-  /** Returns the fields and then the recent batches, the oldest first. */
+  /** Returns this entry as a list of numbers: its fields, followed by its recent batches, oldest first. */
   dump(): number[] {
     const numbers = [this.producerId, this.epoch, this.coordinatorEpoch, this.lastTimestamp, this.transactionStart]
     for (let back = this.#count - 1; back >= 0; back--) {

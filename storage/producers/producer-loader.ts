@@ -59,7 +59,7 @@ export async function snapshotAt(log: LogState, offset: number, isOver: () => bo
 /** Applies the batches between the end of `state` and `endOffset`. */
 function replay(log: LogState, state: ProducerState, endOffset: number): ProducerState {
   if (state.endOffset >= endOffset) return state
-  // Closing the log then writes a snapshot, so that the next start need not repeat the replay.
+  // Mark the log as modified, so that closing it writes a snapshot and the next start need not repeat this replay.
   log.markModified()
   const parts = log.segments
     .slice(Math.max(0, log.segmentIndexOf(state.endOffset)))
@@ -118,7 +118,10 @@ function apply(state: ProducerState, from: number, segment: Segment, batch: Scan
   else applyMarker(state, isWhole ? buffer.subarray(at, at + size) : segment.file.read(position, size))
 }
 
-/** Skips a damaged marker. Recovery removes it if it is in the torn end of the log, and a repair rebuilds the state. */
+/**
+ * Applies a transaction marker to `producers`, unless the marker is damaged. Skipping it is safe: recovery removes it
+ * if it is in the log's torn end, and otherwise a repair rebuilds the producer state.
+ */
 export function applyMarker(producers: ProducerState, marker: Buffer) {
   try {
     return isIntactAt(marker, 0) ? producers.apply(marker, 0) : null
@@ -131,7 +134,7 @@ export function applyMarker(producers: ProducerState, marker: Buffer) {
 /**
  * Reads the last batches before the snapshot, because a snapshot stores only one batch per producer. After a restart, a
  * producer may resend several batches, and each must be recognized as a duplicate. Returns false if these batches
- * contradict the snapshot: its checksum does not show which log it belongs to.
+ * contradict the snapshot. That can happen despite a valid checksum, if the snapshot belongs to another log.
  */
 function recallBatches(log: LogState, state: ProducerState): boolean {
   const end = state.endOffset
@@ -155,12 +158,15 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
   }
   const isRight = !log.integrity.isEnabled || cursor.isDamaged || agrees(log, state, known, firstOffset)
   if (isRight) state.adoptBatches(known)
-  // The fault may just as well be in a batch header.
+  // The mismatch may come from a damaged batch header instead of the snapshot, so have the segment examined.
   else log.environment.suspect(segment.pathOf(logSuffix))
   return isRight
 }
 
-/** Whether a snapshot has the same last batch for each producer as `known`, which has all from `firstOffset` on. */
+/**
+ * Whether a snapshot and `known` have the same last batch for each producer. `known` was built from the batches from
+ * `firstOffset` on, so earlier batches are not compared.
+ */
 function agrees(log: LogState, snapshot: ProducerState, known: ProducerState, firstOffset: number): boolean {
   const from = Math.max(firstOffset, log.logStartOffset, log.integrity.contiguousFrom, log.cleanedOffset)
   for (const { producerId, lastOffset, lastSequence } of snapshot.entries()) {
@@ -170,7 +176,7 @@ function agrees(log: LogState, snapshot: ProducerState, known: ProducerState, fi
   for (const { producerId, epoch, lastOffset, lastTimestamp } of known.entries()) {
     const entry = snapshot.get(producerId)
     const mayBeGone = snapshot.isFull || (log.environment.lineage!.mayHaveExpired?.(lastTimestamp) ?? true)
-    // A marker with a later epoch clears the producer's batches.
+    // The snapshot may have no batch for this producer, because a marker with a later epoch clears its batches.
     const isKnown =
       entry === undefined ? mayBeGone : entry.lastOffset === lastOffset || entry.lastOffset < 0 || entry.epoch > epoch
     if (lastOffset >= from && !isKnown) return false

@@ -36,8 +36,9 @@ export class ProducerState {
   duplicateTimestamp = -1
   readonly #entries = new Map<number, ProducerEntry>()
   /**
-   * Points at the next producer to evict. It is reused, because a new iterator must skip all deleted entries. It exists
-   * only while the map is full: an idle iterator keeps every later table of its map alive, with the entries in it.
+   * Points at the next producer to evict. The iterator is reused, because a new one would have to skip all deleted
+   * entries. It exists only while the map is full, because an idle iterator keeps the map's outgrown hash tables, and
+   * the entries in them, from being garbage collected.
    */
   #oldest: Iterator<ProducerEntry> | null = null
   /** Maps the first offset of each open transaction to its producer id, in ascending order of the offsets. */
@@ -209,7 +210,7 @@ export class ProducerState {
     }
   }
 
-  /** Whether each new producer displaces an old one. */
+  /** Whether the limit of producers is reached, so that each new producer evicts an old one. */
   get isFull(): boolean {
     return this.#entries.size >= PRODUCERS_MAX
   }

@@ -38,7 +38,7 @@ export function encodeSnapshot(state: ProducerState): Buffer {
   return buffer
 }
 
-/** Reads the snapshot of `offset`; null if it is damaged, or has batches from that offset on. */
+/** Decodes the snapshot for `offset`. Returns null if it is damaged, or if it names a batch at or after that offset. */
 export function decodeSnapshot(buffer: Buffer, offset: number): ProducerState | null {
   if (buffer.length < HEADER_BYTES || readInt16(buffer, 0) !== VERSION) return null
   if (readInt32(buffer, 2) >>> 0 !== crc32c(buffer, CRC_START, buffer.length)) return null

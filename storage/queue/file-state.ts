@@ -7,7 +7,9 @@ import type { StoredName } from './stored-name.js'
 import type { FolderLane, QueuedOperation } from './write-queue.js'
 
 const SEGMENT_FILE = /\d{20}\.(log|index|timeindex|txnindex)$/
-/** Expired files, the drafts of `replaceFileAsync`, and seals. No append depends on a change of these. */
+/**
+ * Matches deleted files, the temporary files of `replaceFileAsync`, and seals. Appends need not wait for these files.
+ */
 const HOUSEKEEPING_FILE = /\.(deleted|async\.tmp|crc)$/
 
 /**
@@ -50,7 +52,7 @@ export class FileState {
   #append: (QueuedOperation & { readonly pieces: Piece[] }) | null = null
   /** The number of queued operations on this file. */
   #changes = 0
-  /** Whether the last of them is housekeeping. */
+  /** Whether this file's last queued operation was housekeeping. See `WriteQueue.addAside`. */
   #wasAside = false
   #isInlineReserved = false
 
@@ -225,7 +227,8 @@ export class FileState {
 
   #writeTo(file: File, pieces: readonly Piece[], writer: GroupWriter | null): Promise<void> {
     const { threads, now, isFast } = this.#context
-    // Another program has cut a segment or an index, or replaced an index. The repair finds the hole or the entries.
+    // Another program may have shortened a segment or an index, or replaced an index with a longer one. Restore the
+    // expected size and continue. The repair later finds the hole or the wrong entries.
     const isRepairable =
       file.size < pieces[0]!.position || (file.size > pieces[0]!.position && file.path.endsWith('index'))
     if (isRepairable && SEGMENT_FILE.test(file.path)) {
@@ -338,7 +341,7 @@ export class FileState {
   #add(operation: QueuedOperation, bytes: number, name = this.name): void {
     const { queue } = this.#context
     const isAside = HOUSEKEEPING_FILE.test(name)
-    // An append must not overtake the housekeeping of its own file.
+    // Appends normally overtake housekeeping. This one must wait, because the housekeeping concerns the same file.
     if (this.#wasAside && !isAside) queue.after(this.#lane, this.#lane)
     if (isAside) queue.addAside(this.#lane, operation, bytes)
     else queue.add(this.#lane, operation, bytes)

@@ -1,7 +1,9 @@
 import type { DiskThreads } from '../disk.js'
 import type { QueueContext } from './queue-context.js'
 
-/** How long operations may run on the event loop before they have to go to the threads once. */
+/**
+ * How long operations may run on the event loop in a row. The next one then goes to a thread, so that other work runs.
+ */
 const SLICE_MS = 10
 
 /**

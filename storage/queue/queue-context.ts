@@ -12,7 +12,7 @@ export interface QueueContext {
   readonly queue: WriteQueue
   readonly cache: ReadCache
   readonly buffers: BufferSource | null
-  /** Null until the directory shuts down with many unsynced logs. */
+  /** Lets logs share syncs of the file system. It is null until the directory shuts down with many unsynced logs. */
   readonly sharedSync: SharedSync | null
   /** Monotonic time, ms. */
   readonly now: () => number
@@ -20,7 +20,7 @@ export interface QueueContext {
   readonly wallTime: () => number
   /** Whether reads must throw ColdRead instead of blocking on the disk. */
   readonly mustNotWait: boolean
-  /** Whether the event loop may ask what is in the page cache, and read that. Otherwise threads do all reads. */
+  /** Whether the event loop may read bytes that are in the page cache directly. Otherwise threads do all reads. */
   readonly usesPageCache: boolean
   /** Whether the device is currently fast enough for appends to run on the event loop. */
   readonly isFast: boolean

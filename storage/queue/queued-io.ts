@@ -254,7 +254,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   async shareSyncs(): Promise<boolean> {
     const syncAll = (await this.threads.fileSystemSync?.(this.#path).catch(() => null)) ?? null
     if (syncAll === null) return false
-    // Wait for the queued writes of all logs, so that their syncs can join.
+    // Wait for the queued writes of all logs first, so that one shared sync covers as many logs as possible.
     const syncWritten = () => this.whenAllWritten().then(() => this.#data.sync.run(syncAll))
     this.sharedSync = new SharedSync(() => syncWritten().catch(() => false))
     this.threads = inlineThreads(this)

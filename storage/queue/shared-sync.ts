@@ -1,9 +1,9 @@
 import { type Deferred, deferred } from '../control-flow.js'
 
 /**
- * Replaces many syncs of files and folders by few syncs of their file system. Each caller waits for a sync that begins
- * after its call, so a log still syncs its contents, names and epochs in that order. After a failure, all callers sync
- * their own files again, which tells whether the error was ours.
+ * Replaces many syncs of files and folders by a few syncs of their whole file system. Each caller waits for a sync that
+ * begins after its call, so a log still syncs its contents, names and epochs in that order. If a shared sync fails, all
+ * callers sync their own files instead, which shows whether the error concerns our files or another program's.
  */
 export class SharedSync {
   readonly #syncAll: () => Promise<boolean>
@@ -28,7 +28,8 @@ export class SharedSync {
     this.#isRunning = true
     for (let callers = this.#next; callers !== null; callers = this.#next) {
       this.#next = null
-      // Never try again, because the system reports each error only once.
+      // After a failure, never run a shared sync again. The system reports each error only once, so a second sync could
+      // succeed although writes were lost.
       this.#hasFailed ||= !(await this.#syncAll())
       callers.resolve(!this.#hasFailed)
     }

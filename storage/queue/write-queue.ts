@@ -8,7 +8,7 @@ export interface QueuedOperation {
   readonly kind: 'write' | 'sync' | 'wait'
   /** Runs the operation. It gets a `writer` only if `fitsGroup` has just returned true, and must use it at once. */
   readonly run: (writer: GroupWriter | null) => Promise<unknown>
-  /** Only appends have this. It tells whether the append can be written together with those of other folders. */
+  /** Whether this append can be written together with those of other folders. Other operations lack this property. */
   readonly fitsGroup?: () => boolean
 }
 
@@ -25,7 +25,7 @@ export class FolderLane {
   readonly shares: ThreadShares
   /** Whether the lane is exempt from barriers. That is true only for the metadata log. */
   readonly isIndependent: boolean
-  /** False if the folder may be on another file system than its log directory. */
+  /** False if the folder may be on another file system than its log directory, so that a shared sync may miss it. */
   mayShareSyncs: boolean
   first: Entry | null = null
   last: Entry | null = null
@@ -34,7 +34,10 @@ export class FolderLane {
   isLong = false
   /** The most recent barrier that this lane had to wait for. */
   barrier: Promise<void> | null = null
-  /** The folder's housekeeping, which its appends may overtake; null before the first. See `WriteQueue.addAside`. */
+  /**
+   * A second lane for the folder's housekeeping, which its appends may overtake. It is null until it is first needed.
+   * See `WriteQueue.addAside`.
+   */
   aside: FolderLane | null = null
 
   constructor(shares: ThreadShares, isIndependent: boolean) {
@@ -111,7 +114,8 @@ export class WriteQueue {
 
   /**
    * Like `add`, for housekeeping on which no record depends, such as renaming an expired segment. Later appends do not
-   * wait for it, because a change of names can take a busy file system far longer than a write. All else does.
+   * wait for the operation, because a rename can take far longer than a write on a busy file system. All other later
+   * operations of the folder do wait for it.
    */
   addAside(lane: FolderLane, operation: QueuedOperation, bytes = 0): void {
     if (this.failure !== null) throw this.failure

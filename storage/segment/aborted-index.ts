@@ -35,7 +35,10 @@ export class AbortedIndex {
   readonly #baseOffset: number
   #file: File | null = null
   #isDirty = false
-  /** The checksum of the digest after each chunk, with which reads notice a change. Null until the digest is known. */
+  /**
+   * The digest's checksum at the end of each chunk, so that a read can detect a changed chunk. It is null until the
+   * digest is known.
+   */
   #checksums: number[] | null = null
 
   constructor(home: IndexOwner, baseOffset: number) {
@@ -45,7 +48,7 @@ export class AbortedIndex {
 
   append(transaction: AbortedTransaction): void {
     const entry = encodeEntry(transaction)
-    // A known digest stays, so that it exposes a file that somebody has emptied.
+    // Start a new digest only if none is known. A known digest must stay, to reveal a file that somebody has emptied.
     if (this.#checksums === null && this.#open().size === 0) this.#restart()
     this.#open().appendFrom(entry, 0, ENTRY_BYTES)
     this.#count(entry, 0)
@@ -77,7 +80,10 @@ export class AbortedIndex {
     this.#isDirty = true
   }
 
-  /** Reads the whole file. Returns whether all entries are valid, and begin with those that `expected` describes. */
+  /**
+   * Reads the whole file. Returns whether all entries are valid, and whether the first ones match the digest
+   * `expected`.
+   */
   verify(expected = EMPTY): boolean {
     const entries: Buffer[] = []
     this.#checksums = null

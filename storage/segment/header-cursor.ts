@@ -20,8 +20,9 @@ export class HeaderCursor {
   isDamaged = false
   #file: File | null = null
   #end = 0
-  /** The lowest offset that the current batch, and the next one, may have. */
+  /** The lowest offset that the current batch may have. */
   #offsetMin = 0
+  /** The lowest offset that the next batch may have. */
   #nextOffsetMin = 0
   #chunkStart = 0
   #chunkEnd = 0

@@ -36,7 +36,7 @@ export class IndexFile {
   readonly #pageEntries: number
   #file: File | null = null
   #owner = 0
-  /** All pages that were loaded for `#owner` have lower numbers. */
+  /** One more than the highest page number that was loaded for `#owner`. */
   #pageCount = 0
   #stored = -1
   #pending: Buffer = noBytes

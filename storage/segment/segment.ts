@@ -52,7 +52,9 @@ const DEFAULT_INDEX_INTERVAL_BYTES = 4096
 const REBUILD_BYTES = 64 * 1024
 /** An index rebuild yields after scanning this many bytes. */
 const REBUILD_STEP_BYTES = 4 * 1024 * 1024
-/** If a batch begins further than this after the last entry of the offset index, the index has lost entries. */
+/**
+ * If a batch begins more than this many bytes after the offset index's last entry, the index must have lost entries.
+ */
 const UNINDEXED_BYTES_MAX = 4 * 1024 * 1024
 
 /**
@@ -80,7 +82,7 @@ export class Segment implements IndexOwner {
   damage = NO_DAMAGE
   /** Whether another program has removed the log file. */
   isLost = false
-  /** What the integrity record says, or will say, about this segment. Null while the segment can still change. */
+  /** This segment's entry in the integrity record, which may not be written yet. Null while the segment can change. */
   recorded: RecordedSegment | null = null
   readonly #environment: LogEnvironment
   readonly #place: LogPlace
@@ -227,7 +229,8 @@ export class Segment implements IndexOwner {
 
   /** The timestamp that `retention.ms` checks: the max record timestamp, or else the file's modification time. */
   get largestTimestamp(): number {
-    // The record has a checksum, so it decides. What is left of a damaged segment may look older than the whole was.
+    // Prefer the timestamp in the integrity record, which has a checksum. Without it, a damaged segment never expires,
+    // because its readable part may look older than the whole segment is.
     const timestamp = this.recorded?.maxTimestamp ?? (this.needsRewrite ? Infinity : this.maxTimestamp)
     if (timestamp >= 0) return timestamp
     return this.needsRewrite ? Infinity : this.modifiedMs
@@ -264,7 +267,8 @@ export class Segment implements IndexOwner {
 
   /**
    * Finds the first batch whose last offset is at least `offset`, and stores it in `into`. Returns false if there is
-   * none. Throws DamageError if it meets damage, and LogError if that was known. No batch may reach `endOffset`.
+   * none. Throws DamageError if it finds new damage, and LogError if it reaches known damage. A batch after a gap
+   * counts as damaged if it reaches `endOffset`.
    */
   find(offset: number, into: FoundBatch, endOffset = Infinity): boolean {
     const damage = this.damage.length === 0 ? undefined : this.damage.find(({ toOffset }) => toOffset > offset)
@@ -277,7 +281,7 @@ export class Segment implements IndexOwner {
       into.size = cursor.size
       into.baseOffset = baseOffsetAt(cursor.buffer, cursor.at)
       if (into.baseOffset <= offset) return true
-      // A damaged base offset looks like a gap, but the batch then overlaps what follows it.
+      // The batch follows a gap. If its base offset is damaged instead, it overlaps the next batch or the next segment.
       const isTooLate = lastOffsetAt(cursor.buffer, cursor.at) >= endOffset
       if (isTooLate || (!cursor.next() && cursor.isDamaged)) throw this.damaged(into.position)
       return true
@@ -287,7 +291,7 @@ export class Segment implements IndexOwner {
     return false
   }
 
-  /** Returns a cursor over the intact batches around `offset`, which end at the damage `next`. */
+  /** Returns a cursor for finding `offset` in a damaged segment. It covers only the intact batches before `next`. */
   #cursorBefore(next: Damage | undefined, offset: number): HeaderCursor {
     const start = this.damage.findLast(({ toOffset }) => toOffset <= offset)?.endPosition ?? 0
     const end = next?.position ?? this.size
@@ -402,7 +406,10 @@ export class Segment implements IndexOwner {
     this.#finishRepair(suffix, runToEnd(this.rebuildIndexes(DEFAULT_INDEX_INTERVAL_BYTES)))
   }
 
-  /** `end` is where the batches ended for the rebuild. The indexes lack everything after damage. */
+  /**
+   * Completes a rebuild of the indexes that has read the batches up to the position `end`. If that is before the end of
+   * the file, the rebuild has met damage, so the segment is marked for repair.
+   */
   #finishRepair(suffix: string, end: number): void {
     this.seal()
     if (end < this.size && this.#environment.isRepaired(this.pathOf(logSuffix)) && this.damage.length === 0) {

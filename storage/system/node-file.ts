@@ -40,7 +40,8 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   static async openAsync(table: FileTable, path: string, flags: number): Promise<NodeFile> {
-    // A new file is empty, which saves a second hand-over to a thread. If this fails, the next attempt tells why.
+    // Try to create the file exclusively first. A new file is known to be empty, which saves the `fstat` in a thread.
+    // Ignore any error here: the normal open below reports it if it matters.
     const mayBeNew = (flags & fs.constants.O_CREAT) !== 0
     const created = mayBeNew ? await openOffLoop(path, flags | fs.constants.O_EXCL).catch(() => null) : null
     if (created !== null) return new NodeFile(table, path, flags, created, 0)

@@ -68,7 +68,10 @@ async function isRemote(path: string): Promise<boolean> {
 const SYNCFS_TYPES = { ext4: 0xef53, xfs: 0x5846_5342, btrfs: 0x9123_683e }
 const SYNCFS_RELEASE = '5.17'
 
-/** Uses the lock's descriptor, because syncfs reports only the errors since its descriptor was opened. */
+/**
+ * Returns a function that syncs the file system of `path`, or null if syncfs is not reliable there. It uses the
+ * descriptor of the directory's lock, because syncfs reports only errors that occurred after its descriptor was opened.
+ */
 async function findFileSystemSync(path: string, descriptorOf: () => number | undefined) {
   const isRecent = release().localeCompare(SYNCFS_RELEASE, 'en', { numeric: true }) >= 0
   const calls = process.platform === 'linux' && isRecent && descriptorOf() !== undefined ? loadLinuxCalls() : null

@@ -75,7 +75,8 @@ export function openQuorum(
     unwrittenBytesMax: UNWRITTEN_BYTES_MAX,
     onFault,
   })
-  // On a broker, the scrubber of the partitions checks the metadata log too.
+  // Only a node without the broker role needs this schedule. On a broker, the partitions' scrubber also checks the
+  // metadata log.
   const bytesPerSecond = config.get('log.scrub.bytes.per.second')
   if (!config.node.roles.broker && bytesPerSecond > 0) {
     const initialDelayMs = config.get('log.initial.task.delay.ms')

@@ -8,8 +8,8 @@ import type { RaftDriver } from '../../raft/driver.js'
 import { advertisedApis } from '../../request/api-table.js'
 
 /**
- * GetTelemetrySubscriptions and PushTelemetry. They are advertised only if the node exports metrics, so that clients do
- * not push metrics that nobody can see. `Telemetry.isAdvertised` decides.
+ * The API keys of GetTelemetrySubscriptions and PushTelemetry. The node advertises them only if it exports metrics, so
+ * that clients do not push metrics that nobody can see. See `Telemetry.isAdvertised`.
  */
 const TELEMETRY_KEYS = [71, 72]
 

@@ -1,15 +1,17 @@
 /*
- * Proves that a replica which has not reported holds no committed record that the reporting replicas lack.
+ * Proves that a replica which has not reported its log holds no committed record that the reporting replicas lack.
  *
- * The leader of epoch E has stated that its log ended at some offset, and that it has sent nothing to broker X since.
- * If its log still reaches that offset, it has every record of its epoch's log that X has. X may have other records
- * from older leaders, but those were not committed, because the leader of E would have had them.
+ * The proof uses statements that replicas store when a broker is fenced (see AbsentReplicas). Suppose that the leader
+ * of epoch E has stated that its log ended at some offset, and that it has sent nothing to broker X since. If the
+ * leader's log still reaches that offset, it contains every record that X got from this leader. X may have other
+ * records from older leaders, but those were not committed, or the leader of E would have had them too.
  *
- * That is the whole proof if E is the last epoch with a leader. But when all replicas fail at once, the controller
- * fences them one by one, and so elects a follower for E + 1. That follower may really have led. So the followers must
- * have made the same statement in E. Then the last leader has sent nothing to X either, and it still has the records
- * from older leaders that it may have committed. The metadata does not name the leaders of a longer sequence, so X
- * could be among them, and there is no proof.
+ * This is the whole proof if E is the last epoch that had a leader. But when all replicas fail at once, the controller
+ * fences them one by one, and so elects a follower as the leader of E + 1. That follower may really have acted as
+ * leader. In this case, the followers must have made the same statement in E. It shows that the leader of E + 1 has
+ * sent nothing to X either, and that it still has the records of older leaders that it may have committed.
+ *
+ * If more epochs have followed E, there is no proof. The metadata does not name their leaders, so X could be one.
  */
 import type { ClusterImage, PartitionImage } from '../../metadata/image.js'
 import type { Absence } from '../../metadata/registration/log-ends-tag.js'
@@ -22,7 +24,8 @@ export function provenAbsent(
   { leaderEpoch, lastKnownElr }: Pick<PartitionImage, 'leaderEpoch' | 'lastKnownElr'>,
   logs: readonly ReportedLog[],
 ): number[] {
-  // A statement counts only while its broker is still gone. That also voids most old copies of the statement's file.
+  // A statement about a broker counts only while that broker is still absent, with the same broker epoch. This check
+  // also rejects most statements that come from an outdated copy of the file `absent-replicas`.
   const namedBy = (log: ReportedLog, epoch: number): number[] =>
     (absenceIn(log, epoch)?.brokers ?? [])
       .filter(broker => broker.epoch === absentEpochOf(cluster.broker(broker.id)))
@@ -42,7 +45,7 @@ export function ledLastEpoch(log: ReportedLog): boolean {
   return absenceIn(log, log.leaderEpoch - 1)?.wasLeader === true
 }
 
-/** Returns a replica's statement if it is from this leader epoch, and the log has lost none of its records. */
+/** Returns the replica's statement from this leader epoch, provided that its log still reaches the stated offset. */
 function absenceIn({ absences, endOffset }: ReportedLog, leaderEpoch: number): Absence | undefined {
   return absences.find(absence => absence.leaderEpoch === leaderEpoch && absence.endOffset <= endOffset)
 }

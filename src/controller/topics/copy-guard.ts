@@ -67,7 +67,10 @@ export function checkCopyChanges(
   return changes
 }
 
-/** If `records` create, claim or release a copy, moves the producer ids to the cluster's own range, but only once. */
+/**
+ * Returns the record that moves producer ids to this cluster's own range (see producer-id-range.ts), if `records`
+ * create, claim or release a topic that a mirror or a restore writes. A cluster makes this jump only once.
+ */
 export function producerIdJump(
   { image, identity }: ControllerContext,
   records: readonly MetadataRecord[],
@@ -77,7 +80,7 @@ export function producerIdJump(
     if (record.type !== 'ConfigRecord') continue
     const { resourceType, name, value: writer } = record.value
     if (resourceType !== ResourceType.TOPIC || name !== COPY_WRITER_OPTION) continue
-    // Clusters from one template have the same id. The writer's nonce tells them apart.
+    // Clusters that were created from one template have the same cluster id, so the seed includes the writer's nonce.
     const nextProducerId = ownRangeStart(`${identity.clusterId} ${writer}`)
     return [{ type: 'ProducerIdsRecord', version: 0, value: { brokerId: -1, brokerEpoch: -1, nextProducerId } }]
   }

@@ -29,8 +29,9 @@ import { ReplicaPlacer } from './replica-placement.js'
 type RequestTopic = CreatePartitionsRequest['topics'][number]
 
 /**
- * The internal topics in which a key's hash modulo the partition count selects its partition, and what they store. With
- * another count, brokers would look for that state in partitions that do not have it. Kafka accepts the request anyway.
+ * Maps the internal topics that are partitioned by the hash of a key to a description of what they store. If the
+ * partition count of such a topic changed, brokers would look for each key's state in the wrong partition. Ottla
+ * therefore refuses to add partitions to them, although Kafka allows it.
  */
 const HASHED_TOPICS: ReadonlyMap<string, string> = new Map([
   [OFFSETS_TOPIC, 'groups and their offsets'],

@@ -1,6 +1,6 @@
 /**
- * A private tagged field of DescribeConfigs, in which a node says which options have no effect in it. The answer covers
- * the keys that the first resource of the request names. Apache Kafka ignores the question.
+ * A private tagged field of DescribeConfigs, with which a client asks which configs have no effect on this node. The
+ * answer covers the config keys that the request's first resource names. Apache Kafka ignores the field.
  */
 import type { DescribeConfigsRequest } from '#protocol/messages/describe-configs.js'
 import { array, bool, message, string, struct } from '#protocol/schema.js'
@@ -9,7 +9,7 @@ import { scopeOfResourceType } from '../../config/alter.js'
 import type { NodeConfig } from '../../config/broker-config.js'
 import { findNoEffect } from '../../config/warnings.js'
 
-/** The number of keys that are examined. It is well above the number of all options. */
+/** The maximum number of keys that are examined in one request. It is well above the number of existing configs. */
 const KEYS_MAX = 2000
 
 const NoEffects = message({
@@ -21,7 +21,10 @@ const NoEffects = message({
 
 export const NO_EFFECT_TAG = privateMessageTag(30_000, NoEffects)
 
-/** Answers the question of the tag, if the request has it. The answer is the same for all clients and resources. */
+/**
+ * Returns the tagged field that lists the configs without effect, if the request asks for it. The list does not depend
+ * on the client or on the resource's name.
+ */
 export function reportNoEffects(request: DescribeConfigsRequest, node: NodeConfig): Tagged {
   const [resource] = request.resources
   const scope = resource === undefined ? null : scopeOfResourceType(resource.resourceType)

@@ -4,8 +4,9 @@ import { findPageCacheId, wasKilled } from './recovery-features.js'
 
 /**
  * A broker registers a feature with this prefix if it keeps integrity records and helps to repair other replicas. The
- * rest of the name is the id of its lineage (see storage/integrity/lineage.ts). A new process takes that id from the
- * previous registration of its node. If Kafka or an older version has registered meanwhile, a new lineage begins.
+ * rest of the feature's name is the id of the broker's lineage (see storage/integrity/lineage.ts). A new process takes
+ * over that id from its node's previous registration. If that registration came from Kafka or from an older version of
+ * Ottla, the process starts a new lineage.
  */
 const PREFIX = 'ottla.integrity:'
 
@@ -17,7 +18,7 @@ export function findLineageId(broker: { readonly features: readonly SupportedFea
   return broker?.features.find(({ name }) => name.startsWith(PREFIX))?.name.slice(PREFIX.length) ?? null
 }
 
-/** The lineage of a broker process. The image must have the registration of that process. */
+/** Returns the lineage of a broker's process, or null. The image must contain the registration of that process. */
 export function lineageOf({ cluster, topics }: MetadataImage, nodeId: number): Lineage | null {
   const broker = cluster.broker(nodeId)!
   const id = findLineageId(broker)

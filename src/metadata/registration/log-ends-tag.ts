@@ -9,8 +9,8 @@ import { array, bool, type DecodedFields, int32, int64, message, struct, uuid } 
 import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
 
 /**
- * A replica's statement that some other replicas have nothing that it lacks: in `leaderEpoch` its log ended at
- * `endOffset`, and it has not sent any record to the `brokers` since. See AbsentReplicas.
+ * A replica's statement that the replicas on some absent brokers are not ahead of it. It says: "in `leaderEpoch`, my
+ * log ended at `endOffset`, and I have sent no record to the `brokers` since". See AbsentReplicas.
  */
 export const ABSENCE_FIELDS = {
   leaderEpoch: int32,

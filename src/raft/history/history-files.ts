@@ -3,7 +3,7 @@
  *
  *   quorum-history     the spans up to the newest snapshot, because their records will be deleted
  *   quorum-committed   committed offsets with their epochs; the last intact entry counts
- *   quorum-synced      the same for the synced end of the log, to tell lost records from a torn write
+ *   quorum-synced      synced end offsets with their epochs, to tell lost records from a torn write
  *
  * Each entry ends with a CRC-32C. A missing or damaged file is not an error: the history is just less complete.
  */

@@ -176,7 +176,7 @@ export class CommitFeed {
     for (let position = 0; ; position += batch.sizeInBytes(buffer, position)) {
       if (completeSizeAt(buffer, position, buffer.length - position) === 0) break
       if (next >= this.#highWatermark || this.#own.has(next)) break
-      // Damaged records must never reach the listeners, which delete partitions on their word.
+      // Never deliver a damaged batch. The listeners act on its records, and might delete partitions because of them.
       if (!isIntact(buffer, position) || checkHeader(buffer, position, next, this.#log.epochOf(next)) !== null) {
         throw new Error(`${this.#log.directoryPath}: the batch at offset ${next} is damaged. Start this node again.`)
       }

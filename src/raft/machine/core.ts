@@ -64,12 +64,15 @@ export class RaftCore {
   isShutDown = false
   disk: DiskState = { isStalled: false, isFull: false }
   /**
-   * Set while this node neither votes nor stands for election, because it has lost records or its vote. Otherwise it
-   * could elect a leader that lacks committed records, or vote twice in one epoch.
+   * Set while this node abstains: it neither votes nor stands for election, because disk damage has cost it records or
+   * its stored vote. Otherwise it could help to elect a leader that lacks committed records, or vote twice in one
+   * epoch.
    *
-   * It may also have forgotten a newer epoch, so it acknowledges nothing before `anonymousUntil`. By then, a leader of
-   * an older epoch has resigned for lack of a majority. `acknowledgedEpoch` is the last epoch whose leader has answered
-   * a fetch with our replica id. That leader no longer counts the records that this node has lost.
+   * The node may also have forgotten a newer epoch. So it fetches without its replica id, which acknowledges nothing,
+   * until `anonymousUntil`. By then, any leader of an older epoch has resigned for lack of a majority.
+   *
+   * `acknowledgedEpoch` is the last epoch whose leader has answered a fetch that carried our replica id. That leader
+   * knows our real log end, and no longer counts the lost records towards a majority.
    */
   abstention: { anonymousUntil: Millis; acknowledgedEpoch: number } | null
 

@@ -6,7 +6,7 @@ import type { ElectionState } from './log-queries.js'
 /** One election. Each voter counts once; a majority decides. */
 export class Election {
   readonly #votes = new Map<number, 'granted' | 'rejected' | null>()
-  /** Voters that have refused a connection. They are still asked. */
+  /** The voters that have refused a connection. They still get vote requests. */
   readonly #down = new Set<number>()
 
   /** Starts an election in which `localId` has voted for itself. */
@@ -20,7 +20,7 @@ export class Election {
     if (this.#votes.has(voterId)) this.#votes.set(voterId, granted ? 'granted' : 'rejected')
   }
 
-  /** Returns whether this is news. */
+  /** Records that a voter has refused a connection. Returns true if the voter was not known to be down before. */
   recordDown(voterId: number): boolean {
     const isNew = !this.#down.has(voterId)
     this.#down.add(voterId)
@@ -36,7 +36,10 @@ export class Election {
     return this.#count('granted') + this.#count(null) < this.#majority
   }
 
-  /** Whether a voter has rejected this node, and a majority needs a voter that is down or has rejected it. */
+  /**
+   * Whether the vote is split: at least one voter has rejected this node, and the granted votes cannot reach a majority
+   * even if all undecided voters that are up grant theirs.
+   */
   get isSplit(): boolean {
     const possible = this.#count('granted') + this.missing.filter(id => !this.#down.has(id)).length
     return this.#count('rejected') > 0 && possible < this.#majority

@@ -259,7 +259,8 @@ export function advanceFollower(core: RaftCore): void {
   if (role.name !== 'follower') return
   const held = core.disk.isStalled ? core.endOffset : core.syncedOffset
   core.positions.raiseHighWatermark(Math.min(role.leaderHighWatermark, held))
-  // A leader has no high watermark until it has committed a record of its own epoch, and with it all earlier ones.
+  // A leader reports a high watermark only after it has committed a record of its own epoch, and with it all earlier
+  // records. A follower that has synced up to that high watermark therefore has every committed record.
   const hasAll = role.leaderHighWatermark > 0 && core.syncedOffset >= role.leaderHighWatermark
   if (hasAll && core.abstention?.acknowledgedEpoch === core.epoch) {
     core.abstention = null

@@ -36,6 +36,6 @@ export interface RaftStart {
   readonly lastEpoch: number
   /** Control records of the newest snapshot and of the log after it, in order. */
   readonly changes: readonly QuorumChange[]
-  /** Whether damage has taken records or a vote from this node, and it has not caught up with a leader since. */
+  /** True if disk damage has cost this node records or its vote, and the node has not caught up with a leader since. */
   readonly abstains?: boolean
 }

@@ -12,7 +12,7 @@ import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 
 const noBytes = Buffer.alloc(0)
 
-/** Reads the records or the snapshot part that belong to a response of the leader. It never returns damaged bytes. */
+/** Reads the records or the snapshot chunk for a Fetch or FetchSnapshot response. It never returns damaged bytes. */
 export class ResponseBytes {
   readonly #log: RaftLog
   readonly #snapshots: SnapshotStore
@@ -64,7 +64,8 @@ export class ResponseBytes {
       if (!isIntact(buffer, at) || checkHeader(buffer, at, next, epoch) !== null) return false
       next = batch.lastOffset(buffer, at) + 1
     }
-    // Only the last batch may be incomplete. A wrong length makes a batch look incomplete too.
+    // The last batch may be cut off by the end of the buffer. But a batch with a damaged length also looks incomplete,
+    // so check that the rest really is shorter than the batch claims to be.
     return (
       next > offset &&
       (buffer.length - at < batch.LOG_OVERHEAD_BYTES || batch.sizeInBytes(buffer, at) > buffer.length - at)

@@ -19,7 +19,7 @@ import { decodeControlRecords } from '../../metadata/snapshot-file.js'
 import { type QuorumChange, type RaftEndpoint, votersFromRecord } from '../../metadata/voters.js'
 import type { FetchedBatch, InboundResult, OutboundCall, QuorumHint } from '../machine/raft-calls.js'
 
-/** A fetch response has a batch that cannot be read. */
+/** Thrown if a Fetch response contains a batch that cannot be read. */
 export class DamagedRecordsError extends Error {
   override readonly name = 'DamagedRecordsError'
 }
@@ -52,7 +52,10 @@ export interface FetchedRecords {
   readonly ends: readonly number[]
 }
 
-/** Sends a request and returns the response. Rejects with the error of `sender`, or with one of this file. */
+/**
+ * Sends a request and returns the response. Rejects with the error of `sender`, with UnusableResponseError or with
+ * DamagedRecordsError.
+ */
 export async function sendCall(
   sender: RequestSender,
   context: WireContext,

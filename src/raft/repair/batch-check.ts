@@ -8,7 +8,7 @@ const CHUNK_BYTES = 1024 * 1024
 /** A batch whose header claims more bytes than this is damaged. */
 const BATCH_BYTES_MAX = 64 * 1024 * 1024
 
-/** Called with each batch whose checksum is right. Returns what else is wrong with the batch, or null. */
+/** Called with each batch whose checksum is right. Returns a description of any other problem in it, or null. */
 export type BatchVisitor = (buffer: Buffer, position: number) => string | null
 
 export interface FileRange {
@@ -55,14 +55,14 @@ export function isIntact(buffer: Buffer, position: number): boolean {
   return batch.magic(buffer, position) === batch.CURRENT_MAGIC && batch.hasValidCrc(buffer, position)
 }
 
-/** The timestamp in a snapshot's header, which tells snapshots apart. Null if the batch is not a header. */
+/** Returns the timestamp in a snapshot's header, which tells snapshots apart; null if the batch is not a header. */
 export function headerTimeOf(buffer: Buffer, position: number): number | null {
   const first = batch.isControl(buffer, position) ? decodeControlRecords(buffer, position)[0] : undefined
   // The timestamp follows an int16 version.
   return first?.type === 'SNAPSHOT_HEADER' ? batch.readInt64(first.value, 2) : null
 }
 
-/** Compares the two header fields that the checksum does not cover. Returns what is wrong, or null. */
+/** Checks a batch's base offset and leader epoch, which its checksum does not cover. Returns what is wrong, or null. */
 export function checkHeader(buffer: Buffer, position: number, offset: number, epoch: number): string | null {
   const [foundOffset, foundEpoch] = [batch.baseOffset(buffer, position), batch.partitionLeaderEpoch(buffer, position)]
   if (foundOffset !== offset) return `has offset ${foundOffset} instead of ${offset}`

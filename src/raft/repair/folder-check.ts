@@ -25,8 +25,9 @@ import { type BatchVisitor, checkBatchesNow, checkHeader, headerTimeOf } from '.
 export const ABSTAINS_NAME = 'quorum-abstains'
 
 export interface FolderCheckOptions {
-  /** The disk without a write queue, and the folder in a log directory that this process has locked. */
+  /** The disk, accessed directly and not through a write queue. */
   readonly disk: Disk
+  /** The metadata folder. This process must hold the lock of its log directory. */
   readonly folder: string
   readonly config: RaftConfig
   readonly wasCleanShutdown: boolean
@@ -35,8 +36,9 @@ export interface FolderCheckOptions {
 }
 
 /**
- * Sets damaged metadata aside, so that the node fetches it again, and returns the reason. Returns null if nothing is
- * damaged, or if the quorum is too small to elect a leader without this node: `recoverMetadata` then decides.
+ * Checks the metadata folder. If it is damaged, sets the files aside so that the node fetches the metadata again, and
+ * returns a description of the damage. Returns null if nothing is damaged. Also returns null if the quorum is too small
+ * to elect a leader without this node; `recoverMetadata` then decides what to do.
  */
 export function repairFolder(options: FolderCheckOptions): string | null {
   const { disk, folder, config, logger } = options
@@ -45,15 +47,17 @@ export function repairFolder(options: FolderCheckOptions): string | null {
   if (!check.isReplicated) return null
   const election = readElection(disk, folder)
   const electionPath = `${folder}/${quorumStateName}`
-  // A batch's epoch has no checksum, and neither has `quorum-state`. If the two disagree, either may be wrong.
+  // No checksum covers the epoch of a batch or the file `quorum-state`. If the two disagree, either may be wrong.
   const isContradicted = typeof election === 'object' && election !== null && check.contradicts(election)
   const logDamage = check.damage ?? (isContradicted ? `${electionPath} contradicts the leader epochs of the log` : null)
   const isVoteLost = typeof election === 'string' || (election === null && check.end.epoch > 0)
   const reason = logDamage ?? (isVoteLost && config.isController ? `${electionPath} ${election ?? 'is missing'}` : null)
 
-  // Recovery rebuilds the leader epochs from the batches, but would believe the file about earlier offsets.
+  // Remove the leader epoch checkpoint. Recovery rebuilds the epochs from the batches, but for offsets before the log
+  // start it would trust this file unchecked.
   if (check.startOffset > 0) disk.remove(`${folder}/${epochCheckpointName}`)
-  // A broker has no vote to remember, and an epoch that is too high would keep it from following any leader.
+  // A node that is only a broker never votes, so it can drop a doubtful `quorum-state`. If it kept an epoch that is too
+  // high, it could not follow any leader.
   const isUnconfirmed = isVoteLost || (election?.epoch ?? 0) > check.end.epoch
   if (!config.isController && isUnconfirmed) disk.remove(electionPath)
   if (reason === null) return null
@@ -62,7 +66,8 @@ export function repairFolder(options: FolderCheckOptions): string | null {
   const copy = setFolderAside(disk, folder, { ...log, kind: 'precaution', reason, timeMs: options.nowMs })
   logger.warn({ reason, setAside: copy.path }, 'found damage in the metadata log')
   if (config.isController) disk.replaceFile(`${folder}/${ABSTAINS_NAME}`, Buffer.from(reason))
-  // The names are sorted, so `quorum-synced` is removed last. After a crash, it still reveals the loss.
+  // The names are sorted, so `quorum-synced` is removed last. If the node crashes during this loop, that file still
+  // shows the next start that records are missing.
   for (const { name, isDirectory } of disk.list(folder)) {
     const isDropped = name === quorumStateName ? isVoteLost || isContradicted : logDamage !== null
     if (isDropped && !isDirectory && name !== ABSTAINS_NAME) disk.remove(`${folder}/${name}`)
@@ -80,7 +85,7 @@ function readElection(disk: Disk, folder: string): ElectionState | 'is invalid' 
   }
 }
 
-/** Reads all batches of the folder, and tells damage from what a power failure leaves. */
+/** Reads all batches of the metadata folder, and distinguishes damage from the torn write of a power failure. */
 class FolderCheck {
   readonly damage: string | null
   readonly startOffset: number
@@ -94,7 +99,7 @@ class FolderCheck {
   #leaderId = -1
   /** The newest voter set in any readable batch. */
   #voters: { readonly offset: number; readonly voters: RaftConfig['staticVoters'] }
-  /** Whether a batch has a right checksum and a wrong header, which no torn write explains. */
+  /** True if a batch has a valid checksum but a wrong offset or epoch. A torn write cannot cause that. */
   #hasWrongHeader = false
 
   constructor(options: FolderCheckOptions) {
@@ -124,7 +129,10 @@ class FolderCheck {
     return voters.length >= 3 || !isVoter(voters, replicaKey(nodeId, directoryId))
   }
 
-  /** A node stores an epoch before it appends that epoch's batches. */
+  /**
+   * Whether `quorum-state` contradicts the log. A node stores an epoch before it appends batches of that epoch, so the
+   * file cannot have an older epoch than the log, or another leader for the same epoch.
+   */
   contradicts({ epoch, leaderId }: ElectionState): boolean {
     const isOtherLeader = leaderId !== -1 && this.#leaderId !== -1 && leaderId !== this.#leaderId
     return epoch < this.end.epoch || (epoch === this.end.epoch && isOtherLeader)
@@ -135,16 +143,18 @@ class FolderCheck {
     const synced = readPositionFile(disk, folder, SYNCED_NAME)
     const wasSynced = synced === null ? wasCleanShutdown : this.end.endOffset < synced.endOffset
     if (problem !== null && (wasSynced || this.#hasWrongHeader)) return problem
-    // A crash damages no snapshot. If the disk has, then the log may not be torn either, and it confirms no snapshot.
+    // A crash never damages a snapshot. If a snapshot is damaged, the disk is at fault, so the problem in the log may
+    // be damage too, and not a torn write. Such a log cannot be used to confirm a snapshot.
     if (problem !== null && this.#snapshots.some(id => !this.#opens(id))) return problem
     const intact = this.#snapshots.findLast(id => this.#opens(id))
     const snapshot = intact ?? { endOffset: 0, epoch: 0 }
-    // An empty log needs its bootstrap snapshot, if it has one.
+    // If the log is empty, the bootstrap snapshot is the only metadata. So if that snapshot exists, it must be intact.
     const isBootstrapLost = intact === undefined && this.#snapshots.length > 0 && this.end.endOffset === 0
     if (snapshot.endOffset < this.startOffset || isBootstrapLost) {
       return `${folder} has no intact snapshot of the records before offset ${this.startOffset}`
     }
-    // Compare the epochs first: Kafka does not update `quorum-synced` when it replaces uncommitted records.
+    // Check that the log or a snapshot reaches the synced position. Epochs are compared before offsets, because Kafka
+    // may have replaced uncommitted records with fewer ones of a later epoch, without updating `quorum-synced`.
     if (synced === null || [this.end, snapshot].some(end => compareSnapshots(end, synced) >= 0)) return null
     return `${folder} ends at offset ${this.end.endOffset}, but was synced up to offset ${synced.endOffset}`
   }
@@ -173,8 +183,9 @@ class FolderCheck {
   }
 
   /**
-   * Finds a file with the content of another snapshot, which would pass all checksums and load the wrong metadata. Its
-   * batches have another epoch, or its header has the timestamp that belongs to another snapshot.
+   * Detects a snapshot file that has the content of another snapshot. Such a file would pass all checksums and load the
+   * wrong metadata. It is recognized by the epoch of its header batch, or by a header timestamp that belongs to another
+   * snapshot. Returns a description of the damage, or null.
    */
   #checkSnapshot(name: string): string | null {
     const { id } = parseSnapshotFileName(name)!

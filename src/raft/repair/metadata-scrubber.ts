@@ -53,8 +53,9 @@ interface Damage {
  * memory, so it needs no peer: it writes a new snapshot, and deletes all older snapshots and segments.
  */
 export class MetadataScrubber {
-  /** The last 100 repairs, oldest first, and the number of all repairs. */
+  /** The last 100 repairs, oldest first. */
   readonly repairs: MetadataRepair[] = []
+  /** The number of all repairs, including those that are no longer listed. */
   repairCount = 0
   readonly #options: MetadataScrubberOptions
   readonly #errors: OnceLog
@@ -68,7 +69,7 @@ export class MetadataScrubber {
     this.#errors = new OnceLog(options.clock, (fields, message) => options.logger.error(fields, message))
   }
 
-  /** What is being repaired now; null if no damage is known. */
+  /** Describes the damage that is being repaired now; null if no damage is known. */
   get damage(): string | null {
     return this.#repair?.reason ?? null
   }
@@ -102,7 +103,10 @@ export class MetadataScrubber {
     if (!this.#isClosed) this.#errors.warn({}, `cannot check the metadata log: ${error}`)
   }
 
-  /** Scrubs at full speed, because a read for a follower has failed. Resolves when the follower may ask again. */
+  /**
+   * Starts a scrub without a rate limit. Call this when a read for a follower has failed. Resolves after a short pause,
+   * when the follower may fetch again.
+   */
   suspect(): Promise<void> {
     const { clock } = this.#options
     this.#urgentScrub ??= this.scrub()
@@ -113,7 +117,7 @@ export class MetadataScrubber {
     return pauseUntil(clock, clock.now() + REQUEST_WAIT_MS)
   }
 
-  /** Whether a snapshot may be sent. Kafka installs a snapshot without checking it. */
+  /** Checks a snapshot before it is sent to a follower, because a Kafka follower would install it unchecked. */
   async isIntact(id: SnapshotId): Promise<boolean> {
     const snapshot = this.#options.snapshots.find(id)
     return snapshot !== undefined && (await this.#checkSnapshot(snapshot)) === null
@@ -130,7 +134,10 @@ export class MetadataScrubber {
     this.#timer?.cancel()
   }
 
-  /** Reads a file by its name, not through an open descriptor, because the next start will do so too. */
+  /**
+   * Reads a range of a file by its name, and not through an open descriptor, so that it sees what the next start will
+   * see. Returns an empty buffer if the file is missing.
+   */
   read(path: string, range: FileRange): Promise<Buffer> {
     return this.#options.log.io
       .runInBackground(calls => readRange(calls, path, range))
@@ -156,7 +163,7 @@ export class MetadataScrubber {
     const { truncations } = segment
     let offset = segment.baseOffset
     const visit: BatchVisitor = (buffer, at) => {
-      // The log has forgotten the epochs before its start offset.
+      // The log no longer knows the epochs before its start offset, so accept any epoch there.
       const epoch = offset < log.logStartOffset ? batch.partitionLeaderEpoch(buffer, at) : log.epochOf(offset)
       const problem = checkHeader(buffer, at, offset, epoch)
       if (problem === null) offset = batch.lastOffset(buffer, at) + 1
@@ -168,7 +175,10 @@ export class MetadataScrubber {
     return damage
   }
 
-  /** `isGone` tells whether the node has changed or deleted the file meanwhile, which makes the result void. */
+  /**
+   * Checks the batches of a file, and returns the first damage or null. Also returns null once `isGone` reports that
+   * the node itself has changed or deleted the file during the check.
+   */
   async #checkFile(path: string, size: number, visit: BatchVisitor, isGone: () => boolean, pace?: Pace) {
     await this.#options.log.whenWritten()
     const steps = checkBatches(size, visit)
@@ -187,7 +197,8 @@ export class MetadataScrubber {
     const { log, snapshots, clock, logger } = this.#options
     const { path, reason } = damage
     logger.warn({ reason }, 'found damage in the metadata log')
-    // Renaming a file that somebody has deleted would take the directory offline, so create such files again.
+    // Recreate any file that another program has deleted. The repair renames the old files in order to delete them, and
+    // a rename of a missing file would take the log directory offline.
     const paths = [
       ...log.state.segments.flatMap(one => one.paths()),
       ...snapshots.all.map(({ id }) => snapshots.pathOf(id)),
@@ -207,7 +218,10 @@ export class MetadataScrubber {
     this.#repair = { reason, ended }
   }
 
-  /** Takes snapshots until one covers all segments that exist now. That needs their records to be committed. */
+  /**
+   * Rolls the log, and writes snapshots until one of them replaces all old segments. This may take several attempts,
+   * because a snapshot covers only committed records.
+   */
   async #replaceFiles(reason: string): Promise<void> {
     const { log, clock, replaceLog } = this.#options
     let endOffset = Infinity

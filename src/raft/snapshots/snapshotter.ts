@@ -88,15 +88,17 @@ export class SnapshotGenerator {
   }
 
   /**
-   * Writes a snapshot without reading the log, which may be damaged, and deletes everything before it. With `rewrites`,
-   * it may replace the latest snapshot with one of the same offset. Returns whether it has written a snapshot.
+   * Writes a snapshot of the metadata in memory, without reading the log, which may be damaged. Then deletes all
+   * earlier segments and snapshots. If `rewrites` is true, the new snapshot may replace the latest one at the same
+   * offset. Returns whether a snapshot was written.
    */
   async replaceLog(rewrites: boolean): Promise<boolean> {
     const { log, snapshots, clock, deliveredOffset, quorumAt } = this.#options
     while (this.#writing !== null) await this.#writing
     const image = this.#isClosed ? null : (this.#source?.() ?? null)
     if (image === null) return false
-    // An image does not count control batches. If only those follow, it is also the image at the delivered offset.
+    // Control batches do not advance an image's offset. If only control batches follow the image, it is still valid at
+    // the delivered offset, so the snapshot can end there.
     const endOffset = Math.max(image.offset + 1, image.offset >= this.#countedOffset ? deliveredOffset() : 0)
     const id = { endOffset, epoch: endOffset > image.offset + 1 ? log.epochOf(endOffset - 1) : image.epoch }
     const leastOffset = (snapshots.latest?.endOffset ?? 0) + (rewrites ? 0 : 1)
@@ -138,7 +140,7 @@ export class SnapshotGenerator {
     void this.#track(this.#write(this.#source, reason))
   }
 
-  /** Keeps other snapshots from starting until `writing` has ended, and logs its error. */
+  /** Keeps other snapshots from starting until the promise `writing` settles. Logs the error if it rejects. */
   #track(writing: Promise<void>): Promise<void> {
     this.#writing = writing
       .catch((error: unknown) => {
@@ -247,7 +249,10 @@ export class SnapshotGenerator {
     this.#options.onCleaned()
   }
 
-  /** Removes the files of deleted segments. A broker does that only for `log.dirs`, and a controller has no broker. */
+  /**
+   * Removes the files of deleted metadata segments after `delayMs`. No other task does so: a broker's housekeeping
+   * covers only `log.dirs`, and a node that is only a controller has no such housekeeping.
+   */
   #removeSegmentsIn(delayMs: Millis): void {
     const { clock, log, logger } = this.#options
     const { removals } = log.state.environment

@@ -95,7 +95,7 @@ export class FetchHandler {
   readonly #throttle: LeaderThrottle
   readonly #ahead: ReadAhead
   readonly #waitMsMax: Millis
-  /** The location for counting bytes. That of the partition may still be needed for the response. */
+  /** A scratch location for `bytesReadable`. It cannot use the partition's own, which the response may still need. */
   readonly #counted = readLocation()
   readonly #onUnexpected = (error: unknown): void => {
     this.#options.logger.error({ err: error }, 'unexpected error while handling a fetch')
@@ -112,7 +112,10 @@ export class FetchHandler {
     this.#ahead = new ReadAhead(options.clock, this.#onUnexpected)
   }
 
-  /** Whether a follower gets no records now: they are withheld, or it lags and the replication quota is exceeded. */
+  /**
+   * Whether a follower must get no records now. That is the case if `withholds` says so, or if the follower lags and
+   * the replication quota is exceeded.
+   */
   isThrottled(partition: Partition, { replicaId }: FetchParameters): boolean {
     return replicaId >= 0 && (this.withholds(replicaId) || this.#throttle.isThrottled(partition, replicaId))
   }
@@ -319,8 +322,9 @@ export class FetchHandler {
   }
 
   /**
-   * Returns how many bytes one partition counts towards `minBytes`. It is an estimate if they are not in the page
-   * cache. Any records in an older segment count as all of `minBytes`.
+   * Returns how many bytes of one partition count towards the fetch's `minBytes`. The result is an estimate if the
+   * records are not in the page cache. If the fetch finds records in an older segment, the result is `minBytes`,
+   * because waiting would add nothing to them.
    */
   bytesReadable({ parameters }: FetchOperation, asked: FetchPartition): number {
     const partition = asked.topic?.hosted[asked.index]

@@ -42,7 +42,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** The response's partitions and fetch session. They are computed once and then cached here. */
   outcome: FetchOutcome | null = null
   readonly #handler: FetchHandler
-  /** A unique number for each full count. `FetchPartition.countedBy` uses it to detect stale byte counts. */
+  /** Identifies the latest count of all partitions. A partition's byte count is stale if its `countedBy` differs. */
   #number = 0
   #forgetClose: (() => void) | null = null
   /** The running total of readable bytes across all partitions; -1 before the first count. */
@@ -82,8 +82,9 @@ export class FetchOperation implements Parkable, LoadWaiter {
     this.#bytesReadable = -1
     if (pass.pending.length === 0) {
       if (isWoken || pass.bytes >= parameters.minBytes || pass.remoteBytes > 0) return now
-      // The log may have enough although the pass found less, because a read stops at the end of a segment, and skips a
-      // batch that does not fit. Never respond early without records, or the client would poll in a busy loop.
+      // The logs may hold `minBytes` although this pass read less, because a read stops at the end of a segment and
+      // skips a batch that does not fit. Respond early in that case, but only with some records. An empty response
+      // would make the client poll in a busy loop.
       return pass.bytes > 0 && waitsUntil > now && this.#countAll() >= parameters.minBytes ? now : waitsUntil
     }
     const terms = { startedAt, waitsUntil, minBytes: parameters.minBytes, isFollower: parameters.replicaId >= 0 }

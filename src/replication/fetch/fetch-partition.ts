@@ -68,7 +68,9 @@ export class FetchPartition implements WaitingFetch {
   isUnchecked = false
   /** The read limit: only records before this offset are readable. */
   boundOffset = -1
-  /** The base offset of the active segment when the partition was last read. It reveals a roll during a wait. */
+  /**
+   * The base offset of the active segment at the last read. It shows whether the log has rolled while the fetch waited.
+   */
   activeBaseOffset = 0
 
   operation: FetchOperation | null = null

@@ -56,7 +56,8 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
   }
   asked.highWatermark = highWatermark
   asked.lastStableOffset = lastStableOffset
-  // Followers delete their records below this offset.
+  // Followers delete their records below the log start offset that we report. So report 0 to them while a repair may
+  // still lower our log start offset.
   asked.logStartOffset = mayStartEarlier && parameters.replicaId >= 0 ? 0 : logStartOffset
   asked.boundOffset = bound
   asked.activeBaseOffset = log.activeBaseOffset
@@ -160,7 +161,10 @@ export interface FetchParameters {
   readonly maxBytes: number
 }
 
-/** The error code of a failed read. Clients give up on CORRUPT_MESSAGE, so it means that no repair is possible. */
+/**
+ * Returns the error code for a failed read. Clients do not retry CORRUPT_MESSAGE, so damage that may still be repaired
+ * is reported as KAFKA_STORAGE_ERROR instead.
+ */
 export function readErrorCode(error: unknown, partition: Partition | undefined): ErrorCode {
   const code = errorCodeOf(error)
   const isRepairable = partition?.log.state.integrity.isEnabled === true && !partition.isBeyondRepair

@@ -50,7 +50,7 @@ export class FetcherManager {
     return place?.fetcher?.lagOf(place.replica) ?? -1
   }
 
-  /** Whether a follower has stopped fetching until its next leader epoch. */
+  /** Whether this follower has stopped fetching after an error. It normally resumes only in the next leader epoch. */
   hasFailed(partition: Partition): boolean {
     const place = this.#places.get(partition)
     return place?.fetcher?.hasFailed(place.replica) === true

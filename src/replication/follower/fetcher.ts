@@ -270,7 +270,8 @@ export class Fetcher {
       outcomes.syncing.push(state)
       this.#continueAfter(state, log.sync())
     } else if (log.logEndOffset !== endOffset) this.#awaitWritten(state, outcomes)
-    // The first batch is always sent whole, so its length or its leader epoch is wrong.
+    // The response has records, but none was appended. A leader always sends the first batch whole, so that batch must
+    // have a damaged length or leader epoch.
     else if (part.records !== null && part.records.length > 0) this.#parts.onBadBatches?.(partition)
   }
 
@@ -281,7 +282,8 @@ export class Fetcher {
       const fields = { partition: partition.name, from: partition.log.logEndOffset, to: offset }
       logger.info(fields, `truncating to offset ${offset}: the leader's log diverges`)
     }
-    // A leader never disowns its own batches, unless the leader epoch of one was damaged when it sent that batch.
+    // This leader makes us truncate, although it has sent us batches in its current epoch. That happens only if one of
+    // those batches had a damaged leader epoch.
     if (this.#appended.has(state)) this.#parts.onBadBatches?.(partition)
     const cause = truncationCause(partition, nodeId, offset, clock.wallTime())
     partition.truncateTo(offset, cause)

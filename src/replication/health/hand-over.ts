@@ -33,7 +33,10 @@ export interface HandOverParts {
   readonly servingStates: ServingStates<LogDirectory>
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
-  /** A replica whose repair takes long is handed over like one on a stalled disk, but keeps fetching. */
+  /**
+   * Finds the damaged replicas. If a repair takes long, its replica leaves the ISR like a replica on a stalled disk,
+   * but it keeps fetching.
+   */
   readonly repairs?: Pick<Repairs, 'damaged' | 'isOut'>
   readonly actions: HandOverActions
 }
@@ -271,7 +274,10 @@ export class HandOver {
   }
 }
 
-/** The controller learns of a failed directory from the heartbeats, so its replicas need no hand-over. */
+/**
+ * Whether a replica is removed or offline. An offline replica needs no hand-over, because the heartbeats already report
+ * its failed directory to the controller.
+ */
 function isGone({ isRemoved, isOffline }: Partition): boolean {
   return isRemoved || isOffline
 }

@@ -65,7 +65,7 @@ export class BackgroundCleaner {
     if (this.#config.cleanerEnabled) for (const worker of this.#workers) this.#pause(worker, this.#clock.now())
   }
 
-  /** Applies a change of `log.cleaner.backoff.ms` to the pauses that have begun. */
+  /** Applies a change of `log.cleaner.backoff.ms` to the cleaners that are pausing now. */
   optionsChanged(): void {
     for (const worker of this.#workers) if (worker.pausedAt !== null) this.#pause(worker, worker.pausedAt)
   }

@@ -110,7 +110,8 @@ export class LogRetention {
     if (released > 0 && !isGone()) await log.recordIntegrity(released)
     await log.io.whenRoom()
 
-    // A roll needs the producer state. Ask last, because the active segment may have expired during the waits.
+    // Rolling the active segment needs the producer state, so load it. Plan again after each wait, because the active
+    // segment may have expired in the meantime.
     for (plan = await planNow(); plan?.rolls === true; plan = await planNow()) {
       const preparing = log.prepare()
       if (preparing === null) break
@@ -125,7 +126,7 @@ export class LogRetention {
     const { log, name } = partition
     await log.prepareEpochs()
     const epoch = log.state.epochs.epochOf(offset - 1)
-    // An epoch that ends at the offset makes the lookup stop there, even inside a remote segment.
+    // Pretend that the epoch ends at `offset`. The lookup then stops exactly there, even inside a remote segment.
     const target = { offset, epoch, epochEndOffset: offset, logStartOffset: log.logStartOffset }
     try {
       return (await this.#replicas.tier?.findBeginning(partition, target, isGone))?.producerSnapshot ?? null
@@ -138,8 +139,9 @@ export class LogRetention {
 }
 
 /**
- * The offset below which the integrity record must give up segments before they are deleted, or 0. That write is done
- * in the background, so that appends do not wait for its sync.
+ * Returns the offset below which segments must be removed from the integrity record before retention deletes them. The
+ * caller writes the record in the background, so that appends do not wait for its sync. Returns 0 if no such write in
+ * advance is needed.
  */
 function releasedOffset({ log: { state, io }, config }: Partition, { count, doubted }: RetentionPlan): number {
   if (io.mode === 'inline' || config.cleanupPolicy.compact || doubted.length > 0) return 0

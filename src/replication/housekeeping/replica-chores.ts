@@ -9,13 +9,16 @@ import type { Chore, Housekeeping } from './housekeeping.js'
 
 /** The maximum interval between checks for files to remove, in case the wall clock jumps ahead. */
 const SECOND_MS = 1000
-/** After a kill, recovery checks about the appends of this time. */
+/** The interval between resume points. After a kill, recovery checks only the appends of about this much time. */
 const RESUME_POINT_MS = 1000
 /** File removal may be delayed this long beyond `file.delete.delay.ms`, so that files are removed in batches. */
 const REMOVAL_MS = 50
 /** The shortest pause between two checks for `flush.ms`, so that logs with close deadlines share a check. */
 const FLUSH_PAUSE_MS_MIN = 10
-/** The longest such pause, in case the wall clock jumps ahead. A check also forgets the logs that were deleted. */
+/**
+ * The longest pause between two checks for `flush.ms`. It limits the delay if the wall clock jumps ahead, and the time
+ * for which deleted logs stay in the waiting set.
+ */
 const FLUSH_PAUSE_MS_MAX = 60_000
 
 export interface ChoreOptions {
@@ -117,7 +120,7 @@ function addFlush(housekeeping: Housekeeping, replicas: ReplicaManager, config: 
       for (const log of waiting) {
         if (log.isClosed || log.nextFlushDueMs === Infinity) waiting.delete(log)
         else if (log.nextFlushDueMs <= now) {
-          // The log reports again if this sync misses a record.
+          // If this sync leaves a record unsynced, the log reports that, and is added to `waiting` again.
           waiting.delete(log)
           log.syncInBackground()
         }

@@ -36,7 +36,7 @@ export interface PartitionHost {
   readonly runJob?: RunBatchJob
   /** The broker's tiered storage, if it has an object store. */
   readonly tier?: Pick<Tier, 'reader'> | null
-  /** True while no majority of the brokers confirms the wall clock. Nothing expires by time then. */
+  /** True while no majority of the brokers confirms this node's wall clock. Nothing is then deleted for its age. */
   readonly isExpirySuspended?: boolean
   /** Monotonic time. */
   now(): Millis
@@ -95,11 +95,17 @@ export class Partition {
   isRemoved = false
   /** True if another replica won an unclean election, until this one rejoins the ISR. ReplicaUpdater sets it. */
   isPassedOver = false
-  /** True while this replica has damaged records that no other replica has intact. Its repair sets it. */
+  /** True while this replica has damaged records that no other replica has intact. ReplicaRepair sets this flag. */
   isBeyondRepair = false
-  /** Whether the running repair only catches up with compaction, which is no sign of a bad disk. */
+  /**
+   * True if the running repair is needed only because this follower missed tombstones that the leader's compaction has
+   * removed. Such a repair is no sign of a bad disk.
+   */
   hasMissedTombstones = false
-  /** While a follower copies compacted records: how far its leader had compacted when it began. See `checkPurged`. */
+  /**
+   * The offset up to which the leader had compacted its log when this follower began to copy the compacted records. It
+   * is 0 while the follower is not copying such records. See `checkPurged`.
+   */
   copiedCleanedBelow = 0
 
   readonly #host: PartitionHost
@@ -315,7 +321,7 @@ export class Partition {
 
   /* ---- The log of a follower ---- */
 
-  /** Whether the leader accounts for each gap in its log. */
+  /** Whether the leader keeps integrity records, and so explains each gap in its log to us (see DeletionNotes). */
   get isLeaderAccounting(): boolean {
     return this.#host.brokers.keepsIntegrityRecords?.(this.leaderId) ?? false
   }

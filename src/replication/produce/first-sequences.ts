@@ -3,7 +3,7 @@ import * as batch from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { apiError } from '../replication-error.js'
 
-/** The limit of each table. Beyond it, a broker forgets the oldest entry. */
+/** The maximum number of entries in each map of FirstSequences. When a map is full, its oldest entry is dropped. */
 const REMEMBERED_MAX = 10_000
 
 /** The errors after which no client sends the batch again. */
@@ -15,29 +15,36 @@ const FINAL_ERRORS: readonly number[] = [
 ]
 
 /**
- * Checks the sequence of the first batch that a partition ever gets (KAFKA-15591).
+ * Checks the sequence number of the first batch that a partition ever gets (KAFKA-15591).
  *
  * A log accepts any sequence from a producer that it does not know, because the producer's state may have expired. In a
- * new partition that loses records: batch 0 is refused because the broker is not the leader yet, batch 1 is appended,
- * and each retry of batch 0 is then out of order. So an empty partition requires sequence 0.
+ * new partition, this rule can lose records. Batch 0 is refused because the broker is not the leader yet, batch 1 is
+ * appended, and every retry of batch 0 is then out of order. So an empty partition requires sequence 0.
  *
- * Many clients cannot recover from that refusal: librdkafka reports a fatal error, and kafkajs and aiokafka fail each
- * send. So a later sequence is accepted if it overtakes nothing, because the batch before it will not be sent again.
- * That batch was either written to a deleted partition of this name, or refused for good.
+ * Many clients cannot recover if their batch is refused for this reason: librdkafka reports a fatal error, and kafkajs
+ * and aiokafka fail every later send. So an empty partition also accepts a later sequence if the preceding batch will
+ * never be sent again. That is true in two cases: the preceding batch was written to a deleted partition of the same
+ * name, or it was refused with an error that clients do not retry.
  */
 export class FirstSequences {
-  /** Producers with lower ids may have written records that are gone. The test controls set this at a reset. */
+  /**
+   * Producers with ids below this may start at any sequence, because their earlier records may have been deleted. The
+   * test controls set it when they reset the broker.
+   */
   exemptIdsBelow = 0
-  /** All producer ids that existed when this broker started are lower. */
+  /** An upper bound (exclusive) for the producer ids that existed when this broker started. */
   idsAtStart = 0
   readonly #config: { readonly checksFirstSequence: boolean }
-  /** The next sequence of a producer in a partition. */
+  /** The sequence at which a producer may continue in an empty partition, by partition, producer id and epoch. */
   readonly #next = new Map<string, number>()
-  /** For a deleted partition whose producers this broker did not know: all of their ids are lower. */
+  /**
+   * Has an entry for each deleted partition whose producers this broker did not know. The value is an upper bound
+   * (exclusive) for the ids of those producers.
+   */
   readonly #idsBelow = new Map<string, number>()
   /**
-   * The producers whose batch 0 was refused, and will be sent again. They continue nothing, whatever their id. The key
-   * has only the partition's index, because the refusal of an unknown topic id has no name.
+   * The producers whose batch 0 was refused and will be sent again. They must start at sequence 0, even if their id is
+   * below one of the bounds above. The key omits the topic's name, because a request with an unknown topic id has none.
    */
   readonly #retrying = new Map<string, true>()
 
@@ -56,7 +63,7 @@ export class FirstSequences {
         remember(this.#next, keyOf(partition, producerId, producerEpoch), batch.incrementSequence(lastSequence, 1))
       }
     } else if (log.logEndOffset > 0) {
-      // Nobody has written since the start, or the producers would be loaded.
+      // The producer state is not loaded, so nobody has written to this log since the broker started.
       remember(this.#idsBelow, partition, this.idsAtStart)
     }
   }
@@ -64,7 +71,7 @@ export class FirstSequences {
   /** Notes that the whole batch at `at` was refused. `topic` is undefined if this broker does not know the topic. */
   noteRefusal(topic: string | undefined, index: number, buffer: Uint8Array, at: number, errorCode: number): void {
     if (!batch.hasProducerId(buffer, at)) return
-    // Java's producer sends the halves of a batch that is too large.
+    // MESSAGE_TOO_LARGE is final only for a single record. Java's producer splits a larger batch and sends it again.
     const isUnsplittable = errorCode === ErrorCode.MESSAGE_TOO_LARGE && batch.recordsCount(buffer, at) === 1
     if (!isUnsplittable && !FINAL_ERRORS.includes(errorCode)) {
       if (batch.baseSequence(buffer, at) === 0) remember(this.#retrying, batchKeyOf(index, buffer, at), true)
@@ -74,7 +81,7 @@ export class FirstSequences {
     }
   }
 
-  /** Throws ApiError unless the validated batch may be the first one of the partition. */
+  /** Throws ApiError if this validated batch must not be the first batch of the partition. */
   admit(topic: string, index: number, buffer: Uint8Array, at: number): void {
     if (!batch.hasProducerId(buffer, at) || !this.#config.checksFirstSequence) return
     if (this.#mayBeFirst(topic, index, buffer, at)) {
@@ -90,7 +97,7 @@ export class FirstSequences {
 
   #mayBeFirst(topic: string, index: number, buffer: Uint8Array, at: number): boolean {
     const partition = `${topic}-${index}`
-    // A lower sequence is the retry of a batch whose response was lost.
+    // Accept a sequence below the expected one too: it is the retry of a batch whose response was lost.
     if (batch.baseSequence(buffer, at) <= (this.#next.get(batchKeyOf(partition, buffer, at)) ?? 0)) return true
     const idsBelow = Math.max(this.exemptIdsBelow, this.#idsBelow.get(partition) ?? 0)
     return batch.producerId(buffer, at) < idsBelow && !this.#retrying.has(batchKeyOf(index, buffer, at))

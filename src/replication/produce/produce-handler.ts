@@ -363,7 +363,7 @@ export class ProduceHandler {
     if (pending.hasErrors && pending.need === null) this.#noteRefusal(raw, i, topic)
   }
 
-  /** Reports a batch that was refused, unless its partition is known to have records. */
+  /** Tells FirstSequences about a refused batch, unless the batch's partition is known to have records. */
   #noteRefusal({ buffer }: RawRequest, i: number, topic: HostedTopic | undefined): void {
     const { partitionIndex, recordsAt, recordsBytes } = this.#request
     const [index, at, code] = [partitionIndex[i]!, recordsAt[i]!, this.#pending.results.errorCode[i]!]
@@ -513,7 +513,8 @@ export class ProduceHandler {
       recordsBytes[i]! >= HEAVY_BYTES ||
       partitionCount >= METERED_PARTITIONS
     if (isMetered && !this.#options.work.admit()) return 'time'
-    // A large request with small batches never waits, but its connection takes turns with the others.
+    // A large request with small batches is never deferred. Its time is still charged to the budget, so that its
+    // connection takes turns with the others under overload.
     if (raw.end - raw.start >= HEAVY_BYTES) this.#options.work.begin()
     if (!checksSchemas) return null
     return this.#options.schemaCheck().acceptsAtOnce(this.#schemaCheckedBatch(raw, i, partition)) ? null : 'schemas'

@@ -10,7 +10,7 @@ import type { Partition } from '../partition/partition.js'
 import type { Examiner } from './examiner.js'
 import type { AnswerFields, Question } from './peer-tag.js'
 
-/** A digest covers at most about this many bytes, so that its answer arrives in time. */
+/** The approximate maximum of bytes that one digest covers, so that the answer arrives before the request times out. */
 const DIGESTED_BYTES_MAX = 16 * 1024 * 1024
 
 export async function answerQuestion(
@@ -45,7 +45,10 @@ function describeStart({ log, isr, highWatermark }: Partition, fromOffset: numbe
   }
 }
 
-/** Reads intact batches, with what a repair must know to join them to those of another replica. */
+/**
+ * Reads intact batches for a repair. Also returns how far this replica has compacted and committed, which decides
+ * whether its batches can be combined with those of another replica.
+ */
 export async function readForRepair(
   partition: Partition,
   { fromOffset, toOffset }: Pick<Question, 'fromOffset' | 'toOffset'>,
@@ -54,7 +57,8 @@ export async function readForRepair(
 ) {
   const { log } = partition
   const { state } = log
-  // Among gaps, only the digest of the whole segment shows that no base offset has changed.
+  // Where the log may have gaps, a damaged base offset looks like just another gap. Only the digest of the whole
+  // segment can reveal it, so examine the segment first.
   const segment = state.segments[state.segmentIndexOf(fromOffset)]
   const mayHaveGaps = fromOffset < state.integrity.contiguousFrom
   if (mayHaveGaps && segment?.recorded?.digest != null) await examiner.examineUnlessRecent(log, segment)
@@ -70,7 +74,7 @@ export async function readForRepair(
   }
 }
 
-/** Below this offset, the log has no value that a tombstone below it has deleted. */
+/** Returns the offset up to which the log is compacted: every tombstone below it has removed its key's older values. */
 export function cleanedBelow({ log: { state } }: Partition): number {
   return Math.max(state.cleanedOffset, state.integrity.purgedBelow)
 }

@@ -13,34 +13,42 @@ export interface ClusterClockParts {
   readonly skewMsMax: Millis
 }
 
-/** The offset of another broker's own clock, and the offset that it uses if that is confirmed. */
+/**
+ * Another broker's clock, as offsets from our monotonic time (see ClusterClock). `own` is its machine's clock.
+ * `confirmed` has the offset that the broker uses, or is empty if the other brokers have not confirmed that offset.
+ */
 interface PeerClock {
   readonly own: Millis
   readonly confirmed: readonly Millis[]
 }
 
-/** The pause between two comparisons, and the shorter one while the clock is in doubt. */
+/** The pause between two comparisons of the clocks. */
 const POLL_MS: Millis = 30_000
+/** The pause while our clock is unconfirmed, or contradicted by the other brokers. */
 const DOUBTED_POLL_MS: Millis = 1000
 const ASKED_MAX = 4
-/** A broker that hangs must not delay the verdict of the others. */
+/** How long a comparison waits for answers, so that a broker that hangs does not delay the result. */
 const ANSWER_MS_MAX: Millis = 2000
-/** A problem with the clock is logged this often. An unconfirmed clock is logged only after that time. */
+/**
+ * The interval at which a problem with the clock is logged. If no other broker answers, the first warning also waits
+ * this long.
+ */
 const LOG_MS: Millis = 300_000
 
 /**
- * A wall clock that the other brokers confirm. One wrong clock would otherwise expire the records of all replicas, or
- * give them timestamps that the others take for expired.
+ * A wall clock that is checked against the other brokers' clocks. Without the check, one wrong clock could expire the
+ * records of all replicas, or give records timestamps that the other brokers treat as expired.
  *
- * Each clock is held as its *offset*: wall time minus our monotonic time. That changes only when the clock is set, or
- * when the machine sleeps. So a jump of our own clock is noticed at its first use, and the old offset stays in use.
+ * Each clock is stored as an *offset*: its wall time minus our monotonic time. An offset changes only when the clock is
+ * set or the machine sleeps. So we notice a jump of our own clock as soon as we read it, and keep using the old offset.
+ * A comparison with the other brokers then decides which time we use:
  *
- *   most brokers agree                    their time counts, even against our own clock
- *   no majority, our clock is unchanged   it stays confirmed
- *   no majority, another is confirmed     its time counts
- *   otherwise                             the latest time is used, and nothing expires by time
+ *   most brokers agree                          their time, even if our own clock differs
+ *   no majority, our confirmed time still fits  our time, which stays confirmed
+ *   no majority, another broker is confirmed    that broker's time
+ *   otherwise                                   the latest of all times, and nothing expires by time
  *
- * A broker without peers that can answer believes its own clock.
+ * A broker trusts its own clock if the cluster has no other broker that supports this comparison.
  */
 export class ClusterClock {
   /** The clock to use in place of the machine's. */
@@ -50,8 +58,9 @@ export class ClusterClock {
   readonly #parts: ClusterClockParts
   #peerIds: number[] = []
   #hasPeers = false
-  /** The offset that is in use, and that of our own clock when it was last compared. */
+  /** The offset of the time that this broker uses. */
   #offset: Millis
+  /** The offset of this machine's clock when it was last compared. */
   #ownOffset: Millis
   #isConfirmed = false
   #isOutvoted = false
@@ -71,12 +80,12 @@ export class ClusterClock {
     this.port = { now, at, soon, wallTime: () => this.#wallTime() }
   }
 
-  /** The answer to another broker's question. */
+  /** Returns this machine's time and the confirmed time (-1 if there is none), for another broker that asks. */
   describe(): { readonly wallTime: Millis; readonly confirmedTime: Millis } {
     return { wallTime: this.#parts.clock.wallTime(), confirmedTime: this.#isConfirmed ? this.#wallTime() : -1 }
   }
 
-  /** The time against which ages are measured; -Infinity while nothing may expire. */
+  /** Returns the time against which ages are measured, or -Infinity while the clock is unconfirmed. */
   expiryTime(): Millis {
     const wallTime = this.#wallTime()
     return this.#isConfirmed || !this.#hasPeers ? wallTime : -Infinity
@@ -95,13 +104,13 @@ export class ClusterClock {
     return this.#agree(wallTime - now, this.#offset) ? wallTime : Math.floor(now + this.#offset)
   }
 
-  /** Call this when brokers have changed. */
+  /** Updates the list of brokers whose clocks are compared with ours. Call this when the brokers have changed. */
   setBrokers({ cluster, topics }: MetadataImage): void {
     const { nodeId, clock } = this.#parts
     const peers = [...cluster.brokers.values()].filter(broker => broker.id !== nodeId && findLineageId(broker) !== null)
     if (!this.#hasPeers) this.#offset = this.#ownOffset = clock.wallTime() - clock.now()
     const ids = peers.filter(({ fenced }) => !fenced).map(({ id }) => id)
-    // A broker that is down and has no replicas may have left the cluster for good.
+    // A fenced broker counts as a peer only if it has replicas. Otherwise it may have left the cluster for good.
     const hasReplicas = ({ id }: { id: number }): boolean =>
       [...topics.all()].some(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(id)))
     this.#hasPeers = ids.length > 0 || peers.some(hasReplicas)
@@ -135,7 +144,8 @@ export class ClusterClock {
     const asking = this.#peerIds.slice(0, ASKED_MAX).map(async id => {
       const answer = await this.#askOffset(id)
       answers.push(answer)
-      // Records are stamped meanwhile, so do not wait for a slow broker before leaving a clock that may be wrong.
+      // Adopt a confirmed time at once, without waiting for slower brokers. Records get timestamps during the
+      // comparison, and our own clock may be wrong.
       if (!this.#isConfirmed) this.#offset = answer?.confirmed[0] ?? this.#offset
     })
     await pauseUntil(
@@ -177,7 +187,8 @@ export class ClusterClock {
     this.#offset = trusted ?? this.#offset
     const isSupported = all.some(offset => this.#agree(offset, this.#offset))
     this.#isConfirmed = trusted !== undefined || (this.#isConfirmed && isSupported)
-    // Without a verdict, use the latest time: it lets us accept all records, and makes none of them look expired.
+    // If no time is confirmed, use the latest one. With it, we reject no record for a timestamp in the future, and no
+    // other broker treats the timestamps that we assign as expired.
     if (!this.#isConfirmed) this.#offset = Math.max(this.#offset, ...others, this.#isOutvoted ? -Infinity : own)
     this.#isOutvoted = !this.#agree(own, this.#offset) && (this.#isConfirmed || this.#isOutvoted)
     const [nearest] = others.sort((left, right) => Math.abs(left - own) - Math.abs(right - own))

@@ -6,21 +6,23 @@ import { type Answer, askPeer } from './peer-tag.js'
 import type { SourceParts } from './sources.js'
 
 /**
- * - fine: no other replica contradicts this one, or it has a second replica on its side;
- * - wrong: another replica has records that this one lacks, or two others agree against it;
- * - undecided: one other replica has different batches, and there is no third;
+ * The result of comparing a range of this replica with the other in-sync replicas:
+ *
+ * - fine: no other replica contradicts this one, or at least one other replica agrees with it;
+ * - wrong: another replica has records that this one lacks, or two others agree with each other but not with this one;
+ * - undecided: the other replicas have different batches, but no two replicas agree;
  * - unanswered: none of the other replicas has answered.
  */
 export type Verdict = 'fine' | 'wrong' | 'undecided' | 'unanswered'
 
-/** Compares a range of valid batches with the other in-sync replicas. Usually it asks only one of them. */
+/** Compares a range of valid batches with the other in-sync replicas. Usually the first answer decides. */
 export async function compareRange(parts: SourceParts, partition: Partition, own: DigestedRange): Promise<Verdict> {
   const { nodeId, peers, image } = parts
   const { fromOffset, toOffset } = own
   const place = { topicId: partition.topic.id, partition: partition.index, leaderEpoch: partition.leaderEpoch }
   const question = { action: 'digest', ...place, fromOffset, toOffset }
   const others = partition.isr.filter(id => id !== nodeId && findLineageId(image()?.cluster.broker(id)) !== null)
-  // Each replica begins with its successor, so that all pairs of three replicas are compared.
+  // Each replica first asks the one with the next higher node id. With three replicas, every pair is then compared.
   const dissenters: Answer[] = []
   const silent = new Set<number>()
   for (const id of [...others.filter(id => id > nodeId).sort(), ...others.filter(id => id < nodeId).sort()]) {
@@ -29,7 +31,8 @@ export async function compareRange(parts: SourceParts, partition: Partition, own
     if (theirs?.kind !== 'intact' || !isComparable(partition, question, nodeId)) continue
     const isWhole = theirs.nextOffset === toOffset
     const isSame = isWhole && theirs.digest === own.digest
-    // Two replicas may have copied the same hole, so a range with gaps needs the word of all.
+    // One matching replica is enough only if the range has no gaps. Two replicas may have copied the same hole, so for
+    // a range with gaps we ask all of them.
     if (isSame && own.offsetCount === toOffset - fromOffset) return 'fine'
     if (theirs.offsetCount > own.offsetCount && theirs.offsetCount === theirs.nextOffset - fromOffset) return 'wrong'
     if (isSame || !isWhole || theirs.offsetCount < own.offsetCount) continue

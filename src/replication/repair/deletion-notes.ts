@@ -1,7 +1,7 @@
 /**
- * A private tagged field of a partition in a Fetch response, in which a leader accounts for what it has deleted. It is
- * sent only to a follower that is behind the log start offset, a gap, or a tombstone or marker that compaction has
- * removed. Kafka's followers ignore it.
+ * A private tagged field of a partition in a Fetch response, in which the leader explains which records it has deleted
+ * on purpose. The leader sends it only to a follower that has yet to pass the leader's log start offset, a gap in the
+ * log, or a tombstone or transaction marker that compaction has removed. Kafka's followers ignore the field.
  */
 
 import type { Reader } from '#protocol/reader.js'
@@ -15,7 +15,7 @@ const VALUE_BYTES = 32
 /** The size of the field with its tag and length. */
 export const DELETION_NOTES_BYTES = 4 + VALUE_BYTES
 
-/** The values of the leader's IntegrityRecord, and the result of `cleanedBelow`. */
+/** The leader's offsets of the same names: see IntegrityRecord, and the function `cleanedBelow`. */
 export interface DeletionNotes {
   readonly deletedBelow: number
   readonly purgedBelow: number
@@ -57,9 +57,12 @@ export function readDeletionNotes(reader: Reader, size: number): DeletionNotes {
 }
 
 /**
- * Call this before a follower appends fetched batches. If the leader has removed a tombstone or a marker that we never
- * got, our older records may hold the deleted value or the unfinished transaction. They are then marked, so that the
- * repair replaces them. That is not needed if the leader had compacted them with that tombstone before we copied them.
+ * Marks a follower's segments for repair if the follower has missed a tombstone or a transaction marker. Call this
+ * before the follower appends fetched batches.
+ *
+ * If the leader's compaction has removed a tombstone or marker that the follower never fetched, the follower's older
+ * records may still hold the deleted value or the unfinished transaction. The repair replaces those records. It is not
+ * needed if the leader had already applied that tombstone to the older records when the follower copied them.
  */
 export function checkPurged(
   partition: Partition,

@@ -4,12 +4,15 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { Segment } from '#storage/segment/segment.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 
-/** For this long, an examination vouches for the segment's batches when another replica copies them. */
+/** A segment that was examined within this time is not examined again before another replica copies its batches. */
 const RECENT_MS: Millis = 60_000
 
 type OnRebuilt = (log: PartitionLog, reason: string) => void
 
-/** Examines segments for all who ask, and remembers when it did. Methods reject with LogError if the log changes. */
+/**
+ * Examines segments for the scrubber and for repairs, and remembers when each segment was last examined. Its methods
+ * reject with LogError if the log changes during an examination.
+ */
 export class Examiner {
   checkedBytes = 0
   readonly #clock: Clock
@@ -28,7 +31,7 @@ export class Examiner {
     return this.#examinedAt.get(segment) ?? -Infinity
   }
 
-  /** Without a `pace`, it reads as fast as it can, but lets other work run between two reads. */
+  /** Runs `examineSegment`. Without a `pace`, it reads at full speed, but lets other work run between two reads. */
   async examine(log: PartitionLog, segment: Segment, pace?: Pace): Promise<DigestedRange[]> {
     const ranges = await examineSegment(
       log,

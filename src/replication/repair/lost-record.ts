@@ -9,9 +9,14 @@ import { type Answer, askPeer } from './peer-tag.js'
 import type { SourceParts } from './sources.js'
 
 /**
- * A log that has lost its integrity record may have lost segments too. The offsets before its start, if a replica in
- * sync has them, and those between its segments are marked for repair. If the record is stale, all compacted segments
- * are marked. The doubt stays until other replicas can tell.
+ * Finds out what a log has lost, if its integrity record is missing or outdated. A log without its record may have lost
+ * segments too, so this function asks the other replicas, and marks these parts for repair:
+ *
+ * - the offsets before the log's start, if an in-sync replica has them;
+ * - the gaps between the log's segments;
+ * - all compacted segments, if the record is an outdated copy.
+ *
+ * If the replicas that could tell do not answer, the log stays in doubt (`isDoubted`), and a later call tries again.
  */
 export async function settleDoubt(parts: SourceParts, partition: Partition, nowMs: number): Promise<void> {
   const { log } = partition
@@ -21,7 +26,8 @@ export async function settleDoubt(parts: SourceParts, partition: Partition, nowM
   if (partition.log !== log || log.isClosed || log.state.truncations !== truncations) return
   if (integrity.isStartDoubted && !settleStart(partition, answers, nowMs)) return
 
-  // Compaction leaves gaps too. A replica that has its record then supplies no batches for them.
+  // A witness is a replica that still has its integrity record. Marking a gap is harmless if compaction has left it,
+  // because the witness then supplies no batches for that gap.
   const hasWitness = answers.some(answer => answer?.kind === 'intact')
   if ((gaps.length > 0 || integrity.isStale) && !hasWitness && answers.includes(null)) return
   if (integrity.isStale) {
@@ -45,7 +51,10 @@ export async function settleDoubt(parts: SourceParts, partition: Partition, nowM
   integrity.doubtStart(-1)
 }
 
-/** Returns the closed segments that end before the next one, with their end offsets. Suspects unreadable ones. */
+/**
+ * Returns each closed segment whose batches end before the next segment begins, with the offset at which they end.
+ * Reports a segment that cannot be read as suspect.
+ */
 async function findGaps({ state }: PartitionLog): Promise<[Segment, number][]> {
   const gaps: [Segment, number][] = []
   for (const segment of state.segments.slice(0, -1)) {
@@ -58,7 +67,10 @@ async function findGaps({ state }: PartitionLog): Promise<[Segment, number][]> {
   return gaps
 }
 
-/** Returns false while a replica may have earlier records, but is down or not in sync. */
+/**
+ * Decides from the other replicas' answers where the log should start, and marks lost first records for repair. Returns
+ * false if it cannot decide yet, because a replica that may have earlier records is down or not in sync.
+ */
 function settleStart(partition: Partition, answers: readonly (Answer | null)[], nowMs: number): boolean {
   const { log } = partition
   const { integrity, localStartOffset, isTiered } = log.state
@@ -75,7 +87,7 @@ function settleStart(partition: Partition, answers: readonly (Answer | null)[], 
   return true
 }
 
-/** Raises the log start offset over missing first records, if all other replicas have deleted them by now. */
+/** Raises the log start offset past missing records at the log's start, if all other replicas have deleted them too. */
 export async function dropExpiredStart(parts: SourceParts, partition: Partition, missingEnd: number): Promise<void> {
   const { log } = partition
   const answers = await askStarts(parts, partition)
@@ -84,7 +96,10 @@ export async function dropExpiredStart(parts: SourceParts, partition: Partition,
   log.advanceStart(Math.min(start, partition.highWatermark), 0)
 }
 
-/** Null stands for a broker that does not answer. Kafka and older versions are left out. */
+/**
+ * Asks the other replicas where their logs start. The result has null for each broker that does not answer. Brokers
+ * that run Kafka or an older version of Ottla are not asked.
+ */
 function askStarts({ nodeId, peers, image }: SourceParts, partition: Partition): Promise<(Answer | null)[]> {
   const { replicas, topic, index, log } = partition
   const question = { action: 'start', topicId: topic.id, partition: index, fromOffset: log.localStartOffset }

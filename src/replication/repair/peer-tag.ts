@@ -1,4 +1,4 @@
-/** A private tagged field of DescribeLogDirs, with which brokers ask each other for second opinions and for records. */
+/** A private tagged field of DescribeLogDirs, with which brokers ask each other for times, digests and records. */
 
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import {
@@ -22,12 +22,14 @@ const QuestionMessage = message({
   flexible: '0+',
   fields: {
     /**
-     * - time: only the wall clock;
+     * What the sender asks for:
+     *
+     * - time: the receiver's wall clock;
      * - read: intact batches from `fromOffset` on, whether they are committed or not;
      * - digest: a digest of the committed batches in the range, if the replica is in sync in this leader epoch;
-     * - start: the log start offset as `nextOffset`. The kind is `absent` if the log ends before `fromOffset`, and
-     *   `damaged` if it has lost its integrity record;
-     * - check: nothing, but the sender has got damaged batches for `fromOffset`.
+     * - start: the log start offset, returned as `nextOffset`. The answer's kind is `absent` if the log ends before
+     *   `fromOffset`, and `damaged` if the log has lost its integrity record;
+     * - check: that the receiver examines its log, because it has sent damaged batches for `fromOffset`.
      */
     action: string,
     topicId: uuid.default(ZERO_UUID),
@@ -43,20 +45,23 @@ const AnswerMessage = message({
   versions: '0',
   flexible: '0+',
   fields: {
-    /** The broker's own clock, and the time that it uses if other brokers have confirmed that. */
+    /** The time of the broker's own clock. */
     wallTime: int64.default(-1),
+    /** The time that the broker uses, if other brokers have confirmed it; otherwise -1. */
     confirmedTime: int64.default(-1),
-    /** `kind`, `nextOffset` and `batches` are those of IntactBatches. The kind `unavailable` is no answer. */
+    /** `kind`, `nextOffset` and `batches` are as in IntactBatches. The kind `unavailable` counts as no answer. */
     kind: string.default('absent'),
     nextOffset: int64.default(-1),
     batches: bytes.nullable().default(null),
     digest: uint32.default(0),
     offsetCount: int64.default(0),
-    /** How far compaction has come, and where it last removed a tombstone or a marker. */
+    /** The offset up to which the log is compacted. */
     cleanedBelow: int64.default(0),
+    /** The offset after the last tombstone or transaction marker that compaction has removed. */
     purgedBelow: int64.default(0),
-    /** The base offset of the first segment, and the offset below which somebody has deleted the records. */
+    /** The base offset of the first segment. */
     baseOffset: int64.default(0),
+    /** The offset below which records were deleted on purpose, as with DeleteRecords. */
     deletedBelow: int64.default(0),
     /** The high watermark, or 0 if the replica is not in sync. */
     committedBelow: int64.default(0),
@@ -72,7 +77,10 @@ export const ANSWER_TAG = privateMessageTag(30_021, AnswerMessage)
 
 export type Peers = Pick<BrokerClients, 'call'>
 
-/** Resolves with null if the broker cannot answer now, or does not know the field. Never rejects. */
+/**
+ * Sends a question to another broker. Resolves with null if that broker cannot answer now, or does not know the tagged
+ * field. Never rejects: if the request fails, it calls `onSilence`.
+ */
 export async function askPeer(
   peers: Peers,
   nodeId: number,

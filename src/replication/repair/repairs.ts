@@ -20,18 +20,18 @@ export interface RepairsOptions extends Pick<ScrubberParts, 'quorum'> {
   readonly clock: Clock
   readonly logger: Logger
   readonly config: ReplicationConfig
-  /** Asks other brokers for records and digests. Without it, no broker answers. */
+  /** The connections for asking other brokers for records and digests. If absent, every question goes unanswered. */
   readonly peers?: Peers | undefined
-  /** Compares the wall clock with the other brokers'. Without it, the clock is believed. */
+  /** Compares the wall clock with the other brokers' clocks. If absent, the local clock is trusted. */
   readonly clusterClock?: ClusterClock | undefined
 }
 
 /** How many replicas of one log directory are repaired at a time. */
 const RUNNING_MAX = 2
 const BACK_OFF = doubling(100, 30_000)
-/** A replica in the ISR is handed over only if its repair takes longer than this. Most repairs are faster. */
+/** A damaged replica leaves the ISR only if its repair takes longer than this. Most repairs are faster. */
 const HAND_OVER_MS: Millis = 1000
-/** The pause between two complaints about the batches that one leader sends for one partition. */
+/** The minimum interval at which a follower tells its leader about damaged batches of one partition. */
 const COMPLAINT_MS: Millis = 5000
 const DAMAGED_LISTED_MAX = 1000
 const REPAIRS_LISTED_MAX = 100
@@ -40,8 +40,9 @@ const METADATA_LOG = { topic: METADATA_TOPIC, partition: 0, ranges: [] }
 const NO_PEERS: Peers = { call: () => Promise.reject(new Error('there are no other brokers')) }
 
 /**
- * The one path that repairs the replicas of this broker, whoever finds the damage: the start, a read, a coordinator,
- * compaction, an upload, a follower or the scrubber. They all report a suspected file to its log directory.
+ * Schedules all repairs of this broker's replicas. Damage can be found at startup, or by a read, a coordinator,
+ * compaction, an upload, a follower or the scrubber. Each of them reports the suspected file to its log directory, from
+ * which this class collects the reports.
  */
 export class Repairs {
   readonly scrubber: Scrubber
@@ -73,7 +74,7 @@ export class Repairs {
 
   start(): void {
     for (const directory of this.#replicas.directories) directory.watchSuspects(() => this.#wakeAt(-Infinity))
-    // Write the integrity records of logs that had none, or that a crash has left behind.
+    // Write the integrity records that are missing, or that are out of date after a crash.
     for (const { log } of this.#replicas.onlinePartitions()) {
       if (log.state.integrity.isDirty) ignoreLogError(() => log.syncInBackground())
     }
@@ -88,7 +89,7 @@ export class Repairs {
     this.#parts.examiner.close()
   }
 
-  /** Tries all waiting repairs again, because a broker has come or gone, or an operator has asked for it. */
+  /** Retries all waiting repairs now. Call this when a broker has come or gone, or when an operator asks for it. */
   retry(): void {
     for (const repair of this.#repairs.values()) repair.renew()
     if (this.#repairs.size > 0) this.#wakeAt(-Infinity)
@@ -166,7 +167,7 @@ export class Repairs {
     const report = repair.finish()
     if (report !== null) this.addReport(report)
     this.#onChange(partition)
-    // A copy in another directory may have got the damage before it was found, so that move starts again.
+    // A future replica may have copied the damage before it was found, so restart the move to the other directory.
     const target = partition.future?.directory
     if (repair.foundAt === Infinity || target === undefined) return
     ignoreLogError(() => {
@@ -180,7 +181,10 @@ export class Repairs {
     if (this.#reports.push(report) > REPAIRS_LISTED_MAX) this.#reports.shift()
   }
 
-  /** Resumes what the damage has stopped: a follower gives up if it cannot read its own log. */
+  /**
+   * Resumes the work that damage has stopped. It wakes waiting requests, and restarts the fetching of a follower that
+   * gave up because it could not read its own log.
+   */
   #onChange(partition: Partition): void {
     const { cluster, image } = this.#replicas
     partition.wakeLater()
@@ -194,15 +198,17 @@ export class Repairs {
 
   /* ---- Hand-over ---- */
 
-  /** The replicas with confirmed damage. */
+  /** Returns the replicas with confirmed damage. */
   damaged(): Partition[] {
     return [...this.#repairs.values()].filter(({ foundAt }) => foundAt !== Infinity).map(({ partition }) => partition)
   }
 
   /**
-   * Whether a damaged replica should be out of the ISR, and so give up its leadership. It stays if the other members
-   * are damaged in the same place, or if producers need it to reach `min.insync.replicas`. The exception is a leader
-   * whose damage keeps its followers from catching up: nothing can be committed then anyway.
+   * Whether a damaged replica should leave the ISR, and with it any leadership.
+   *
+   * The replica stays if all other members of the ISR are damaged in the same place, or if its repair has only just
+   * begun. It also stays if producers need it to reach `min.insync.replicas`, unless it is a leader with damage above
+   * the high watermark. The followers of such a leader cannot catch up, so nothing could be committed anyway.
    */
   isOut(partition: Partition): boolean {
     const repair = this.#repairs.get(partition)
@@ -233,7 +239,7 @@ export class Repairs {
     return answerQuestion(question, partition, this.#replicas.nodeId, this.#parts.examiner)
   }
 
-  /** Starts what an operator asks for. Throws ApiError. */
+  /** Performs an operator's request to start a scrub, or to give up damaged records. Throws ApiError. */
   perform({ action, topic, partition: index, ranges, unreachable }: ScrubRequest): void {
     if (action === 'scrub') this.scrubber.request(topic)
     else if (action === 'give-up') {

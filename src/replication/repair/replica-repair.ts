@@ -15,9 +15,9 @@ export interface ReplicaRepairParts extends SourceParts {
 
 export type RepairReport = ScrubStatus['repairs'][number]
 
-/** How often damage is read again before it is believed. A disk may fail a read only once. */
+/** How many attempts of a repair read a damaged segment again, because a read error of the disk may be transient. */
 const REEXAMINATIONS = 3
-/** A suspected segment that was examined this recently waits, so that false alarms cannot keep the disk busy. */
+/** The minimum time between two examinations of a suspected segment, so that false alarms cannot keep the disk busy. */
 const EXAMINE_PAUSE_MS: Millis = 2000
 
 /**
@@ -29,7 +29,7 @@ export class ReplicaRepair {
   readonly partition: Partition
   /** The base offsets of the segments to examine. */
   readonly suspects = new Set<number>()
-  /** What an operator has given up. */
+  /** The offsets that an operator allows us to drop, and the replicas whose answers we need not wait for. */
   expendable: SpanOptions['expendable'] = { ranges: [], unreachable: [] }
   /** The result of the last complete attempt. */
   findings = new Findings()
@@ -37,14 +37,15 @@ export class ReplicaRepair {
   foundAt: Millis = Infinity
   attempts = 0
   readonly #parts: ReplicaRepairParts
-  /** All that was found and done so far. */
+  /** The damage that was found so far, and what was done about it. */
   readonly #report: RepairReport
   readonly #beganAt: Millis
   #loggedMissing = ''
   #areEpochsWrong = false
   #renewals = 0
-  /** The values of `#situation` when the last attempt began to replace segments, and for `findings`. */
+  /** The value of `#situation` when the last attempt had finished its examinations. */
   #attempted = ''
+  /** The value of `#situation` for which `findings` was computed. */
   #answered = ''
 
   constructor(partition: Partition, parts: ReplicaRepairParts) {
@@ -72,12 +73,12 @@ export class ReplicaRepair {
     return this.partition.log.state.damagedSegments[0]?.damage[0]?.reason ?? this.#report.reason
   }
 
-  /** Call this when an attempt may have another result than the last one. */
+  /** Notes that something has changed, such as the set of live brokers, so that another attempt may succeed. */
   renew(): void {
     this.#renewals++
   }
 
-  /** Whether there is a reason not to wait before the next attempt. */
+  /** Whether the damage has changed or `renew` was called since the last attempt. The next one then need not wait. */
   get hasNews(): boolean {
     return this.#attempted !== this.#situation
   }
@@ -90,7 +91,10 @@ export class ReplicaRepair {
     return `${this.#renewals} ${formatRanges(this.ranges)}`
   }
 
-  /** Resolves with whether the replica is intact now. Rejects with LogError if its log changes meanwhile. */
+  /**
+   * Makes one attempt at the repair, and resolves with whether the replica is intact now. Calls `onFound` when damage
+   * is first confirmed. Rejects with LogError if the log changes meanwhile.
+   */
   async attempt(onFound: () => void): Promise<boolean> {
     const { log } = this.partition
     if (log.state.integrity.isDoubted) await settleDoubt(this.#parts, this.partition, this.#parts.wallTime())
@@ -99,7 +103,7 @@ export class ReplicaRepair {
     })
     if (log.state.damagedSegments.length > 0) {
       this.#noteDamage(onFound)
-      // Compaction uses the same file names. It ends soon, because the log is damaged.
+      // Wait for a running compaction, which uses the same temporary file names. It stops soon on a damaged log.
       if (log.state.isCompacting) return false
       await this.#replaceSegments()
       for (const segment of log.state.damagedSegments) {
@@ -123,7 +127,8 @@ export class ReplicaRepair {
     for (const segment of [...log.state.segments]) {
       const kind = segment.damage[0]?.kind
       const isRepeated = kind === 'batches' && this.attempts > 0 && this.attempts <= REEXAMINATIONS
-      // The scrubber may examine the segment more often than that, so the pause also ends with the age of this repair.
+      // The scrubber may examine the segment so often that the pause never ends. So count the pause from the start of
+      // this repair, if that is earlier than the last examination.
       const pausedMs = now() - Math.min(examiner.examinedAt(segment), this.#beganAt)
       const isDue = suspects.has(segment.baseOffset) && pausedMs >= EXAMINE_PAUSE_MS
       if (segment.isRemoved || !(kind === 'unexamined' || isRepeated || isDue)) continue
@@ -155,7 +160,8 @@ export class ReplicaRepair {
       )
     for (const segment of partition.log.state.damagedSegments) {
       if (segment.isRemoved || !segment.needsRewrite || segment.damage[0]!.kind === 'unexamined') continue
-      // After a failure, copy no segment again before all of its missing records have turned up.
+      // If the last attempt missed records, first check in a trial run that all are available now. This avoids copying
+      // the whole segment in vain.
       if (this.findings.missing.length > 0 && !(await run(segment, true))) continue
       findings.givenUp.length = 0
       if (!(await run(segment, false))) continue
@@ -166,14 +172,15 @@ export class ReplicaRepair {
     const [first] = findings.missing
     if (first?.fromOffset === partition.log.logStartOffset)
       await dropExpiredStart(this.#parts, partition, first.toOffset)
-    // The next attempt follows at once.
+    // The log now starts after the first missing offset, so these findings are outdated. The next attempt starts at
+    // once.
     if (first !== undefined && first.fromOffset < partition.log.logStartOffset) return
     this.findings = findings
     this.#answered = this.#attempted
     this.#logMissing()
   }
 
-  /** Says once what is missing, as soon as every replica has answered. */
+  /** Logs the offsets that no replica has intact, as soon as every replica has answered. Does not repeat a message. */
   #logMissing(): void {
     const { partition, findings } = this
     const ranges = formatRanges(findings.missing)
@@ -186,7 +193,7 @@ export class ReplicaRepair {
     this.#parts.logger.error(fields, `no replica has these records intact. ${remedy}`)
   }
 
-  /** Logs the end of the repair. Returns null if nothing was damaged. */
+  /** Logs the end of the repair, and returns its report. Returns null if nothing was damaged. */
   finish(): RepairReport | null {
     const { hasMissedTombstones } = this.partition
     this.partition.isBeyondRepair = false

@@ -1,4 +1,7 @@
-/* The file `scrub-checkpoint` of a log directory says where a pass goes on after a restart: `orders-0 4200`. */
+/*
+ * The file `scrub-checkpoint` of a log directory tells the scrubber where to continue after a restart. It holds a
+ * partition and an offset, such as `orders-0 4200`.
+ */
 
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 
@@ -10,7 +13,10 @@ export interface ScrubPosition {
   readonly offset: number
 }
 
-/** Resolves with null if the file is missing or malformed. It is only a hint, without checksum or sync. */
+/**
+ * Reads the position, or resolves with null if the file is missing or malformed. The file is only a hint, so it has no
+ * checksum and is never synced.
+ */
 export async function readScrubPosition({ io, path, offline }: LogDirectory): Promise<ScrubPosition | null> {
   const read = () => (io.disk.exists(`${path}/${FILE_NAME}`) ? io.disk.readFile(`${path}/${FILE_NAME}`) : '')
   const match = offline === null ? /^(\S+) (\d{1,15})\n$/.exec(String(await io.read(read).catch(() => ''))) : null

@@ -6,7 +6,7 @@
 import { array, bool, type DecodedFields, int32, int64, message, string, struct } from '#protocol/schema.js'
 import { privateMessageTag } from '../../base/private-tag.js'
 
-/** The offsets from `fromOffset` up to, but without, `toOffset`. */
+/** The offsets from `fromOffset` (inclusive) to `toOffset` (exclusive). */
 const range = struct({ fromOffset: int64, toOffset: int64 })
 
 const ScrubRequestMessage = message({
@@ -31,9 +31,11 @@ const ScrubStatusMessage = message({
   versions: '0',
   flexible: '0+',
   fields: {
-    /** The scrubs that operators have asked for since the last one ended. The numbers stay when it is done. */
+    /** The progress of the scrubs that operators have requested. The numbers remain until the next scrub starts. */
     requested: struct({ isRunning: bool, checkedBytes: int64, totalBytes: int64 }),
-    /** What those scrubs could not check or decide; at most ten phrases that follow the name of the node. */
+    /**
+     * What the requested scrubs could not check or decide: at most ten phrases, each to be printed after a node's name.
+     */
     doubts: array(string),
     /** The bytes that this process has checked, in the background or on request. */
     checkedBytes: int64,
@@ -81,6 +83,6 @@ export type ScrubRequest = DecodedFields<typeof ScrubRequestMessage.fields>
 export type ScrubStatus = DecodedFields<typeof ScrubStatusMessage.fields>
 export type OffsetRange = ScrubRequest['ranges'][number]
 
-/** Both fields belong to the whole message. The request should ask for no topics. */
+/** The request's tag and the status's tag are top-level fields of their messages. The request should list no topics. */
 export const SCRUB_REQUEST_TAG = privateMessageTag(30_020, ScrubRequestMessage)
 export const SCRUB_STATUS_TAG = privateMessageTag(30_020, ScrubStatusMessage)

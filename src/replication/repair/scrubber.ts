@@ -27,25 +27,30 @@ export interface ScrubberParts extends SourceParts {
 /** For the rate limit, opening the files of a segment counts as much as reading this many bytes. */
 const SEGMENT_BYTES = 128 * 1024
 const SAVE_MS: Millis = 10_000
-/** How often the check of a segment begins again because compaction or a truncation has changed the log. */
+/**
+ * The maximum number of attempts to check a segment. An attempt fails if compaction or a truncation changes the log.
+ */
 const ATTEMPTS_MAX = 5
 const DOUBTS_MAX = 10
 
 /**
- * Reads all local segments, because damage in old records would otherwise be found only when the other copies are gone.
- * Each log directory has its own pass, so that a stalled one stops no other. They share the rate limit.
+ * Reads all local segments in the background. Otherwise, damage in old records might be found only after the other
+ * replicas are gone. Each log directory is scrubbed in its own pass, so that a stalled directory does not stop the
+ * others. All passes share one rate limit.
  */
 export class Scrubber {
   /** The progress of the scrubs that operators have asked for. */
   requested = { isRunning: false, checkedBytes: 0, totalBytes: 0 }
-  /** What could not be checked or decided since they began. */
+  /** What the requested scrubs could not check or decide. */
   readonly doubts = new Set<string>()
   readonly #parts: ScrubberParts
-  /** The replicas that an operator waits for, each with the segment that was active then. */
+  /**
+   * The replicas that a requested scrub has yet to check, each with its active segment's base offset at the request.
+   */
   readonly #waiting = new Map<Partition, number>()
   readonly #passEndedAt = new Map<LogDirectory, Millis>()
   readonly #timers = new Set<Timer>()
-  /** The time up to which the bytes that were read have used up the rate limit. */
+  /** The time until which reads must pause to stay within the rate limit. */
   #busyUntil: Millis = 0
   #isMetadataWanted = false
   #isClosed = false
@@ -65,7 +70,7 @@ export class Scrubber {
     for (const directory of this.#parts.replicas.directories) void this.#loop(directory)
   }
 
-  /** Stops all passes. They wait for a timer that never fires, or end at their next read. */
+  /** Stops all passes. A sleeping pass never wakes up, and a running pass ends at its next read. */
   close(): void {
     this.#isClosed = true
     for (const timer of this.#timers) timer.cancel()
@@ -122,7 +127,10 @@ export class Scrubber {
     }
   }
 
-  /** Checks the logs in the order of their names, and now and then saves how far it has come. */
+  /**
+   * Checks the logs of a directory in the order of their names, and periodically saves the position that it has
+   * reached.
+   */
   async #pass(directory: LogDirectory, from: ScrubPosition | null): Promise<void> {
     const { clock, replicas } = this.#parts
     const partitions = [...replicas.onlinePartitions()].filter(partition => partition.directory === directory)
@@ -143,7 +151,7 @@ export class Scrubber {
     if (isSaved) await this.#guarded(() => writeScrubPosition(directory, null))
   }
 
-  /** Checks the segments from the one with `offset` to the one with `lastOffset`. Never rejects. */
+  /** Checks the segments that contain the offsets from `offset` to `lastOffset`. Never rejects. */
   async #scrubLog(
     partition: Partition,
     [offset, lastOffset]: [number, number],
@@ -195,7 +203,10 @@ export class Scrubber {
     if (this.requested.isRunning && this.doubts.size < DOUBTS_MAX) this.doubts.add(phrase)
   }
 
-  /** Resolves with undefined after an error. A LogError only means that a log has changed or is offline. */
+  /**
+   * Calls `run`, and resolves with undefined if it fails. Logs the error unless it is a LogError, which only means that
+   * a log has changed or is offline.
+   */
   async #guarded<T>(run: () => T | Promise<T>): Promise<T | undefined> {
     try {
       return this.#isClosed ? undefined : await run()

@@ -22,7 +22,7 @@ export interface SourceParts {
 
 type Read = Pick<Answer, 'kind' | 'nextOffset' | 'batches' | 'cleanedBelow' | 'purgedBelow' | 'committedBelow'>
 
-/** What one replica has from some offset on. `batches` is empty unless the kind is `intact`. */
+/** One replica's answer to a read for a repair. `batches` is empty unless the kind is `intact`. */
 export interface Piece extends Omit<Read, 'batches'> {
   readonly nodeId: number
   readonly batches: readonly Buffer[]
@@ -56,7 +56,7 @@ export async function readPiece(
   return { ...read, nodeId, nextOffset, batches: wanted }
 }
 
-/** Returns null unless the bytes are whole, intact, ascending batches below `nextOffset`. */
+/** Splits bytes into batches. Returns null unless all are whole, intact, ascending and below `nextOffset`. */
 function splitBatches(bytes: Uint8Array | null, nextOffset: number): Buffer[] | null {
   const records = Buffer.from(bytes ?? [])
   const batches: Buffer[] = []
@@ -74,7 +74,10 @@ function splitBatches(bytes: Uint8Array | null, nextOffset: number): Buffer[] | 
   return end === records.length && offset <= nextOffset ? batches : null
 }
 
-/** Reads from Kafka or an older Ottla. It cannot say what its compaction has removed, so we assume the most. */
+/**
+ * Reads with a Fetch request from a broker that runs Kafka or an older Ottla. Such a broker cannot say what its
+ * compaction has removed, so for a compacted topic we assume that it may have removed any tombstone.
+ */
 async function fetchFrom(peers: Peers, partition: Partition, nodeId: number, fetchOffset: number): Promise<Read> {
   const { topic, index, config, isr } = partition
   const asked = { partition: index, fetchOffset, partitionMaxBytes: FETCH_BYTES }

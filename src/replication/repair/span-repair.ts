@@ -18,7 +18,7 @@ export class Findings {
   readonly unreachable = new Set<number>()
   /** The replicas that are damaged at a missing offset too. */
   readonly damagedToo = new Set<number>()
-  /** Whether batches were taken whose leader epoch the log's epoch history does not have. */
+  /** True if the repair has copied batches whose leader epoch differs from this log's epoch history. */
   areEpochsWrong = false
 }
 
@@ -31,12 +31,14 @@ export interface SpanOptions {
 }
 
 /**
- * Replaces a damaged segment. Each offset comes from a replica that has read it intact, this one included, so several
- * replicas may be damaged in different places. Nothing changes unless every offset has a source.
+ * Replaces a damaged segment. Each offset is copied from some replica that has read it intact, which may be this one.
+ * So the repair succeeds even if several replicas are damaged in different places. The log does not change unless every
+ * offset has a source.
  *
- * In a compacted log, the replicas differ. If we joined our older batches to those of a replica that has removed a
- * tombstone or a marker, a deleted key would return, or a transaction would never end. So once any of them has removed
- * one, the repair is *wide*: it replaces the log from its start, and changes its source only where that is safe.
+ * The replicas of a compacted log differ, so their batches cannot be mixed freely. Suppose that we joined our older
+ * batches to those of a replica that has removed a tombstone or a transaction marker. A deleted key would then return,
+ * or a transaction would never end. So if any replica involved has removed a tombstone or marker, the repair is *wide*:
+ * it replaces the log from its start, and switches to another source only where `#mayFollow` allows it.
  */
 export class SpanRepair {
   readonly #parts: SourceParts
@@ -44,13 +46,18 @@ export class SpanRepair {
   readonly #log: PartitionLog
   readonly #findings: Findings
   readonly #options: SpanOptions
-  /** The offsets for which other replicas are asked first. Our intact batches among them may be parts of a value. */
+  /**
+   * The offsets for which we prefer other replicas to our own log. Within damage, bytes that look like an intact batch
+   * may really be part of a record's value.
+   */
   #doubted: OffsetRange = { fromOffset: 0, toOffset: 0 }
   #isWide = false
-  /** The offset after the last batch that was taken, and what the sources so far have said about compaction. */
+  /** The offset after the last batch that the repair has accepted. */
   #takenEnd = 0
   #gapEnd = 0
+  /** The lowest `cleanedBelow` of the sources so far. */
   #cleanedBelow = Infinity
+  /** The highest `purgedBelow` of the sources so far. */
   #purgedBelow = 0
   #lastSource = -1
 
@@ -62,7 +69,10 @@ export class SpanRepair {
     this.#options = options
   }
 
-  /** Resolves with whether every offset had a source. Rejects with LogError if the log changes meanwhile. */
+  /**
+   * Repairs the segment, and resolves with whether every offset had a source. Rejects with LogError if the log changes
+   * meanwhile.
+   */
   async run(damaged: Segment): Promise<boolean> {
     const { state } = this.#log
     await this.#log.prepareEpochs()
@@ -71,13 +81,16 @@ export class SpanRepair {
     return (await this.#replace(damaged)) ?? (await this.#replace(damaged))!
   }
 
-  /** Records from before the integrity record may have lost any tombstone that the cleaner has visited. */
+  /**
+   * The offset below which this replica may have removed tombstones or markers. For records that are older than the
+   * integrity record, we must assume that it has done so wherever the cleaner has been.
+   */
   get #ownPurgedBelow(): number {
     const { integrity, cleanedOffset } = this.#log.state
     return Math.max(integrity.purgedBelow, Math.min(integrity.gapsBelow, cleanedOffset))
   }
 
-  /** Resolves with null if the repair has turned out to be wide. */
+  /** Does the work of `run`. Resolves with null if the repair turns out to be wide, and so must start again. */
   async #replace(damaged: Segment): Promise<boolean | null> {
     const { state } = this.#log
     const segments = this.#isWide ? this.#wideSpan() : [damaged]
@@ -101,7 +114,10 @@ export class SpanRepair {
     }
   }
 
-  /** The closed segments up to the last damaged one, and up to the last tombstone or marker that we have removed. */
+  /**
+   * Returns the segments that a wide repair replaces. These are the closed segments up to the last damaged one, or up
+   * to the last tombstone or marker that this replica has removed, whichever is later.
+   */
   #wideSpan(): Segment[] {
     const { state } = this.#log
     const end = Math.max(this.#ownPurgedBelow, state.segments.findLast(one => one.needsRewrite)!.baseOffset + 1)
@@ -126,12 +142,16 @@ export class SpanRepair {
       if (isComplete && !this.#options.isTrial) await rewrite.add(found.batches)
       offset = found.nextOffset
     }
-    // Our own later segments follow, so they must fit like any other source.
+    // Our own later segments will follow the new ones, so they must pass the same check as any other source.
     const isLogJoined = !this.#isWide || this.#mayFollow(this.#log.state.integrity.purgedBelow, toOffset)
     return isComplete && isLogJoined
   }
 
-  /** Resolves with the next batches. If no replica has them, resolves with the next offset that one may have. */
+  /**
+   * Asks the replicas in turn for the batches at `fromOffset`, and resolves with the first usable piece. If no replica
+   * has them, resolves with the next offset that some replica may have. Resolves with 'wide' if the repair must start
+   * again as a wide one.
+   */
   async #findPiece(fromOffset: number, spanEnd: number): Promise<Piece | number | 'wide'> {
     const { nodeId } = this.#parts
     const { logStartOffset } = this.#log
@@ -140,7 +160,10 @@ export class SpanRepair {
     let nextOffset = fromOffset < logStartOffset ? Math.min(logStartOffset, range.toOffset) : range.toOffset
     let withGap: Piece | null = null
     const damagedToo: number[] = []
-    /** The sources that have compacted too far, or have uploaded these offsets. A later attempt will know more. */
+    /**
+     * The sources that have compacted too far, or have moved these offsets to tiered storage. They count as
+     * unreachable, so the offsets are not declared lost, and a later attempt asks again.
+     */
     const ahead: number[] = []
     for (const source of this.#sourcesFor(fromOffset)) {
       const piece = await readPiece(this.#parts, this.#partition, source, range)
@@ -168,7 +191,10 @@ export class SpanRepair {
     return Math.min(nextOffset, gapEnd)
   }
 
-  /** A replica that does not answer may have the records, unless the operator has given up that replica too. */
+  /**
+   * Whether the operator allows us to drop this range. A replica that does not answer may still have the records, so
+   * the operator must also have given up each such replica.
+   */
   #isGivenUp(range: OffsetRange): boolean {
     const { ranges, unreachable } = this.#options.expendable
     return covers(ranges, range) && [...this.#findings.unreachable].every(id => unreachable.includes(id))
@@ -185,15 +211,17 @@ export class SpanRepair {
       : [nodeId, ...others]
   }
 
-  /** Whether the batches belong to this log's history, and can follow those that were taken. */
+  /** Whether the piece's batches belong to this log's history, and can follow the batches that were accepted so far. */
   #fits(piece: Piece, spanEnd: number): boolean {
     const { batches, nodeId, nextOffset, committedBelow } = piece
     if (batches.length === 0) return true
     if (baseOffsetAt(batches[0]!, 0) < this.#takenEnd || nextOffset > spanEnd) return false
-    // By log matching, the same epoch at an offset means the same batch. So does a commit on both sides.
+    // Two replicas have the same batch at an offset if they have the same leader epoch there, or if the offset is
+    // committed on both.
     const { highWatermark, isPassedOver } = this.#partition
     const isCommitted = !isPassedOver && nextOffset <= Math.min(highWatermark, committedBelow)
-    // The damage may have cost us the start of an epoch. Its leader has then written our next record too.
+    // Our epoch history may lack the start of an epoch that began inside the damage. So also accept batches that have
+    // the epoch of our first record after the damage: the same leader wrote them.
     const nextEpoch = this.#log.epochOf(this.#doubted.toOffset)
     const isOfNextEpoch = batches.every(batch => leaderEpochAt(batch, 0) === nextEpoch)
     const hasNext = this.#doubted.toOffset < this.#log.logEndOffset
@@ -207,7 +235,10 @@ export class SpanRepair {
     )
   }
 
-  /** A source may follow if it has removed no tombstone from here on, or the earlier batches were compacted with it. */
+  /**
+   * Whether a source with this `purgedBelow` may supply the batches from `offset` on. It may if it has removed no
+   * tombstone from `offset` on, or if all earlier sources had already applied the tombstones that it has removed.
+   */
   #mayFollow(purgedBelow: number, offset: number): boolean {
     return purgedBelow <= Math.max(offset, this.#cleanedBelow)
   }
@@ -235,7 +266,7 @@ function firstOffsetOf({ batches: [first], nextOffset }: Piece): number {
   return first === undefined ? nextOffset : baseOffsetAt(first, 0)
 }
 
-/** The part of a piece that skips no offset from `fromOffset` on. */
+/** Returns the piece's batches from `fromOffset` up to the first gap in their offsets. */
 function beforeFirstGap(piece: Piece, fromOffset: number): Piece {
   const batches: Buffer[] = []
   let nextOffset = fromOffset

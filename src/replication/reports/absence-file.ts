@@ -23,7 +23,10 @@ export function formatAbsences(lineage: string, absences: StoredAbsence[]): Buff
   return file
 }
 
-/** Returns nothing for a damaged file, or for one of another lineage: Kafka or an older Ottla has run since then. */
+/**
+ * Parses the file. Returns no statements if it is damaged, or if it was written in another lineage, which means that
+ * Kafka or an older Ottla has run on this node since.
+ */
 export function parseAbsences(lineage: string, file: Buffer): StoredAbsence[] {
   if (file.length <= CHECKSUM_BYTES || file.readUInt32BE() !== crc32c(file, CHECKSUM_BYTES, file.length)) return []
   const stored = messageCodec(AbsenceFile, 0).read(new Reader(file.subarray(CHECKSUM_BYTES)))

@@ -10,20 +10,25 @@ import type { ReplicaManager } from '../replica-manager.js'
 import { ignoreLogError } from '../replication-error.js'
 import { ABSENCE_FILE, formatAbsences, parseAbsences, type StoredAbsence } from './absence-file.js'
 
-/** The delay from a change of the metadata to the statements. A fenced broker that fetches meanwhile is not absent. */
+/**
+ * How long we wait after a metadata change before we make statements. A fenced broker that fetches during this time
+ * does not count as absent.
+ */
 const QUIET_MS: Millis = 1000
 
 type Replicas = Pick<ReplicaManager, 'nodeId' | 'image' | 'onlinePartitions' | 'fetchHandler'>
 type Ports = { readonly disk: Disk; readonly clock: Clock; readonly logger: Logger }
 
 /**
- * Keeps the proof that the replicas of fenced brokers are behind, so that an unclean recovery need not wait for them.
+ * Stores evidence that the replicas on fenced brokers are not ahead of ours, so that an unclean recovery need not wait
+ * for those brokers.
  *
- * When a replica's broker is fenced, each in-sync replica syncs its log once per leader epoch, and stores a statement
- * (an Absence): "my log ended here, and I have sent that broker nothing since". The controller believes it only if the
- * log still reaches that offset, so the file need not wait for the sync. See `absence-proof.ts`.
+ * When the broker of a replica is fenced, each in-sync replica syncs its log once per leader epoch, and stores a
+ * statement (an Absence): "my log ended at this offset, and I have sent that broker nothing since". The statement can
+ * be stored before the sync completes, because the controller believes it only if the log still reaches that offset.
+ * See `absence-proof.ts`.
  *
- * Invariant: a broker gets no records while the file may name it, even after a power failure.
+ * Invariant: we send no records to a broker while the file of statements may name it, even after a power failure.
  */
 export class AbsentReplicas implements MetadataSubscriber {
   readonly name = 'absent replicas'
@@ -34,12 +39,15 @@ export class AbsentReplicas implements MetadataSubscriber {
   readonly #absences = new Map<string, StoredAbsence>()
   /** The brokers that `#absences` names. */
   #named: ReadonlySet<number> = new Set()
-  /** The brokers that the file may name. Null before the first save: a killed process may not have synced the file. */
+  /**
+   * The brokers that the file on disk may name. It is null (unknown) before the first save, because a killed process
+   * may have left a change of the file unsynced.
+   */
   #stored: ReadonlySet<number> | null = null
   /** The brokers that have fetched since `#timer` was set. */
   readonly #heard = new Set<number>()
   #timer: Timer | null = null
-  /** Null until the file is loaded. */
+  /** The id of this process's lineage; null until the file is loaded. */
   #lineage: string | null = null
   /** True while some broker is fenced or unregistered. Otherwise changes of partitions need no check. */
   #isWatching = false
@@ -58,7 +66,10 @@ export class AbsentReplicas implements MetadataSubscriber {
     return this.#absences.get(`${topic.id}:${index}`)
   }
 
-  /** Must run before ReplicaManager gets its first metadata, and so before any replica leads. */
+  /**
+   * Loads the file at the first call, and schedules a check after relevant changes. It must be called before
+   * ReplicaManager gets its first metadata, so that no replica leads before the file is loaded.
+   */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (this.#lineage === null) this.#load(image)
     if (delta.brokers.size > 0 || (this.#isWatching && delta.topics.size > 0)) this.#checkLater()
@@ -81,7 +92,10 @@ export class AbsentReplicas implements MetadataSubscriber {
     else this.#stored = new Set()
   }
 
-  /** Withdraws the statements about a broker that fetches. Returns true until the file no longer names it. */
+  /**
+   * Withdraws the statements about a broker that fetches. Returns true if the broker must get no records yet, because
+   * the file on disk may still name it.
+   */
   #onFetch(brokerId: number): boolean {
     if (this.#timer !== null) this.#heard.add(brokerId)
     if (this.#named.has(brokerId)) {
@@ -92,7 +106,7 @@ export class AbsentReplicas implements MetadataSubscriber {
     return this.#stored?.has(brokerId) ?? true
   }
 
-  /** Removes brokers from the statements. Returns whether that has changed any. */
+  /** Removes the brokers for which `isWrong` is true from all statements. Returns whether any statement has changed. */
   #withdraw(isWrong: (broker: Absence['brokers'][number], absence: StoredAbsence) => boolean): boolean {
     let isChanged = false
     for (const [key, absence] of this.#absences) {
@@ -132,11 +146,15 @@ export class AbsentReplicas implements MetadataSubscriber {
     if ([...this.#heard].some(id => epochOf(id) !== null)) this.#checkLater()
   }
 
-  /** Makes a statement and syncs the log, unless an earlier statement says as much. Returns whether it has made one. */
+  /**
+   * Makes a statement about `brokers` and syncs the log, unless a statement of this leader epoch already names them
+   * all. Returns whether it has made a new statement.
+   */
   #state(partition: Partition, brokers: Absence['brokers']): boolean {
     const { topic, index, leaderId, leaderEpoch, isr, log } = partition
     const { nodeId } = this.#replicas
-    // A replica that is out of sync keeps its statement. If it was the leader and has crashed, the proof needs that.
+    // A replica outside the ISR makes no new statement, but keeps its old one. If it was the leader before a crash, the
+    // controller's proof needs that old statement.
     if (brokers.length === 0 || leaderId === NO_LEADER || !isr.includes(nodeId)) return false
     const known = this.absenceOf(partition)
     const isNamed = ({ id }: { readonly id: number }) => known!.brokers.some(broker => broker.id === id)
@@ -184,7 +202,8 @@ export class AbsentReplicas implements MetadataSubscriber {
     }
     if (this.#absences.size === 0) return remove()
     const content = formatAbsences(this.#lineage!, [...this.#absences.values()])
-    // Having no file is always safe, and a full disk must not keep a follower from catching up.
+    // If the write fails, remove the file. Having no statements is always safe, and a full disk must not keep a
+    // follower from catching up.
     await disk.replaceFileAsync(path, content, () => this.#isClosed).catch(remove)
   }
 }

@@ -7,18 +7,19 @@ export const AUDIT_COMPONENT = 'audit'
 /** The result of a change that was made. Any other result names an error. */
 export const SUCCESS = 'OK'
 
-/** The principal of an HTTP client that has not logged in, although it must. */
+/** The principal that is logged for an HTTP client that has not authenticated, although authentication is required. */
 export const NOT_LOGGED_IN = '<not logged in>'
 
 const WINDOW_MS: Millis = 10_000
-/** The lines that each action may write in one window, for changes that were made and for those that failed. */
+/** The maximum number of lines per action and window for successful changes. */
 const SUCCESSES_MAX = 2000
+/** The maximum number of lines per action and window for failed changes. */
 const FAILURES_MAX = 100
-/** Longer texts are cut. The longest topic name fits, with its type. */
+/** The length at which texts are cut. It leaves room for the longest topic name with its prefix 'topic '. */
 const TEXT_LENGTH_MAX = 300
-/** A change with more details continues on further lines, so that a long list cannot hide one of its entries. */
+/** The number of details per line. Further details go on further lines, so that a long list cannot hide an entry. */
 const DETAILS_PER_LINE = 50
-/** The number of principals that a line about omitted lines names. */
+/** The maximum number of principals that are named in the report about omitted lines. */
 const PRINCIPALS_MAX = 10
 
 /** The sender of an administrative request. */
@@ -51,8 +52,8 @@ interface Allowance {
 /**
  * Writes one line for each administrative change, at a bounded rate.
  *
- * Each action has one allowance for successes and another for failures. So neither refused requests, which any client
- * can send, nor a flood of other changes can use up the lines of a deletion.
+ * Each action has its own limit of lines for successes, and another for failures. So a deletion is still logged during
+ * a flood of other changes, or of refused requests, which any client can send.
  */
 export class AuditLog {
   readonly #clock: Clock
@@ -67,7 +68,10 @@ export class AuditLog {
     this.#logger = logger.child({ component: AUDIT_COMPONENT })
   }
 
-  /** `action` must come from a fixed set, never from the client, because each action has its own allowances. */
+  /**
+   * Logs one change. `action` must come from a fixed set, never from the client, because each action gets its own
+   * limits.
+   */
   write(action: string, actor: Actor, { object, details = [], result, isDryRun }: AuditedChange): void {
     const isSuccess = result === SUCCESS
     for (let at = 0; at === 0 || at < details.length; at += DETAILS_PER_LINE) {

@@ -67,7 +67,7 @@ export interface AuditScene {
 }
 
 export interface AuditedApi<Request, Response> {
-  /** Tells administrative requests from the everyday requests of the same API. Without it, all are administrative. */
+  /** Whether a request is administrative, for an API that ordinary clients use too. By default, every request is. */
   isAdministrative?(request: Request, scene: AuditScene): boolean
   changes(request: Request, response: Response, scene: AuditScene): readonly Change[]
 }
@@ -89,7 +89,7 @@ const ADMIN_CLIENT = /^(ottla|ottla-console|adminclient-\d+)$/
 /** The reason that Java's Admin client gives by default when it removes a member. */
 const REMOVED_BY_ADMIN = 'member was removed by an admin'
 
-/** Builds the table, by API key. */
+/** Builds the table of audited APIs, by API key. */
 export function auditedApis(): ReadonlyMap<number, AuditedApi<never, never>> {
   return new Map(
     [topicRows, partitionRows, configRows, aclRows, userRows, clusterRows, groupRows, transactionRows].flatMap(rows =>
@@ -104,7 +104,7 @@ function topicRows(): Row[] {
       const results = byKey(response.topics, ({ name }) => name)
       return topics.map(({ name, numPartitions, replicationFactor, assignments, configs }) => {
         const result = results.get(name)
-        // Only the response has the counts if the request leaves them to the defaults or to its assignments.
+        // Prefer the counts in the response. The request lacks them if it uses the defaults or explicit assignments.
         const made = result?.errorCode === ErrorCode.NONE ? result : null
         const counts = {
           partitions: Math.max(made?.numPartitions ?? -1, assignments.length || numPartitions),
@@ -351,7 +351,7 @@ function groupRows(): Row[] {
           `member ${groupInstanceId ?? memberId}`,
           response.members?.[at]?.errorCode,
         ]),
-      // A member that leaves by itself sends its own member id, and no others.
+      // A consumer that leaves by itself sends only its own member id. Any other request comes from an administrator.
       ({ members }) =>
         members.length > 1 || members.some(one => one.memberId === '' || one.reason === REMOVED_BY_ADMIN),
     ),
@@ -376,14 +376,16 @@ function transactionRows(): Row[] {
           return byResult(`producer ${producerId}`, steps, step => step)
         })
       },
-      // Coordinators end every transaction with this request. Administrators use it to abort a hanging one.
+      // Coordinators end every transaction with this request, which is not audited. Any other sender is an
+      // administrator who aborts a hanging transaction.
       (_, { context: { connectionId, clientId }, mayActAsBroker }) =>
         connectionId !== OWN_PROCESS && !(COORDINATOR_CLIENT.test(clientId ?? '') && mayActAsBroker()),
     ),
     row(
       InitProducerId,
       ({ transactionalId }, { errorCode }) => [{ object: `transactional_id ${transactionalId}`, errorCode }],
-      // Tools abort an open transaction by fencing its producer. Only the client id tells them from a new producer.
+      // Tools abort an open transaction by fencing its producer. Only the client id distinguishes such a tool from a
+      // producer that starts.
       ({ transactionalId }, { context }) => transactionalId !== null && ADMIN_CLIENT.test(context.clientId ?? ''),
     ),
   ]

@@ -18,7 +18,7 @@ interface ConfigEntry {
 }
 
 const DELETE = 1
-/** The signs of SET, APPEND and SUBTRACT. */
+/** The symbols that are logged for the operations SET, APPEND and SUBTRACT. */
 const SIGNS: Readonly<Record<number, string>> = { 0: '=', 2: '+=', 3: '-=' }
 const LOG_LEVEL = /^(TRACE|DEBUG|INFO|WARN|ERROR|FATAL)$/
 
@@ -33,7 +33,7 @@ export function configText(resourceType: number, { name, value, configOperation 
   return `${name}${SIGNS[configOperation] ?? '?='}${mayShow(resourceType, name, value) ? value : '(hidden)'}`
 }
 
-/** Whether a value is known to be harmless. An unknown option or an invalid value may be a misplaced secret. */
+/** Whether a config's value may be logged. An unknown config or an invalid value may be a misplaced secret. */
 function mayShow(resourceType: number, name: string, value: string): boolean {
   if (resourceType === ResourceType.BROKER_LOGGER) return LOG_LEVEL.test(value)
   const scope = scopeOfResourceType(resourceType)

@@ -12,13 +12,13 @@ import type { RequestContext } from '../request-context.js'
 import { type Actor, type AuditLog, SUCCESS } from './audit-log.js'
 import { type AuditedApi, type AuditScene, auditedApis, type Change } from './audited-apis.js'
 
-/** The number of commits that are logged for one connection and group. */
+/** The number of offset commits that are logged for one connection and group. See `#isRoutineCommit`. */
 const COMMITS_MAX = 3
 const COMMIT_PERIOD_MS: Millis = 120_000
-/** These limits bound the memory of the counts. */
+/** This limit and the next bound the memory that the counts of commits take. */
 const COMMITTERS_MAX = 10_000
 const GROUP_ID_LENGTH_MAX = 300
-/** The console resets offsets on a connection that stays open. */
+/** The web console resets offsets on a connection that stays open, so its commits never count as routine. */
 const CONSOLE_CLIENT_ID = 'ottla-console'
 
 export interface RequestAuditParts {
@@ -39,11 +39,11 @@ export interface AuditedRequest {
 }
 
 /**
- * Writes the audit lines of Kafka requests.
+ * Writes the audit log's lines for Kafka requests.
  *
- * The node that decides a change logs it. For a forwarded request that is the active controller, which gets the
- * client's principal and address in the Envelope. The forwarding broker logs only what the controller has not answered:
- * the parts that the broker handled or refused itself, and a request that timed out.
+ * A change is logged by the node that decides it. A forwarded request is decided by the active controller, which gets
+ * the client's principal and address in the Envelope. The forwarding broker logs only what the controller has not
+ * answered: the parts that the broker handled or refused itself, and a request that timed out.
  */
 export class RequestAudit {
   readonly #parts: RequestAuditParts
@@ -58,7 +58,7 @@ export class RequestAudit {
     this.#parts = parts
   }
 
-  /** Returns null for a request that is not administrative. */
+  /** Starts to audit a request, before its handler runs. Returns null if the request is not administrative. */
   begin(api: Pick<Api, 'key' | 'name'>, request: unknown, context: RequestContext): AuditedRequest | null {
     this.#apis ??= auditedApis()
     const audited = this.#apis.get(api.key) as AuditedApi<unknown, object> | undefined
@@ -119,9 +119,10 @@ export class RequestAudit {
         }
     for (const { object, details = [], errorCode } of changes) {
       const code = errorCode || ofRequest || (errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR)
-      // A node repeats such a request at the active controller, which then logs it.
+      // Skip a request that a node will send again to the active controller, because that controller logs it.
       if (code === ErrorCode.NOT_CONTROLLER && (isOwn || context.isForwarded)) continue
-      // Tools validate a change first, and give up if that is refused. The dry run is then their only request.
+      // Log a dry run only if it was denied. Tools validate a change first and give up after a denial, so the dry run
+      // is then the only trace of the attempt.
       if (isDryRun && !errorName(code).endsWith('_AUTHORIZATION_FAILED')) continue
       this.#parts.log.write(action, actor, {
         object,
@@ -133,8 +134,9 @@ export class RequestAudit {
   }
 
   /**
-   * Whether a commit comes from a consumer that assigns its partitions itself. Its requests are the same as those of a
-   * tool that resets offsets, but it keeps sending them on one connection. So only the first few are logged.
+   * Whether a commit seems to come from a consumer that assigns its partitions itself. Such commits look like those of
+   * a tool that resets offsets, but a consumer keeps sending them on one connection. So all but the first COMMITS_MAX
+   * commits of a connection count as routine, and are not logged.
    */
   #isRoutineCommit({ groupId }: { readonly groupId: string }, { connectionId, clientId }: RequestContext): boolean {
     if (clientId === CONSOLE_CLIENT_ID || groupId.length > GROUP_ID_LENGTH_MAX) return false

@@ -9,9 +9,11 @@ const BUSY_MS: Millis = 5
 const ACCEPTS_MAX = 256
 
 /**
- * Node.js accepts one connection per round of the event loop. A round of an overloaded node can take 100 ms, so a few
- * hundred clients that reconnect would wait for many seconds. This accepts the other waiting connections in the same
- * round, and passes their descriptors to `onAccepted`. It needs the Linux system calls, which only a busy node loads.
+ * Accepts all waiting connections at once while the node is busy, and passes their descriptors to `onAccepted`.
+ *
+ * Node.js accepts only one connection per round of the event loop. A round of an overloaded node can take 100 ms, so a
+ * few hundred clients that reconnect would wait for many seconds. This function needs the native Linux system calls,
+ * which it loads only when the node is busy.
  */
 export function acceptBacklog(server: net.Server, onAccepted: (descriptor: number) => void): void {
   let last = { at: Infinity, idleMs: 0 }
@@ -19,7 +21,8 @@ export function acceptBacklog(server: net.Server, onAccepted: (descriptor: numbe
     const idleMs = idleTime()
     const calls = idleMs - last.idleMs < 1 && now() - last.at >= BUSY_MS ? loadLinuxCalls() : null
     for (let count = 0; calls !== null && count < ACCEPTS_MAX; count++) {
-      // Ask for the descriptor each time, because `onAccepted` may close the server. Node.js reports any lasting error.
+      // Read the listener's descriptor each time, because `onAccepted` may close the server. Errors are ignored here:
+      // if one persists, Node.js reports it from its own accept.
       const descriptor = calls.accept((server as unknown as { _handle: { fd: number } | null })._handle?.fd ?? -1)
       if (descriptor < 0) break
       onAccepted(descriptor)

@@ -375,8 +375,9 @@ class NodeConnection implements Connection {
       return true
     }
     if (this.#closed || socket.destroyed || !socket.writable) {
-      // Only this write is dropped. After the peer's FIN or our `end`, the socket still sends the earlier writes from
-      // their buffers. If those were released now, the peer would get whatever their next owner puts into them.
+      // Drop this write, but do not release the buffers of earlier writes. The socket still sends those after the
+      // peer's FIN or our `end`. If they were released now, the peer would get whatever their next owner puts into
+      // them.
       done?.()
       return false
     }

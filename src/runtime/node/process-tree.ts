@@ -12,12 +12,15 @@ export interface TreeOptions {
 const IS_WINDOWS = process.platform === 'win32'
 /** All descendants inherit this variable, so we find them even after they have left the process group. */
 const MARK = 'OTTLA_PROCESS_TREE'
-/** Collects process group ids from standard input. When that ends, it kills them and the processes with the mark $0. */
+/**
+ * A shell script that reads process group ids from its standard input. When the input ends, the script kills those
+ * groups, and all processes whose environment has the mark that is passed as $0.
+ */
 const GUARD =
   'while read id; do ids="$ids -$id"; done; kill -s KILL -- $ids; ' +
   'kill -s KILL $(grep -ls "$0" /proc/[0-9]*/environ | cut -d / -f 3)'
 
-/** A command with all processes that it starts. They are killed even if this process dies first. */
+/** A running command and all processes that it starts. They are all killed, even if our own process dies first. */
 export class ProcessTree {
   /** How the command has ended, such as 'status 1'. It is set when all processes have closed their output. */
   outcome: string | null = null
@@ -42,7 +45,7 @@ export class ProcessTree {
   /** Rejects with the system's error if the program cannot be started. */
   static async start([program, ...args]: readonly string[], { env, cwd, onOutput }: TreeOptions): Promise<ProcessTree> {
     const mark = randomUUID()
-    // A test runner's variable would make a Node.js program report to the runner.
+    // Hide the variable of Node's test runner, which would make a Node.js child report its results to that runner.
     const { NODE_TEST_CONTEXT: _, ...inherited } = process.env
     // Standard input stays open, because some programs end when it closes.
     const child = spawn(program!, args, { cwd, env: { ...inherited, ...env, [MARK]: mark }, detached: !IS_WINDOWS })
@@ -65,7 +68,7 @@ export class ProcessTree {
     }
   }
 
-  /** Does nothing on Windows, which has no such signals. */
+  /** Sends a signal to all processes of the tree. Does nothing on Windows, which has no such signals. */
   signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGTERM' | 'SIGKILL'): void {
     for (const group of IS_WINDOWS ? [] : this.#groups) {
       try {
@@ -87,7 +90,7 @@ export class ProcessTree {
   }
 
   #addGroup(id: number): void {
-    // Signals to the groups 0 and 1 would reach our own group, or every process.
+    // Refuse the group ids 0 and 1: a signal to 0 would reach our own group, and one to -1 would reach every process.
     if (this.#groups.has(id) || !(id > 1)) return
     this.#groups.add(id)
     this.#guard?.stdin?.write(`${id}\n`)

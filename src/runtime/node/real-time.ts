@@ -14,8 +14,11 @@ const isFakeAtLoad = [timers.setTimeout, timers.setImmediate].some(isFake)
 const { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } = timers
 const TIMER_MS_MAX: Millis = 0x7fffffff
 /**
- * Node.js has a list of timers for each delay, and keeps it until it is due if its last timer was cancelled while
- * unreferenced. That saves work for frequent timeouts, but the lists of longer delays would pile up for days.
+ * Timers with a longer delay than this are referenced before they are cancelled, to avoid a leak.
+ *
+ * Node.js has one list of timers for each delay. If the last timer of a list is cancelled while it is unreferenced,
+ * Node.js keeps the empty list until it is due. That saves work for frequent timeouts, but the lists of long delays
+ * would pile up for days.
  */
 const KEPT_DELAY_MS_MAX: Millis = 60_000
 const clocks = process.versions.bun === undefined ? nodeClocks() : bunClocks()
@@ -40,7 +43,7 @@ export let startTimer: (delayMs: Millis, wake: () => void) => () => void = isFak
 /** Calls `task` after the currently pending events. Tasks run in the order of scheduling. */
 export let soon: (task: () => void) => void = isFakeAtLoad ? startMessageTask : task => void setImmediate(task)
 
-/** How long the event loop has waited for events so far; NaN if the runtime or a test library hides that. */
+/** Returns how long the event loop has been idle so far; NaN if the runtime or a test library hides that. */
 export function idleTime(): Millis {
   return performance.nodeTiming?.idleTime ?? Number.NaN
 }
@@ -120,7 +123,7 @@ export function dateOf(value: string | Millis): Date {
   return new Date(value)
 }
 
-/** The time of this process, for the commands that take a clock. */
+/** The real clocks of this process, to pass to commands that take a clock as an argument. */
 export const REAL_TIME = { now: () => now(), wallTime: () => wallTime(), pause } as const
 
 /** Resolves after `delayMs` of real time, or when `signal` aborts. Keeps the process alive until then. */

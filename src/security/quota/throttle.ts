@@ -20,7 +20,9 @@ export class Throttle {
   readonly fetchBytesMax: number
   readonly #quotas: ClientQuotas
   readonly #version: number
-  /** A copy with memory of its own. A small Buffer would keep a whole slab of Node's buffer pool alive. */
+  /**
+   * A copy of the client id. It is not a Buffer, because a small Buffer keeps a whole slab of Node's buffer pool alive.
+   */
   readonly #clientId: Uint8Array
   readonly #connection: ThrottledConnection
   readonly #clock: Clock

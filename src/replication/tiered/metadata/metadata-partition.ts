@@ -44,7 +44,7 @@ export class MetadataPartition {
 
   /** Applies fetched batches, and skips batches that were applied before. Throws if a batch is damaged. */
   replay(bytes: Uint8Array): void {
-    // A damaged base offset would make us skip the batch that really has that offset.
+    // Check the batches first. A damaged base offset would make us skip the batch that really has that offset.
     const end = checkBatches(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
     for (const position of batchPositions(bytes, 0, end)) {
       const { lastOffset, partitionLeaderEpoch, isControl } = describeBatch(bytes, position)

@@ -189,7 +189,8 @@ export class LeaderTask {
     for (;;) {
       const next = await this.#withLog(() => {
         const [first] = this.#measure()
-        // Earlier segments may be lost here, and nobody would upload them after a later one.
+        // Upload nothing while this replica may have lost its first segments. Uploads only move forward, so those
+        // segments would never be uploaded after their repair.
         if (first === undefined || this.#log.state.integrity.isStartDoubted) return null
         return first.nextOffset <= this.#partition.lastStableOffset ? first : null
       })

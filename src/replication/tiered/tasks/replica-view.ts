@@ -40,6 +40,7 @@ export function restoreLostEpochs({ metadata }: TieringContext, partition: Parti
     earlier.push(...epochsBetween(segment.epochs, fromOffset, endOffset + 1))
     reached = endOffset + 1
   }
-  // A follower's metadata may still lack the latest segments, whose epochs it could not add later.
+  // A follower waits until its remote log metadata reaches the epochs that the log knows. Epochs can only be prepended,
+  // so those of the missing segments could not be inserted later.
   if (partition.isLeader || reached >= knownFrom) log.prependEpochs(earlier)
 }
