@@ -83,6 +83,7 @@ function compileStruct(fields: Fields, version: number, flexible: boolean, path:
   const plain: CompiledField[] = []
   const tagged: CompiledField[] = []
   const absent: CompiledField[] = []
+
   for (const [name, { spec }] of Object.entries(fields)) {
     const value = compileValue(spec, version, flexible, `${path}.${name}`)
     const makeDefault = compileDefault(spec, version)
@@ -93,6 +94,7 @@ function compileStruct(fields: Fields, version: number, flexible: boolean, path:
   }
   tagged.sort((a, b) => a.tag - b.tag)
   const unset = [...tagged, ...absent]
+
   const read = (reader: Reader): Struct => {
     const value: Struct = {}
     for (const field of plain) value[field.name] = field.read(reader)
@@ -100,6 +102,7 @@ function compileStruct(fields: Fields, version: number, flexible: boolean, path:
     if (flexible) readTagged(reader, value, tagged)
     return value
   }
+
   const write = (writer: Writer, value: unknown): void => {
     const given = value as Struct
     for (const field of plain) {
@@ -108,6 +111,7 @@ function compileStruct(fields: Fields, version: number, flexible: boolean, path:
     }
     if (flexible) writeTagged(writer, given, tagged)
   }
+
   return { read, write }
 }
 

@@ -82,6 +82,7 @@ export async function runJobOnThreads<T>(
     syncDirectory: path => system.syncDirectoryAsync(path),
     removeDirectory: path => system.removeDirectoryAsync(path),
   })
+
   let outcome: PromiseSettledResult<unknown> = { status: 'fulfilled', value: undefined }
   while (failure() === null) {
     const step: IteratorResult<unknown, T> =
@@ -89,6 +90,7 @@ export async function runJobOnThreads<T>(
     if (step.done === true) return step.value
     outcome = (await Promise.allSettled([step.value]))[0]
   }
+
   // If the last call opened a file, close it here, because the aborted job never receives it.
   if (outcome.status === 'fulfilled') (outcome.value as Partial<File> | null | undefined)?.close?.()
   steps.return(undefined as T)

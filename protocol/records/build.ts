@@ -158,10 +158,12 @@ function writeHeader(
   const lastOffsetDelta = layout.lastOffset - layout.baseOffset
   if (lastOffsetDelta > 0x7fff_ffff)
     throw new Error(`offsets ${layout.baseOffset} to ${layout.lastOffset} do not fit in one batch`)
+
   batch.writeInt64(buffer, 0, layout.baseOffset)
   batch.writeInt32(buffer, 8, buffer.length - batch.LOG_OVERHEAD_BYTES)
   batch.writeInt32(buffer, 12, options.partitionLeaderEpoch ?? batch.NO_PARTITION_LEADER_EPOCH)
   buffer[16] = batch.CURRENT_MAGIC
+
   const attributes = batch.attributesOf({
     compressionCode: compressionCodeOf(options.compression ?? 'none'),
     timestampType: (options.logAppendTimeMs ?? null) === null ? 'CreateTime' : 'LogAppendTime',
@@ -169,6 +171,7 @@ function writeHeader(
     isControl: options.isControl ?? false,
     hasDeleteHorizon: (options.deleteHorizonMs ?? null) !== null,
   })
+
   batch.writeInt16(buffer, 21, attributes)
   batch.writeInt32(buffer, 23, lastOffsetDelta)
   batch.writeInt64(buffer, 27, layout.baseTimestamp)
@@ -177,6 +180,7 @@ function writeHeader(
   batch.writeInt16(buffer, 51, options.producerEpoch ?? batch.NO_PRODUCER_EPOCH)
   batch.writeInt32(buffer, 53, options.baseSequence ?? batch.NO_SEQUENCE)
   batch.writeInt32(buffer, 57, count)
+
   batch.stampCrc(buffer, 0)
 }
 
@@ -237,6 +241,7 @@ export function copyRecords(bytesExpected: number): RecordCopier {
   let buffer = Buffer.allocUnsafe(batch.BATCH_HEADER_BYTES + bytesExpected + 64)
   let at = batch.BATCH_HEADER_BYTES
   let count = 0
+
   return {
     append(cursor, timestampDelta, offsetDelta) {
       const content = cursor.position - cursor.contentStart
@@ -247,6 +252,7 @@ export function copyRecords(bytesExpected: number): RecordCopier {
         buffer.copy(larger, 0, 0, at)
         buffer = larger
       }
+
       at = writePrefix(buffer, at, body, timestampDelta, offsetDelta)
       buffer.set(cursor.buffer.subarray(cursor.contentStart, cursor.position), at)
       at = end

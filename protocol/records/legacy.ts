@@ -112,16 +112,19 @@ export function* readLegacyRecords(
     yield { offset, timestamp, ...fields }
     return
   }
+
   const version = magic(buffer, position)
   if (type === 'zstd') throw invalid(`Invalid wrapper compressionType found in legacy deep record iterator ${type}`)
   if (fields.value === null) {
     throw invalid(`Found invalid compressed record set with null value (magic = ${version})`)
   }
+
   const plain = inflated ?? decompress(type, fields.value, inflatedBytesMax, version === 0)
   const logAppendTime = legacyTimestampType(buffer, position) === 'LogAppendTime' ? timestamp : null
   const isRelative = version === 1 && offset !== 0
   const lastInner = checkInner(plain, version, isRelative ? offset : Number.POSITIVE_INFINITY)
   const firstOffset = isRelative ? offset - lastInner : 0
+
   for (const inner of batchPositions(plain)) {
     yield {
       offset: firstOffset + readInt64(plain, inner),

@@ -88,18 +88,21 @@ export function* readRecords(
     }
     return
   }
+
   const count = batch.recordsCount(buffer, position)
   if (count < 0) {
     throw new InvalidRecordError('INVALID_RECORD', `Found invalid record count ${count} in magic v2 batch`)
   }
   // Do not decompress an empty batch. It has no data, although compaction leaves its compression type set.
   if (count === 0) return
+
   const cursor = recordCursor(buffer, position, position)
   openRecords(cursor, buffer, position, inflatedBytesMax, false)
   const firstOffset = batch.baseOffset(buffer, position)
   const baseTimestamp = batch.baseTimestamp(buffer, position)
   const baseSequence = batch.baseSequence(buffer, position)
   const logAppendTime = batch.isLogAppendTime(buffer, position) ? batch.maxTimestamp(buffer, position) : null
+
   for (let index = 0; index < count; index++) {
     readRecord(cursor)
     if (index === count - 1) expectEnd(cursor)

@@ -129,11 +129,13 @@ export function readRecord(cursor: RecordCursor): void {
   let at = cursor.position
   if (at >= end) throw prematureEnd()
   cursor.start = at
+
   const length = readVarint(buffer, at)
   at = after
   if (length > end - at) throw tooLong(length, end - at)
   const bodyStart = at
   cursor.bodyStart = at
+
   at++ // attributes: no bit is defined
   let byte = buffer[at]!
   if (byte > 0x7f) {
@@ -143,6 +145,7 @@ export function readRecord(cursor: RecordCursor): void {
     cursor.timestampDelta = (byte >>> 1) ^ -(byte & 1)
     at++
   }
+
   byte = buffer[at]!
   if (byte > 0x7f) {
     cursor.offsetDelta = readVarint(buffer, at)
@@ -151,6 +154,7 @@ export function readRecord(cursor: RecordCursor): void {
     cursor.offsetDelta = (byte >>> 1) ^ -(byte & 1)
     at++
   }
+
   cursor.contentStart = at
   byte = buffer[at]!
   let size = 0
@@ -165,6 +169,7 @@ export function readRecord(cursor: RecordCursor): void {
   cursor.keyLength = size
   if (size > 0) at += size
   if (at >= end) throw invalidStructure()
+
   byte = buffer[at]!
   if (byte > 0x7f) {
     size = readVarint(buffer, at)
@@ -177,6 +182,7 @@ export function readRecord(cursor: RecordCursor): void {
   cursor.valueLength = size
   if (size > 0) at += size
   if (at >= end) throw invalidStructure()
+
   byte = buffer[at]!
   if (byte === 0) {
     at++
@@ -185,6 +191,7 @@ export function readRecord(cursor: RecordCursor): void {
   } else {
     at = skipHeaders(cursor, at)
   }
+
   cursor.position = at
   if (at - bodyStart !== length || at > end) throw wrongLength(length, at - bodyStart)
 }

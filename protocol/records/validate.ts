@@ -202,6 +202,7 @@ function walk(cursor: RecordCursor, count: number): void {
   let nullKeys = 0
   let disorder = 0
   let bytesMax = 0
+
   for (let index = 0; index < count; index++) {
     readRecord(cursor)
     const delta = cursor.timestampDelta
@@ -215,6 +216,7 @@ function walk(cursor: RecordCursor, count: number): void {
     const bytes = cursor.position - cursor.bodyStart
     if (bytes > bytesMax) bytesMax = bytes
   }
+
   expectEnd(cursor)
   walked.count = count
   walked.timestampDeltaMin = least
@@ -299,6 +301,7 @@ export function* checkInPieces(
   let greatest = Number.NEGATIVE_INFINITY
   let indexOfMax = 0
   let offsetsCountFromZero = true
+
   const scanner = new RecordScanner(batch.recordsCount(buffer, position), policy.recordBytesMax, (record, index) => {
     errors.check(record, index)
     if (record.timestampDelta > greatest) {
@@ -307,6 +310,7 @@ export function* checkInPieces(
     }
     offsetsCountFromZero &&= record.offsetDelta === index
   })
+
   const records = buffer.subarray(position + batch.BATCH_HEADER_BYTES, position + batch.sizeInBytes(buffer, position))
   try {
     for (const piece of decompressInPieces(compressionTypeOf(batch.compressionCode(buffer, position)), records)) {
@@ -319,6 +323,7 @@ export function* checkInPieces(
   }
   scanner.finish()
   errors.throwIfAny()
+
   const maxTimestamp = hasLogAppendTime
     ? batch.maxTimestamp(buffer, position)
     : Math.max(batch.NO_TIMESTAMP, batch.baseTimestamp(buffer, position) + greatest)
@@ -361,10 +366,13 @@ function walkRecords(
   const count = batch.recordsCount(buffer, position)
   open(buffer, position, policy, context)
   walk(cursor, count)
+
   const isCompressed = batch.compressionCode(buffer, position) !== 0
   if (isCompressed && walked.recordBytesMax > policy.recordBytesMax) {
     throw recordTooLarge(walked.recordBytesMax, policy.recordBytesMax)
   }
+
+  // If the summary shows that some record may be invalid, read the records again to find out which.
   const hasLogAppendTime = batch.isLogAppendTime(buffer, position)
   const base = batch.baseTimestamp(buffer, position)
   const least = hasLogAppendTime ? batch.maxTimestamp(buffer, position) : base + walked.timestampDeltaMin
@@ -378,6 +386,7 @@ function walkRecords(
     open(buffer, position, policy, context)
     refuseRecords(cursor, buffer, position, policy, context)
   }
+
   into.recordsCount = count
   into.maxTimestamp = count === 0 ? batch.NO_TIMESTAMP : Math.max(batch.NO_TIMESTAMP, greatest)
   into.offsetDeltaOfMaxTimestamp = hasLogAppendTime ? 0 : walked.indexOfMax
@@ -410,6 +419,7 @@ export function validateBatch(
     into.offsetDeltaOfMaxTimestamp = checked.offsetDeltaOfMaxTimestamp
     walked.offsetsCountFromZero = checked.offsetsCountFromZero
   }
+
   into.logAppendTimeMs = policy.timestampType === 'LogAppendTime' ? context.nowMs : batch.NO_TIMESTAMP
   const source = compressionTypes[batch.compressionCode(buffer, position)]!
   const target =
@@ -420,6 +430,7 @@ export function validateBatch(
     rewrite(buffer, position, source, target, policy, context, into)
     return
   }
+
   into.buffer = buffer
   into.position = position
   into.sizeInBytes = batch.sizeInBytes(buffer, position)
@@ -458,6 +469,7 @@ function rewrite(
     throw fail('UNKNOWN_SERVER_ERROR', 'The offsets of a compressed batch do not count from 0')
   }
   checkProducer(buffer, position)
+
   openRecords(cursor, buffer, position, DEFAULT_INFLATED_BYTES_MAX, false)
   const copier = copyRecords(cursor.end - cursor.position)
   const hasLogAppendTime = batch.isLogAppendTime(buffer, position)
@@ -471,11 +483,13 @@ function rewrite(
     copier.append(cursor, hasLogAppendTime ? 0 : cursor.timestampDelta - firstDelta, index)
   }
   cursor.buffer = noBytes
+
   const logAppendTimeMs = policy.timestampType === 'LogAppendTime' ? context.nowMs : null
   if (logAppendTimeMs !== null) {
     into.maxTimestamp = logAppendTimeMs
     into.offsetDeltaOfMaxTimestamp = 0
   }
+
   const baseOffset = batch.baseOffset(buffer, position)
   const rewritten = copier.finish({
     baseOffset,
@@ -495,6 +509,7 @@ function rewrite(
   if (rewritten.length > policy.messageBytesMax) {
     throw tooLargeWhenRewritten(rewritten.length, policy, context)
   }
+
   into.buffer = rewritten
   into.position = 0
   into.sizeInBytes = rewritten.length

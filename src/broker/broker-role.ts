@@ -133,9 +133,11 @@ export class BrokerRole {
     this.#clusterClock = makeClusterClock(parts, this.#peers)
     const ports = { ...parts.ports, clock: this.#clusterClock?.port ?? parts.ports.clock }
     this.#parts = { ...parts, ports }
+
     this.telemetry = new Telemetry(parts.config, this.#image, ports)
     const budget = new StateBudget(ports.groupBytesMax)
     this.stateBudget = budget
+
     this.shareDelivery = this.#makeShareDelivery()
     this.shareState = new ShareState({
       config: options,
@@ -146,6 +148,7 @@ export class BrokerRole {
       topicMaker: () => this.#topicMaker,
       replicas: () => this.replicas,
     })
+
     const clock = ports.dataClock ?? ports.clock
     this.groups = openGroups(options, this.#image, budget, { ...ports, clock })
     if (ports.onRebalance !== undefined) this.groups.watchRebalances(ports.onRebalance)
@@ -156,6 +159,7 @@ export class BrokerRole {
       endOffsets: partitions => fetchEndOffsets(partitions, this.#image(), parts.brokers),
       logger: ports.logger.child({ component: 'groups' }),
     })
+
     this.#producerIds = this.#makeProducerIds()
     this.transactions = new Transactions({
       config: options,
@@ -165,13 +169,16 @@ export class BrokerRole {
       nextProducerId: () => this.#producerIds.next(),
       ownRequests: parts.ownRequests,
     })
+
     const wallTime = () => clock.wallTime()
     this.#coordinators = new CoordinatorLeadership(this.groups, this.transactions.coordinator, wallTime)
     this.#pauses = this.#makePauseWatch(parts)
+
     this.replicas = this.#makeReplicas(options)
     this.#absent = new AbsentReplicas(this.replicas, parts.directories.metadata.path, ports)
     this.#logEnds = this.#makeLogEnds()
     this.lifecycle = this.#makeLifecycle()
+
     const { forwarder, controllerChannel: channel, publisher } = parts
     const topicRequests = new TopicRequests({ forwarder, channel, publisher, clock: ports.clock, logger: ports.logger })
     this.#topicMaker = new TopicMaker({
@@ -467,11 +474,13 @@ export class BrokerRole {
     const { node } = config
     const { data } = directories
     const answerMsMax = config.get('broker.session.timeout.ms') / 2
+
     // The page cache id must change if a directory is replaced by a copy. The lock file is a good marker for that,
     // because no process writes or renames it.
     const files = data.filter(({ offline }) => offline === null).map(({ path }) => `${path}/${lockName}`)
     const reporting = reportingFeature(ports.pageCacheId?.(files) ?? null)
     const integrity = () => integrityFeature(findLineageId(this.#image().cluster.broker(node.nodeId)) ?? incarnationId)
+
     const registration = () => ({
       brokerId: node.nodeId,
       clusterId,
@@ -483,6 +492,7 @@ export class BrokerRole {
       logDirs: directoryIds(data.filter(({ offline }) => offline === null)).sort(),
       previousBrokerEpoch: previousBrokerEpoch(data),
     })
+
     return new BrokerLifecycle({
       registration,
       logEnds: this.#logEnds,

@@ -71,6 +71,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts & Brok
   let clusterId = ''
   let phase: 'starting' | 'running' | 'stopping' = 'starting'
   const logger = new NodeLogger(ports.logger, () => phase === 'running')
+
   const broker: Broker = {
     failed,
     nodeId: config.node.nodeId,
@@ -118,6 +119,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts & Brok
       ports.onRun?.(broker)
     },
   }
+
   return broker
 }
 

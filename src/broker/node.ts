@@ -104,19 +104,23 @@ export class Node {
     this.#audit = audit
     this.#fail = fail
     this.#budget = new MemoryBudget(ports.flightBytesMax)
+
     expectNoTieredLogs(config, ports.disk)
     this.#directories = openDirectories(config, ports, this.#pool, (directory, error) =>
       this.#onDirectoryFailure(directory, error),
     )
     this.clusterId = this.#directories.clusterId
+
     this.#watches = this.#makeWatches()
     this.#setAside = this.#makeSetAside()
+
     this.#publisher = new MetadataPublisher(fail, { waitsToCatchUp: true })
     this.#authorizer = createAuthorizer(config, this.#publisher, ports)
     this.#dynamic = new DynamicConfig(config, ports.logger, () => this.#onOptions())
     this.#security = new NodeSecurity(config, ports)
     this.#quotas = new ClientQuotas(config, ports.clock)
     this.#rates = new ConnectionRates({ ...ports, config: this.#options })
+
     try {
       const quorumPorts = { ...ports, network: this.#security.toControllers }
       this.#quorum = openQuorum(config, quorumPorts, this.#directories, () => identity.controllerListeners, fail)
@@ -124,15 +128,18 @@ export class Node {
       for (const directory of this.#directories.all) directory.abandon()
       throw error
     }
+
     const incarnationId = ports.random.uuid()
     this.#controller = this.#makeController(incarnationId)
     this.#requests = this.#makeRequests()
     const controllerChannel = this.#makeChannel('controller')
     this.#controllerChannel = controllerChannel
     this.#forwarder = this.#makeForwarder()
+
     this.#broker = this.#makeBroker(incarnationId, controllerChannel)
     this.#services = this.#makeServices()
     this.#overrides = new AddressOverrides(ports.network)
+
     this.parts = this.#makeParts()
     this.#server = this.parts.server
     this.#subscribe(controllerChannel)
@@ -144,14 +151,18 @@ export class Node {
   async start(): Promise<void> {
     // Load zstd during the start, so that the first batch does not wait for it. Embedded brokers load it when needed.
     const zstd = areCompressionsAtHand() ? null : loadCompression('zstd').catch(error => this.#warnOfZstd(error))
+
     this.#watches.start()
     this.#setAside.start()
+
     await this.#security.open({ image: this.#image, stored: () => this.#quorum })
     const tiering = this.#broker?.openTiering()
     if (tiering != null) await tiering
+
     await this.#overrides.update(this.#config)
     this.#server.updateLimits(buildClosedLimits(this.#config, this.#overrides))
     await listen(this.#server, this.#config, this.#identity, this.#security)
+
     this.#quorum.register(this.#publisher)
     if (this.#controller !== null) this.#quorum.register(this.#controller.driver)
     this.#quorum.register({
@@ -163,10 +174,12 @@ export class Node {
         this.#broker?.controllerChanged()
       },
     })
+
     this.#quorum.setSnapshotSource(() => captureSnapshot(this.#publisher))
     this.#quorum.start()
     // Accept connections on the controller listeners now, because the quorum needs them before the broker is ready.
     this.#server.updateLimits({ ...buildLimits(this.#config, this.#overrides), closedTo: 'broker' })
+
     await this.#broker?.start()
     await zstd
     this.#isOpen = true
@@ -468,6 +481,7 @@ export class Node {
     const deadBrokers = this.#controller?.deadBrokers ?? null
     const unstableVersions = this.#config.get('unstable.api.versions.enable')
     const offersTelemetry = () => this.#broker?.telemetry.isAdvertised === true
+
     const ofAll = {
       checkOptions: this.#security.checkChange.bind(this.#security),
       brokerId: nodeId,
@@ -490,6 +504,7 @@ export class Node {
       innerRequests: this.#requests,
       ...(deadBrokers === null ? {} : { heartbeatWatch: deadBrokers }),
     }
+
     // The cast is safe: a controller-only node serves no API that needs the broker's services.
     return this.#broker === null ? (ofAll as unknown as NodeServices) : { ...ofAll, ...this.#broker.services }
   }

@@ -225,6 +225,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   #execute(controller: Controller, request: Request): void {
     const { clock, log, logger } = this.#parts
     let response: unknown
+
     try {
       const outcome = controller.evaluate(request.command, clock.now(), log.endOffset)
       if (outcome.records.length > 0) this.#append(controller, outcome.records)
@@ -240,11 +241,13 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       }
       return
     }
+
     this.#arm()
     if (this.#appendedOffset <= this.#committedOffset && !request.untilPublished) {
       this.#settle(request, () => request.resolve(response))
       return
     }
+
     if (this.#held.size === 0) this.#heldSince = clock.now()
     this.#held.add(request)
     this.#whenDone(request, this.#appendedOffset).then(

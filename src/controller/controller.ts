@@ -117,6 +117,7 @@ export class Controller {
   nextTask(now: Millis): Command<unknown> | null {
     const [expired] = this.#sessions.expired(this.#state, now, this.#config.get('broker.session.timeout.ms'))
     if (expired !== undefined) return fenceExpired(expired)
+
     if (now >= this.#balanceAt) {
       this.#balanceAt = now + this.#balanceIntervalMs
       return context => {
@@ -125,11 +126,13 @@ export class Controller {
         return outcome
       }
     }
+
     if (now >= this.#uncleanAt) {
       this.#uncleanAt = now + this.#config.get('unclean.leader.election.interval.ms')
       this.#reports.sweep()
       return electUncleanLeaders
     }
+
     if (now >= this.#sweepAt) {
       this.#sweepAt = now + this.#sweepIntervalMs
       return context => {
@@ -138,6 +141,7 @@ export class Controller {
         return outcome
       }
     }
+
     if (now >= this.#idleAt) {
       this.#idleAt = now + this.#idleIntervalMs
       return () => ({ records: [{ type: 'NoOpRecord', version: 0, value: {} }], response: undefined })

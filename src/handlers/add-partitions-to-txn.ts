@@ -71,12 +71,14 @@ async function addOrVerify(
     if (denied.has(name)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
     return lookup.hasPartition(name, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   }
+
   if (named.some(({ name, partitions }) => partitions.some(partition => errorOf(name, partition) !== ErrorCode.NONE))) {
     return withErrors(
       inMapOrder(distinct(named)),
       (name, partition) => errorOf(name, partition) || ErrorCode.OPERATION_NOT_ATTEMPTED,
     )
   }
+
   const topics = distinct(named)
   if (verifyOnly) {
     const verified = await transactions.verifyPartitions({ ...identity, topics })
@@ -88,6 +90,7 @@ async function addOrVerify(
       })),
     }))
   }
+
   const transactionVersion = apiVersion >= FOR_BROKERS_FROM ? 2 : 0
   const errorCode = await transactions.addPartitions({ ...identity, topics, transactionVersion, isBatched })
   return withErrors(named, () => fencedErrorFor(errorCode, apiVersion >= 2))

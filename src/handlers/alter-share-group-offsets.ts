@@ -18,6 +18,7 @@ export const alterShareGroupOffsets = handler(
     if (cluster.levelOf('share') === 0) throw standardError(ErrorCode.UNSUPPORTED_VERSION)
     if (!permissions.allows('READ', 'GROUP', request.groupId)) throw standardError(ErrorCode.GROUP_AUTHORIZATION_FAILED)
     if (request.groupId === '') throw standardError(ErrorCode.INVALID_GROUP_ID)
+
     const asked = request.topics.map(({ topicName, partitions }) => {
       const { id: topicId = ZERO_UUID, partitionCount = 0 } = cluster.topics.byName(topicName) ?? {}
       return {
@@ -29,6 +30,7 @@ export const alterShareGroupOffsets = handler(
       }
     })
     const { allowed, denied } = splitAllowed(asked, topic => topic.isAllowed && topic.topicId !== ZERO_UUID)
+
     const offsets = new Map<string, Map<number, number>>()
     for (const { topicId, partitionCount, partitions } of allowed) {
       for (const { partitionIndex, startOffset } of partitions) {
@@ -36,6 +38,7 @@ export const alterShareGroupOffsets = handler(
         offsets.set(topicId, (offsets.get(topicId) ?? new Map()).set(partitionIndex, startOffset))
       }
     }
+
     const results = await shareGroups.alterOffsets(request.groupId, offsets)
     const responses = new Map<
       string,
@@ -54,6 +57,7 @@ export const alterShareGroupOffsets = handler(
         })
       }
     }
+
     return { errorCode: ErrorCode.NONE, responses: [...responses.values()] }
   },
 )

@@ -23,10 +23,12 @@ export const createDelegationToken = handler(
       tokenRequesterPrincipalType: principal.type,
       tokenRequesterPrincipalName: principal.name,
     }
+
     const refused = (errorCode: ErrorCode, time = -1) => {
       const times = { issueTimestampMs: time, expiryTimestampMs: time, maxTimestampMs: time }
       return { errorCode, ...principals, ...times, tokenId: '', hmac: Buffer.alloc(0) }
     }
+
     const owner = principalText(named)
     const requester = principalText(principal)
     if (!mayManageTokens(context)) return refused(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
@@ -36,10 +38,12 @@ export const createDelegationToken = handler(
     if (named.type === '' || request.renewers.some(({ principalType }) => principalType !== 'User')) {
       return refused(ErrorCode.INVALID_PRINCIPAL_TYPE)
     }
+
     const renewers = request.renewers.map(({ principalName }) => principalText({ type: 'User', name: principalName }))
     const command = createToken({ owner, requester, renewers, maxLifetimeMs }, clock.wallTime())
     const created = await controller.run(command, { untilPublished: true })
     if ('errorCode' in created) return refused(created.errorCode, 0)
+
     const { token, hmac } = created
     return {
       errorCode: ErrorCode.NONE,

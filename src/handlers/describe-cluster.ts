@@ -31,6 +31,7 @@ export const describeCluster = handler(
   DescribeCluster,
   async (services: DescribeClusterServices, request, { listenerKind, listenerName, onClose }, permissions) => {
     if (listenerKind === 'controller') requireCluster(permissions, DescribeCluster, 'ALTER')
+
     const { brokerId, clusterId, metadata, knownController } = services
     const { endpointType, includeFencedBrokers } = request
     const own = listenerKind === 'broker' ? EndpointType.BROKER : EndpointType.CONTROLLER
@@ -44,12 +45,14 @@ export const describeCluster = handler(
         `but we wanted an endpoint of type ${typeName}`
       return refused(ErrorCode.MISMATCHED_ENDPOINT_TYPE, message)
     }
+
     const isBroker = own === EndpointType.BROKER
     const activeController = isBroker ? -1 : await knownController(onClose)
     const { cluster } = metadata.image
     const nodes = isBroker
       ? [...cluster.brokers.values()].filter(broker => includeFencedBrokers || !broker.fenced)
       : [...cluster.controllers.values()].map(controller => ({ ...controller, rack: null, fenced: false }))
+
     const brokers: NonNullable<DescribeClusterResponse['brokers']>[number][] = []
     for (const node of nodes) {
       const endpoint = endpointOf(node, listenerName)
@@ -57,6 +60,7 @@ export const describeCluster = handler(
       const { host, port } = endpoint
       brokers.push({ brokerId: node.id, host, port, rack: node.rack, isFenced: node.fenced })
     }
+
     return {
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,

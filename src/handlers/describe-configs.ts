@@ -66,10 +66,12 @@ export const describeConfigs = handler(
     if (resources.some(({ resourceType }) => !resourceTypes.includes(resourceType))) {
       throw new ApiError(ErrorCode.INVALID_REQUEST, MALFORMED)
     }
+
     const { configs } = services.metadata.image
     const repeated = new RepeatedItems()
     const described = new Map<string, Map<string, Result>>()
     let unset = 0
+
     const allowed: Resource[] = []
     const denied: Result[] = []
     for (const resource of resources) {
@@ -77,12 +79,14 @@ export const describeConfigs = handler(
       if (denial === null) allowed.push(resource)
       else denied.push(failure(resource, denial.errorCode, denial.errorMessage))
     }
+
     const results = allowed.map(resource => {
       const { resourceType, resourceName } = resource
       const needNotExist = resourceType === ResourceType.GROUP || resourceType === ResourceType.CLIENT_METRICS
       if (needNotExist && configs.of(resourceType, resourceName).size === 0 && ++unset > UNSET_RESOURCES_MAX) {
         return failure(resource, ErrorCode.POLICY_VIOLATION, TOO_MANY)
       }
+
       const name = `${resourceType}:${resourceName}`
       const known = entryOf(described, name, () => new Map<string, Result>())
       const { configurationKeys: keys } = resource
@@ -92,6 +96,7 @@ export const describeConfigs = handler(
       known.set(keyList, result)
       return result
     })
+
     return { throttleTimeMs: 0, results: [...results, ...denied], ...reportNoEffects(request, services.config().node) }
   },
 )

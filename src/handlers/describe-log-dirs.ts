@@ -35,12 +35,13 @@ interface DescribedPartition {
 /**
  * DescribeLogDirs 1-5.
  * Behaviour: returns the log directories of this broker by absolute path, with all replicas or the requested ones. A
- *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory. On
- *            request, a tagged field says whether a directory is slow or stalled, and another one has the remote size
- *            and the upload lag of each tiered partition that this broker leads (not in Kafka). Others sum up the
- *            uncleanable logs, and the records that were removed from logs but kept on disk for export.
- *            A request with the tagged field of a scrub, or with another broker's question, gets only the answer to it.
- * Needs:     DESCRIBE on the cluster; ALTER to start a scrub or give up records; CLUSTER_ACTION for a question.
+ *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory.
+ *            On request, tagged fields (not in Kafka) report slow or stalled directories, uncleanable logs, records
+ *            that were set aside for export, and the remote size and upload lag of each tiered partition that this
+ *            broker leads. A request with the tagged field of a scrub (scrub-tag.ts) or of another broker's question
+ *            (peer-tag.ts) gets only the answer to that field.
+ * Needs:     DESCRIBE on the cluster; ALTER to start a scrub or give up records; CLUSTER_ACTION for a broker's
+ *            question.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
  */
 export const describeLogDirs = handler(

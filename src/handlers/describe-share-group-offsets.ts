@@ -75,6 +75,7 @@ async function describeTopics(
   const unknown = []
   const known = new Map<string, { readonly topicName: string; readonly indexes: Set<number> }>()
   const existing = new Map<string, Set<number>>()
+
   for (const { topicName, partitions } of asked) {
     const topic = groups.cluster.topics.byName(topicName)
     if (topic === undefined) {
@@ -88,6 +89,7 @@ async function describeTopics(
         existing.set(topic.id, (existing.get(topic.id) ?? new Set<number>()).add(index))
     }
   }
+
   const offsets = await shareGroups.offsetsOf(groupId, existing)
   const described = Array.from(known, ([topicId, { topicName, indexes }]) => {
     const partitions = [...indexes]

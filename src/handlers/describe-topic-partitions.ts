@@ -40,21 +40,25 @@ export const describeTopicPartitions = handler(
     let left = Math.max(1, limit)
     const topics: ResponseTopic[] = []
     let nextCursor: Cursor | null = null
+
     const names = listNames(image, request)
     const isForAll = request.topics.length === 0
     const denied = new Set(isForAll ? [] : names.filter(name => !permissions.allows('DESCRIBE', 'TOPIC', name)))
+
     for (const name of names) {
       if (isForAll ? !permissions.allowsQuietly('DESCRIBE', 'TOPIC', name) : denied.has(name)) continue
       if (left === 0) {
         nextCursor = { topicName: name, partitionIndex: 0 }
         break
       }
+
       const topic = image.byName(name)
       if (topic === undefined) {
         // Report an unknown topic only if the request names it.
         if (!isForAll) topics.push(missing(name))
         continue
       }
+
       const from = cursor?.topicName === name ? cursor.partitionIndex : 0
       const to = Math.min(topic.partitions.length, from + left)
       const partitions = topic.partitions
@@ -67,6 +71,7 @@ export const describeTopicPartitions = handler(
         break
       }
     }
+
     const results = [
       ...topics.map(topic => ({ ...topic, topicAuthorizedOperations: permissions.operations('TOPIC', topic.name!) })),
       ...[...denied].map(name => ({ ...described(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED), isInternal: false })),

@@ -54,9 +54,11 @@ export const listOffsets = handler(
       // Kafka has no specific error code for an unknown isolation level.
       throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, `unknown isolation level ${isolationLevel}`)
     }
+
     const { allowed, denied } = splitAllowed(request.topics, ({ name }) =>
       permissions.allows('DESCRIBE', 'TOPIC', name),
     )
+
     const topics: { name: string; partitions: PartitionResponse[] }[] = []
     const lookups: (() => Promise<void>)[] = []
     for (const [name, partitions] of byTopic(allowed)) {
@@ -70,11 +72,14 @@ export const listOffsets = handler(
       }
       topics.push({ name, partitions: responses })
     }
+
+    // Run the lookups with limited concurrency. All workers share one iterator.
     const waiting = lookups.values()
     const work = async (): Promise<void> => {
       for (const run of waiting) await run()
     }
     await Promise.all(Array.from({ length: Math.min(LOOKUPS_AT_ONCE_MAX, lookups.length) }, work))
+
     for (const { name, partitions } of denied) {
       const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
       topics.push({ name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })) })
@@ -109,9 +114,11 @@ async function lookUp(
 ): Promise<FoundOffset & { readonly errorCode: number }> {
   const { replicaId, isolationLevel, version, startedAt, timeoutMs } = request
   const nothing = { timestamp: -1, offset: -1, leaderEpoch: -1 }
+
   if (timestamp < 0 && (SPECIAL_FROM.get(timestamp) ?? Infinity) > version) {
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, ...nothing }
   }
+
   try {
     const partition = replicas.partitionOf(topic, partitionIndex)
     const found = await findOffset(partition, {
@@ -123,6 +130,7 @@ async function lookUp(
       timeoutMs,
     })
     if (!LAST_EPOCH_TAG.isIn(request)) return { errorCode: ErrorCode.NONE, ...found }
+
     const { log } = partition
     await log.prepareEpochs()
     const last = listLastEpochs(log).at(-1)

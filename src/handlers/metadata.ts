@@ -113,14 +113,17 @@ async function describeTopics(
   const { apiVersion, listenerName } = context
   const { image } = services.metadata
   const describe = (topic: TopicImage): ResponseTopic => topicResponse(image.cluster, topic, listenerName, apiVersion)
+
   if (wanted === null) {
     return topicsInOrder(image)
       .filter(({ name }) => permissions.allowsQuietly('DESCRIBE', 'TOPIC', name))
       .map(describe)
   }
+
   const ids = new Set(wanted.map(topic => topic.topicId).filter(id => id !== ZERO_UUID))
   // If the request contains any topic id, names are ignored.
   if (ids.size > 0) return byId(image, ids, describe, permissions)
+
   const found: ResponseTopic[] = []
   const missing: string[] = []
   const hidden: ResponseTopic[] = []
@@ -131,6 +134,7 @@ async function describeTopics(
     else found.push(describe(topic))
   }
   if (missing.length === 0) return [...found, ...hidden]
+
   const mayCreate = request.allowAutoTopicCreation && services.config().get('auto.create.topics.enable')
   const needsEach = mayCreate && !permissions.allowsQuietly('CREATE', 'CLUSTER')
   const { allowed, denied } = splitAllowed(missing, name => !needsEach || permissions.allows('CREATE', 'TOPIC', name))

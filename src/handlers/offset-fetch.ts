@@ -60,6 +60,7 @@ async function fetchGroups(
   const repeated = new RepeatedItems()
   const whole = new Map<string, Promise<FetchedGroup>>()
   const mentioned = new Map<string, Map<string, Set<number>>>()
+
   const fetched = asked.map(async request => {
     const { groupId, topics } = request
     if (topics !== null) {
@@ -68,6 +69,7 @@ async function fetchGroups(
       for (const topic of group.topics) countRepeated(topic, known, repeated)
       return { ...group, groupId }
     }
+
     // Fetch the offsets of a repeated group only once. Still check each entry's member id and epoch, which may differ.
     const before = whole.get(groupId)
     const all = before ?? fetchGroup(services, { groupId, topics }, options)
@@ -77,10 +79,12 @@ async function fetchGroups(
       all,
       namesMember ? fetchGroup(services, { ...request, topics: [] }, options) : all,
     ])
+
     if (checked.errorCode !== ErrorCode.NONE) return { ...checked, groupId }
     if (before !== undefined) repeated.add(group)
     return { ...group, groupId }
   })
+
   return Promise.all(fetched)
 }
 
@@ -110,6 +114,7 @@ async function fetchGroup(
   if (!permissions.allows('DESCRIBE', 'GROUP', groupId)) {
     return { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, topics: [] }
   }
+
   const refused: FetchedTopic[] = []
   const known: AskedTopic[] = []
   for (const topic of asked ?? []) {
@@ -118,6 +123,7 @@ async function fetchGroup(
     else if (permissions.allows('DESCRIBE', 'TOPIC', name)) known.push({ ...topic, name })
     else refused.push(refusedTopic(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
   }
+
   const fetched = await groups.fetch({
     groupId,
     memberId,
@@ -127,6 +133,7 @@ async function fetchGroup(
   })
   if (fetched.errorCode !== ErrorCode.NONE) return { errorCode: fetched.errorCode, topics: [] }
   if (asked !== null) return { errorCode: ErrorCode.NONE, topics: [...fetched.topics, ...refused] }
+
   const visible = fetched.topics.filter(({ name }) => permissions.allowsQuietly('DESCRIBE', 'TOPIC', name))
   // A deleted topic has no id, so a response with topic ids leaves it out.
   const topics = usesIds

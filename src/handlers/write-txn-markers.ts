@@ -148,13 +148,16 @@ class MarkerAppends implements Parkable {
     if (partition === undefined || partition.isOffline) return append.end(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     if (batch === null) return append.end(ErrorCode.UNKNOWN_SERVER_ERROR)
     if (append.topic === OFFSETS_TOPIC) return this.#writeToGroups(append, marker)
+
     const fail = (error: unknown): void => {
       if (!isExpectedError(error)) throw error
       append.end(errorCodeOf(error))
     }
+
     try {
       partition.requireLeader(-1)
       if (partition.config.copyWriter != null) return append.end(answerForCopy(partition, marker))
+
       const { log } = partition
       const waiting = log.prepare() ?? (log.io.isFull ? log.io.whenRoom() : null)
       if (waiting !== null) {
@@ -164,6 +167,7 @@ class MarkerAppends implements Parkable {
         void whileInPlace(partition, waiting).then(retry, fail)
         return
       }
+
       const { lastOffset } = partition.appender.appendFromCoordinator(
         batch,
         replicas.wallTime(),

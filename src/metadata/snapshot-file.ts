@@ -229,12 +229,14 @@ function checkedSnapshot(id: SnapshotId, path: string, batches: () => Iterable<B
   let voters: VoterSet | null = null
   let sizeInBytes = 0
   let hasFooter = false
+
   try {
     for (const { buffer, position, size } of batches()) {
       if (!batch.hasValidCrc(buffer, position))
         throw damaged(`the checksum of the batch at byte ${sizeInBytes} is wrong`)
       if (hasFooter) throw damaged(`there is a batch after the footer, at byte ${sizeInBytes}`)
       sizeInBytes += size
+
       if (!batch.isControl(buffer, position)) {
         if (header === null) throw damaged('it does not begin with a header')
         continue
@@ -253,8 +255,10 @@ function checkedSnapshot(id: SnapshotId, path: string, batches: () => Iterable<B
     if (error instanceof SnapshotDamagedError || (error as NodeJS.ErrnoException).code !== undefined) throw error
     throw damaged((error as Error).message)
   }
+
   if (header === null) throw damaged('it is empty')
   if (!hasFooter) throw damaged('its footer is missing: it was not written to the end')
+
   const { lastContainedLogTimestamp } = header
   const offset = id.endOffset - 1
   const change = voters === null ? { offset, kraftVersion } : { offset, kraftVersion, voters }

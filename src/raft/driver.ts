@@ -117,9 +117,11 @@ export class RaftDriver implements MetadataLog {
     const { config, log, logger, clock, random } = options
     this.#options = options
     const context = { clusterId: options.clusterId, listenerName: config.listenerName }
+
     const { snapshots, newest, start, history } = recoverMetadata(log, logger)
     this.#snapshots = snapshots
     this.#raft = new Raft(config, logQueries(log, snapshots), start, bound => random.below(bound))
+
     this.#history = new OwnHistory(log.io.disk, log.directoryPath, { ...history, nodeId: config.nodeId })
     this.guard = new HistoryGuard({ ...options, context, own: this.#history, raft: this.#raft, fail: this.#fail })
     this.#addresses = new VoterAddresses({
@@ -129,6 +131,7 @@ export class RaftDriver implements MetadataLog {
       raft: this.#raft,
       ask: call => this.#ask(call),
     })
+
     this.#feed = new CommitFeed(log, snapshots, newest, {
       onBatch: batch => {
         this.#history.committed(batch)
@@ -136,11 +139,13 @@ export class RaftDriver implements MetadataLog {
       },
       onLoaded: resume => this.#resumeFeed(resume),
     })
+
     const limits = { stallMs: config.fetchTimeoutMs / 4, unwrittenBytesMax: options.unwrittenBytesMax }
     this.#watch = new DiskWatch(log, clock, limits, state => this.#post({ type: 'disk', state }))
     this.#writer = new RaftLogWriter(log, this.#feed, clock, this.#watch, this.#history)
     this.#receiver = new SnapshotReceiver(log, snapshots, logger)
     this.#warnings = new OnceLog(clock, (fields, message) => logger.warn(fields, message))
+
     this.scrubber = new MetadataScrubber({
       ...options,
       snapshots,
@@ -151,6 +156,7 @@ export class RaftDriver implements MetadataLog {
       },
     })
     this.#bytes = new ResponseBytes(log, snapshots, this.scrubber, logger)
+
     this.#snapshotter = new SnapshotGenerator({
       clock,
       logger,

@@ -38,12 +38,14 @@ export function recoverMetadata(log: RaftLog, logger: Logger): Recovered {
   const directory = log.directoryPath
   const snapshots = new SnapshotStore(log.io, directory)
   dropCovered(snapshots, log)
+
   const damaged: string[] = []
   checkBootstrap(snapshots, log)
   const newest = snapshots.openNewest(message => {
     damaged.push(message)
     logger.error({ directory }, `renamed a damaged metadata snapshot to .damaged: ${message}`)
   })
+
   if (log.logStartOffset > 0 && (newest === null || newest.id.endOffset < log.logStartOffset)) {
     const why = damaged.length > 0 ? ` (${damaged.join('; ')})` : ''
     throw new MetadataStartError(
@@ -52,6 +54,7 @@ export function recoverMetadata(log: RaftLog, logger: Logger): Recovered {
         'this folder instead: the node fetches the metadata from them.',
     )
   }
+
   if (newest !== null && newest.id.endOffset > 0 && isBeyond(newest, log)) {
     const { endOffset } = newest.id
     logger.warn(
@@ -62,6 +65,7 @@ export function recoverMetadata(log: RaftLog, logger: Logger): Recovered {
     // Remove the older snapshots, because the log no longer has the records that follow them.
     dropCovered(snapshots, log)
   }
+
   const election = readQuorumState(log.io.disk, directory)
   const { changes, history } = scanLog(log, newest)
   const abstains = log.io.disk.exists(`${directory}/${ABSTAINS_NAME}`)

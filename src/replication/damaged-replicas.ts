@@ -18,9 +18,11 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
   const { nodeId, directories, logger } = broker
   const damaged: LogEnds['damaged'] = []
   const shortened: string[] = []
+
   for (const topic of image.topics.all()) {
     for (const [partition, { isr, elr, replicas }] of topic.partitions.entries()) {
       if (!isr.includes(nodeId) && !elr.includes(nodeId)) continue
+
       const name = `${topic.name}-${partition}`
       let endOffset = -1
       let highWatermark = 0
@@ -36,12 +38,14 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
         }
         highWatermark = Math.max(highWatermark, directory.checkpointedHighWatermarks.get(name) ?? 0)
       }
+
       if (endOffset >= highWatermark && !hasLostTail) continue
       // Warn only if a checkpoint proves that records were lost. Without one, the log may never have been created.
       if (highWatermark > 0 || hasLostTail) shortened.push(name)
       if (highWatermark > 0 || replicas.length > 1) damaged.push({ topicId: topic.id, partition })
     }
   }
+
   if (shortened.length > 0) {
     const fields = { partitions: shortened.length, names: named(shortened) }
     logger.warn(

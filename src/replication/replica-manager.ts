@@ -134,20 +134,24 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.nodeId = options.nodeId
     const { clock, logger, turn, config, cluster = null } = options
     const { topics } = this
+
     this.parking = new ParkingPlace(clock, PARKED_MAX)
     this.#deletions = new DelayedDeletions(this.parking)
     this.sessions = new FetchSessions(config.fetchSessionSlots, options.random)
     this.appends = new GatheredAppends((partition, error) => this.#onWriteFailure(partition, error))
+
     const work = new WorkBudget(clock)
     this.runJob = batchJobRunner(options.batchThreads, work, logger)
     const acknowledgements = new Acknowledgements(this, this.parking, turn)
     this.produceHandler = this.#createProduceHandler(work, acknowledgements)
     this.fetchHandler = this.#createFetchHandler()
+
     this.housekeeping = new Housekeeping(clock, logger)
     this.retention = new LogRetention(this, logger)
     this.cleaner = new BackgroundCleaner(this, options)
     this.#placement = new DirectoryChooser(options)
     this.repairs = new Repairs(this, options)
+
     this.cluster = cluster === null ? null : this.#createClusterReplication(cluster)
     this.futures = new FutureReplicas({
       clock,
@@ -159,6 +163,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
         else this.cluster.reportDirectory(partition, directory, done)
       },
     })
+
     this.#updater = new ReplicaUpdater({
       host: this,
       clock,
@@ -172,6 +177,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       configOf: options.configOf,
       onLeadership: (partition, isLeader) => options.onLeadership?.(partition, isLeader),
     })
+
     turn.add('write', () => this.appends.write())
     turn.add('write', () => acknowledgements.check())
     turn.add('wake', () => this.#wake())

@@ -190,21 +190,25 @@ export class ReplicaUpdater {
     const { host, placement, clock, futures, cluster, logger, configOf } = this.#parts
     const config = configOf(topic.name)
     const assigned = image.directories[image.replicas.indexOf(host.nodeId)] ?? DirectoryId.UNASSIGNED
+
     try {
       const isExpected = (this.#isFirst || topic.offline.has(index)) && placement.isReliedOn(image)
       const { partitionEpoch } = image
       const place = { topic: topic.name, topicId: topic.id, index, partitionEpoch, assigned, isExpected }
       const directory = placement.directoryFor(place)
       if (directory === null) return null
+
       const nowMs = clock.wallTime()
       const log = directory.create({ topic: topic.name, partition: index, topicId: topic.id, config, nowMs })
       placement.succeedMissingLog(directory, log, place)
       if (log.config !== config) log.updateConfig(config)
+
       const highWatermark = directory.checkpointedHighWatermarks.get(`${topic.name}-${index}`) ?? 0
       const partition = new Partition(host, topic, index, { log, directory, highWatermark }, config)
       topic.hosted[index] = partition
       topic.offline.delete(index)
       placement.count(directory, 1)
+
       ignoreLogError(() => futures.resumeIn(placement.online(), partition, placement.isAnyOffline))
       // Tell the controller the replica's actual directory if the metadata lists none or a different one.
       if (assigned === DirectoryId.LOST && cluster?.handOver != null) cluster.handOver.adopt(partition)

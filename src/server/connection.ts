@@ -334,6 +334,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       at = end
       this.#partial.direct = null
     }
+
     while (!this.closed && !this.#refused) {
       if (this.#frameSize === -1) {
         if (this.#unmute !== null && at < end) {
@@ -343,6 +344,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
         at = this.#readSize(buffer, at, end)
         if (this.#frameSize === -1) return
       }
+
       const size = this.#frameSize
       if (this.#partial.buffer === null && end - at >= size) {
         if (!this.#mayStart(buffer, at, size)) {

@@ -131,10 +131,12 @@ export class Dispatcher<Services> implements FrameHandler {
       void respondToBareMessage(connection, login, Buffer.from(buffer.subarray(start, end)))
       return
     }
+
     if (end - start < 10) {
       connection.refuse(`a request of ${end - start} bytes is too short for its header`)
       return
     }
+
     const apiKey = (buffer[start]! << 8) | buffer[start + 1]!
     const version = (buffer[start + 2]! << 8) | buffer[start + 3]!
     const entry = this.#entries[connection.listenerKind][apiKey]
@@ -142,11 +144,13 @@ export class Dispatcher<Services> implements FrameHandler {
       connection.refuse(`API ${apiKey} (version ${version}) is not served on this listener`)
       return
     }
+
     const request = this.#request
     if (!request.begin(connection, buffer, start, end)) {
       connection.refuse(`the client id of a request (${entry.api.name}) is invalid`)
       return
     }
+
     const refusal = login === null ? null : login.refusalOf(entry.api, this.#turnStart())
     if (version < entry.versionMin || version > entry.versionMax) {
       if (apiKey === API_VERSIONS_KEY && refusal === null) this.#respondToUnknownApiVersions(entry, request)
@@ -157,6 +161,7 @@ export class Dispatcher<Services> implements FrameHandler {
       connection.refuse(`cannot read the header of a request (${entry.api.name} ${version})`)
       return
     }
+
     if (refusal !== null) this.#refuseWithoutLogin(entry, request, refusal)
     else if (this.#quotas?.hasAny === true) this.#runWithQuotas(entry, request, this.#quotas)
     else {

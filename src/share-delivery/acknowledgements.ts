@@ -54,6 +54,7 @@ export function acknowledgeAll(
   let repeats = 0
   let hasValid = false
   let waiting = 1
+
   const finishOne = (): void => {
     if (--waiting > 0) return
     // List the failures again at the end, so that they win if the request names a partition twice. As in Kafka, a
@@ -61,16 +62,19 @@ export function acknowledgeAll(
     const failed = all.filter(({ result }) => result !== SUCCESS)
     done(hasValid ? all.concat(failed) : failed)
   }
+
   for (const { topicId, partitions } of request.topics) {
     const topic = topics.byId(topicId)
     for (const { partitionIndex: index, acknowledgementBatches: batches } of partitions) {
       const entry: AcknowledgedPartition = { topicId, index, result: SUCCESS }
       all.push(entry)
+
       const isMalformed = topic !== undefined && !areWellFormed(batches, request.isRenewAck)
       const errorCode = isMalformed ? ErrorCode.INVALID_REQUEST : accessCode(topic, index, permissions)
       if (errorCode !== ErrorCode.NONE) entry.result = { errorCode, errorMessage: null }
       if (errorCode !== ErrorCode.NONE || batches.length === 0) continue
       hasValid = true
+
       const share = shares.find(session.groupId, topic!.hosted[index])
       if (share === undefined) {
         entry.result = NOT_LOADED
@@ -80,6 +84,7 @@ export function acknowledgeAll(
         entry.result = { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: null }
         continue
       }
+
       seen.add(share)
       waiting++
       share.acknowledge(session.memberId, batches, config, result => {
@@ -88,5 +93,6 @@ export function acknowledgeAll(
       })
     }
   }
+
   finishOne()
 }

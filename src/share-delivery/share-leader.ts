@@ -122,6 +122,7 @@ export class ShareLeader {
   fetch(request: ShareFetchRequest, raw: RawRequest, permissions: Permissions): void {
     const { channel, apiVersion, correlationId } = raw
     if (channel.closed) return
+
     const acknowledges = request.topics.some(topic =>
       topic.partitions.some(each => each.acknowledgementBatches.length > 0),
     )
@@ -135,9 +136,12 @@ export class ShareLeader {
       this.#refuse(raw, error.code, error.code === ErrorCode.SHARE_SESSION_LIMIT_REACHED ? request.maxWaitMs : 0)
       return
     }
+
     const keptBytes = (raw.end - raw.start) * DECODED_BYTES_PER_BYTE + session.partitions.size * PARTITION_BYTES
     const response = channel.responses.defer('alone', keptBytes)
     const requester: Requester = { session, permissions, config: this.#configOf(session.groupId) }
+
+    // Send the response when both halves are done: the fetch, and the acknowledgements if there are any.
     let acknowledged: readonly AcknowledgedPartition[] = []
     let halves = acknowledges ? 2 : 1
     const finishHalf = (): void => {
@@ -146,6 +150,7 @@ export class ShareLeader {
       this.#send(response, encodeResponse(ShareFetch, apiVersion, correlationId, message), operation)
     }
     const operation = new ShareFetchOperation(this.#options, requester, request, channel, finishHalf)
+
     if (acknowledges) {
       acknowledgeAll(this.#options.replicas.topics, this.#shares, requester, request, partitions => {
         acknowledged = partitions

@@ -72,9 +72,12 @@ export class CompactionFilter {
     const cursor = this.#cursor
     const firstOffset = batch.baseOffset(buffer, position)
     const count = batch.recordsCount(buffer, position)
+
     const retained = new Uint8Array(count)
     let retainedCount = 0
     let hasTombstones = false
+
+    // Decide which records stay, without copying any.
     await work.open(cursor, buffer, position)
     const first = cursor.position
     for (let index = 0; index < count; index++) {
@@ -88,9 +91,12 @@ export class CompactionFilter {
       retainedCount++
       hasTombstones ||= isTombstone
     }
+
     if (retainedCount === 0) return staysEmpty ? emptied(buffer, position) : 'remove'
     const needsHorizon = hasTombstones && horizon === null
     if (retainedCount === count && !needsHorizon) return 'keep'
+
+    // Read the records a second time, and copy those that stay.
     cursor.position = first
     return this.#rewrite(buffer, position, index => retained[index] === 1, needsHorizon)
   }
@@ -132,12 +138,14 @@ export class CompactionFilter {
     const { nowMs, deleteRetentionMs, work } = this.#options
     const cursor = this.#cursor
     const copier = copyRecords(batch.sizeInBytes(buffer, position))
+
     const count = batch.recordsCount(buffer, position)
     const appendTime = batch.isLogAppendTime(buffer, position) ? batch.maxTimestamp(buffer, position) : null
     const oldBase = batch.baseTimestamp(buffer, position)
     const horizon = setsHorizon ? nowMs + deleteRetentionMs : batch.deleteHorizonMs(buffer, position)
     let baseTimestamp = horizon
     let maxTimestamp: number = batch.NO_TIMESTAMP
+
     for (let index = 0; index < count; index++) {
       readRecord(cursor)
       if (work.count(cursor.position - cursor.start)) await work.pause()
@@ -147,6 +155,7 @@ export class CompactionFilter {
       maxTimestamp = Math.max(maxTimestamp, timestamp)
       copier.append(cursor, timestamp - baseTimestamp, cursor.offsetDelta)
     }
+
     const compression = compressionOf(buffer, position)
     const header = {
       ...headerOf(buffer, position),

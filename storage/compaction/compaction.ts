@@ -82,16 +82,19 @@ export function planCompaction(
   const isValid = checkpoint !== undefined && checkpoint >= logStartOffset && checkpoint <= logEndOffset
   const firstDirtyOffset = isValid ? checkpoint : logStartOffset
   const dirty = segments.slice(Math.max(0, state.segmentIndexOf(firstDirtyOffset)), -1)
+
   const minLagMs = Math.max(0, config.minCompactionLagMs)
   const young = minLagMs > 0 ? dirty.find(segment => segment.largestTimestamp > nowMs - minLagMs) : undefined
   const bound = Math.min(lastStableOffset, state.active.baseOffset, young?.baseOffset ?? Infinity)
   // Round down to a segment boundary, because only whole segments are compacted.
   const firstUncleanable = segments[Math.max(0, state.segmentIndexOf(Math.max(bound, firstDirtyOffset)))]!
   const firstUncleanableOffset = firstUncleanable.baseOffset
+
   let cleanBytes = 0
   let cleanableBytes = 0
   for (const segment of segments) if (segment.baseOffset < firstDirtyOffset) cleanBytes += segment.size
   for (const segment of dirty) if (segment.baseOffset < firstUncleanableOffset) cleanableBytes += segment.size
+
   const oldest = Math.min(...dirty.map(segment => segment.firstTimestamp).filter(timestamp => timestamp > 0))
   return {
     firstDirtyOffset,
@@ -181,6 +184,7 @@ class Compaction {
     const { map } = this.#options
     const { firstDirtyOffset } = this.#plan
     const lastOffset = lastOffsetAt(buffer, at)
+
     if (batch.magic(buffer, at) !== batch.CURRENT_MAGIC) {
       for (const { key, offset } of await work.legacyRecords(buffer, at)) {
         if (work.count(key?.length ?? 0) || map.mustGrow) await this.#pauseAndGrow()
@@ -195,6 +199,7 @@ class Compaction {
       const isCompressed = batch.compressionCode(buffer, at) !== 0
       const recordBytesMax = isCompressed ? this.#state.config.maxDecompressedMessageBytes : Infinity
       if (count > 0) await work.open(cursor, buffer, at)
+
       for (let index = 0; index < count; index++) {
         readRecord(cursor)
         const bytes = cursor.position - cursor.bodyStart
@@ -203,6 +208,7 @@ class Compaction {
         if (!this.#mapKey(recordKey(cursor), firstOffset + cursor.offsetDelta)) return false
       }
     }
+
     if (lastOffset >= firstDirtyOffset) map.latestOffset = lastOffset
     return true
   }
@@ -236,20 +242,24 @@ class Compaction {
     const filter = new CompactionFilter(options)
     const lastClean = state.segments.findLast(segment => segment.baseOffset < this.#plan.firstDirtyOffset)
     const legacyHorizonMs = lastClean === undefined ? 0 : (await this.#modifiedMs(lastClean)) - deleteRetentionMs
+
     const sources: Source[] = []
     for (const segment of state.segments.filter(each => each.baseOffset < endOffset && each !== state.active)) {
       sources.push(await this.#read([segment], () => measureSource(segment)))
       if (work.count(OPENING_BYTES)) await work.pause()
     }
+
     this.#expect([])
     const rewrittenEnd = sources.length === 0 ? 0 : this.#endOf(sources.at(-1)!.segment)
     state.integrity.compactedBelow = Math.max(state.integrity.compactedBelow, rewrittenEnd)
     state.integrity.hold(0, rewrittenEnd)
+
     for (const group of groupSegments(state, sources, upperBoundOffset)) {
       await this.#whenRoom()
       this.#expect(group)
       const writer = new CompactionWriter(state, group[0]!.baseOffset, nowMs)
       transactions.onMarkerKept = transaction => writer.addAborted(transaction)
+
       try {
         let modifiedMs = 0
         for (const segment of group) {
@@ -267,6 +277,7 @@ class Compaction {
         if (!isDiskError(error)) writer.discard()
         throw error
       }
+
       state.integrity.notePurged(filter.purgedBelow)
       swapSegments(state, group, [writer.segment], nowMs)
       this.#bytesWritten += writer.size
@@ -353,12 +364,14 @@ class Compaction {
     const endOffset = this.#endOf(segment)
     let nextOffset = segment.baseOffset
     let digest = 0
+
     while (position < end) {
       const wanted = Math.min(this.#buffer.length, end - position)
       // Get the file handle and start the read in the same tick, because an idle segment may close its file.
       const length = await this.#read([segment], () => segment.file.readIntoAsync(this.#buffer, 0, wanted, position))
       await this.#pause(length, [segment])
       if (length < wanted) throw this.#uncleanable(segment, position + length)
+
       let at = 0
       while (position + at < end) {
         const left = end - position - at
@@ -370,19 +383,23 @@ class Compaction {
           if (at === 0) this.#buffer = Buffer.allocUnsafeSlow(size)
           break
         }
+
         const isInOrder = baseOffsetAt(this.#buffer, at) >= nextOffset
         nextOffset = lastOffsetAt(this.#buffer, at) + 1
         const isIntact = isInOrder && nextOffset <= endOffset && isIntactAt(this.#buffer, at)
         if (!isIntact) throw this.#uncleanable(segment, position + at)
         digest = digestBatch(digest, this.#buffer, at)
+
         if (this.#work.count(0)) await this.#work.pause()
         if (!(await visit(at, size))) return false
         at += size
       }
+
       await afterChunk?.()
       this.#bytesRead += at
       position += at
     }
+
     // Refuse a segment that does not match its recorded digest. The compacted segment would get a new digest, which
     // would hide a damaged base offset forever.
     if (isWhole && (recorded?.digest ?? digest) !== digest) throw this.#uncleanable(segment, 0)
@@ -434,12 +451,14 @@ function groupSegments(state: LogState, sources: readonly Source[], firstUnclean
   let bytes = Infinity
   let indexBytes = 0
   let timeIndexBytes = 0
+
   sources.forEach((source, index) => {
     const { segment } = source
     const group = groups[groups.length - 1]
     bytes += segment.size
     indexBytes += source.indexBytes
     timeIndexBytes += source.timeIndexBytes
+
     const lastOffset = (sources[index + 1]?.segment.baseOffset ?? firstUncleanableOffset) - 1
     const fits =
       group !== undefined &&
@@ -451,6 +470,7 @@ function groupSegments(state: LogState, sources: readonly Source[], firstUnclean
       group.push(segment)
       return
     }
+
     groups.push([segment])
     bytes = segment.size
     indexBytes = source.indexBytes

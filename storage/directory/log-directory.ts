@@ -227,10 +227,12 @@ export class LogDirectory {
     const recoveries: RecoveryReport[] = []
     const ignored: string[] = []
     const notes: string[] = []
+
     try {
       removeCleanShutdown(this.#disk, this.path)
       this.#checkpoints.load(notes, lineage)
       const resumePoints = this.#resumeCheckpoint.load(this.wasCleanShutdown)
+
       for (const { name, isDirectory } of this.#disk.list(this.path)) {
         if (!isDirectory || name === remoteIndexCacheName || name === setAsideName) continue
         const folder = parseFolderName(name)
@@ -242,12 +244,14 @@ export class LogDirectory {
           if (recovery !== null) recoveries.push(recovery)
         }
       }
+
       this.#checkpoints.findStaleNames(this.#logs)
       this.#resumeCheckpoint.dropUnkept(resumePoints.size)
       this.#isLoaded = true
     } catch (error) {
       throw this.#environment.fail(`loading ${this.path}`, error)
     }
+
     return { logs: this.#logs.size + this.#futures.size, recoveries, ignored, notes }
   }
 

@@ -172,6 +172,7 @@ export class Appender {
     const { origin } = options
     const bytes = end - start
     if (bytes > config.segmentBytes) throw listTooLarge(bytes, config.segmentBytes)
+
     let offset = this.#stagedEnd
     let maxTimestamp = -1
     let count = 0
@@ -190,6 +191,7 @@ export class Appender {
       offset += batch.lastOffsetDelta(buffer, at) + 1
       count++
     }
+
     this.#rollIfDue(bytes, maxTimestamp, offset - 1, -1, options.nowMs)
     offset = this.#stagedEnd
     const baseOffset = offset
@@ -198,6 +200,7 @@ export class Appender {
       offset += batch.lastOffsetDelta(buffer, at) + 1
       this.#note(buffer, at, start)
     }
+
     this.#add(buffer, start, end, offset, options.nowMs)
     return this.#fillInfo(baseOffset, bytes, count, maxTimestamp, options.nowMs)
   }

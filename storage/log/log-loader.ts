@@ -95,6 +95,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     removeLeftovers(options, place, content, notes)
     content = listFolder(environment, options.path)
   }
+
   const hadIndexes = content.segments.size > 0
   const orphans = removeOrphans(environment, options.path, content)
   const name = `${options.topic}-${options.partition}`
@@ -102,6 +103,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   if (record !== null && options.isStartUnsealed === true) {
     options = { ...options, logStartOffset: Math.min(options.logStartOffset, record.deletedBelow) }
   }
+
   const found = yield* openSegments(options, place, content)
   const create = (baseOffset: number) => newSegment(environment, place, baseOffset, options.nowMs)
   const segments = record === null ? found : alignSegments(found, record, create)
@@ -122,19 +124,21 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     recoveryPoint: options.recoveryPoint,
     snapshots: content.snapshots.sort((left, right) => left - right),
   })
+
   if (record !== null) applyRecord(state, record)
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
   dropForeignEnd(state, record, orphans, options.nowMs)
   if (record !== null) unlistLastSegment(state, record)
   const unindexed = new Set(segments.filter(segment => segment.size > 0 && lacksIndex(content, segment)))
   yield* repairIndexes(state, { unindexed, recoveryPoint: isClean ? Infinity : options.recoveryPoint, notes })
+
   const { resumePoint: point } = options
   const isResumed = point !== undefined && unindexed.size === 0 && fitsResumePoint(state, point, options.recoveryPoint)
   let recovery = yield* findLogEnd(state, options, isResumed ? point : null, notes)
   if (record === null) adoptLog(state)
   else recallLastSegment(state, record)
-  // Apply the deletions in the integrity record too, so that deleted records stay deleted if the checkpoint of the log
-  // start offsets is damaged.
+
+  // Apply the integrity record's deletions too, in case the checkpoint of the log start offsets is damaged.
   const { deletedBelow } = state.integrity
   if (deletedBelow > state.logStartOffset && deletedBelow <= state.logEndOffset) moveStart(state, deletedBelow)
   // A new log has no recovery point yet. If its only segment is lost, the remaining index files still reveal that.
@@ -146,6 +150,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     )
     recovery ??= emptyReport(state, notes)
   }
+
   const unsettled = state.integrity.isDoubted ? state.segments.slice(0, 1) : state.damagedSegments
   for (const segment of unsettled) environment.suspect(segment.pathOf(logSuffix), true)
   state.abortedCheckpoint.update()
@@ -175,6 +180,7 @@ function* findLogEnd(
       from = state.active.baseOffset
     }
   }
+
   let report: RecoveryReport | null = null
   if (from !== Infinity) {
     report = yield* new LogRecovery(state, from, notes, options.isWhole ?? false, options.nowMs).run(resumePoint)
@@ -183,6 +189,7 @@ function* findLogEnd(
     state.checkpointedRecoveryPoint = options.recoveryPoint
     if (notes.length > 0) report = emptyReport(state, notes)
   }
+
   if (state.logEndOffset < options.logStartOffset) {
     resetToStart(state, options)
     notes.push(`The log ended before its start offset ${options.logStartOffset}. It is empty now`)
@@ -244,11 +251,15 @@ function filesOf(content: FolderContent, offset: number): SegmentFiles {
 function removeLeftovers(options: LoadLogOptions, place: LogPlace, content: FolderContent, notes: string[]): void {
   const { environment } = options
   const { disk } = environment
+
+  // A `.swap` file is complete unless it follows a `.cleaned` file. Remove all other leftovers.
   const cleaned = content.leftovers.filter(name => name.endsWith(cleanedSuffix))
   const firstCleaned = Math.min(...cleaned.map(offsetOfName), Infinity)
   const swaps = content.leftovers.filter(name => name.endsWith(swapSuffix) && offsetOfName(name) < firstCleaned)
   for (const name of content.leftovers) if (!swaps.includes(name)) removeLater(options, name)
   if (swaps.length === 0) return
+
+  // Find the range of offsets that the compacted segments cover.
   let from = Infinity
   let to = -1
   for (const name of swaps.filter(candidate => candidate.endsWith(logSuffix + swapSuffix))) {
@@ -268,6 +279,8 @@ function removeLeftovers(options: LoadLogOptions, place: LogPlace, content: Fold
     to = Math.max(to, segment.readNextOffset())
     segment.close()
   }
+
+  // Replace the old files in that range.
   for (const { name } of disk.list(place.path)) {
     const offset = offsetOfName(name)
     if (!name.endsWith(swapSuffix) && offset >= from && offset < to) removeLater(options, name)
@@ -275,6 +288,7 @@ function removeLeftovers(options: LoadLogOptions, place: LogPlace, content: Fold
   for (const name of swaps) {
     disk.rename(`${place.path}/${name}`, `${place.path}/${name.slice(0, -swapSuffix.length)}`)
   }
+
   disk.syncDirectory(place.path)
   notes.push(`Completed an interrupted compaction: ${swaps.join(', ')}`)
 }

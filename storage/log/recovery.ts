@@ -283,12 +283,14 @@ export class LogRecovery {
     if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
     if (segment.size === 0) return null
     state.markModified()
+
     // Drop the leader epochs from this offset on, because their batches may be gone. The scan adds back the rest.
     if (this.#scannedSegments === 0) {
       this.#knownEpochs = state.epochFile.readAllEntries()
       state.epochs.truncateEnd(state.logEndOffset)
     }
     this.#scannedSegments++
+
     while (position < segment.size) {
       const length = this.#read(segment, position)
       const step = this.#checkChunk(segment, position, length)
@@ -299,6 +301,7 @@ export class LogRecovery {
         position = next
         continue
       }
+
       position += step
       this.#scannedBytes += step
       this.#bytesUntilYield -= step

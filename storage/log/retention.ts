@@ -43,11 +43,13 @@ export function deleteOldSegments(
   const deleted: DeletedSegment[] = []
   const { sweeps, count: total, rolls, doubted } = planRetention(state, expiryMs, highWatermark)
   if (total === 0 && !rolls) return deleted
+
   state.environment.guarded(`deleting segments of ${state.place.path}`, () => {
     // Sync the leader epochs first, because they cannot be rebuilt once the local batches are deleted.
     if (total > 0 && isCopying(state) && (state.epochs.isDirty || !state.epochFile.isDurable)) state.epochFile.store()
     // Roll first, so that the log always has an active segment.
     if (rolls) appender.roll(nowMs)
+
     if (doubted.length > 0) {
       const reason = `the leader's log starts at offset ${state.logStartOffset}, but they have not expired here`
       setSegmentsAside(state, doubted, state.endOffsetOf(doubted.at(-1)!), {
@@ -56,6 +58,7 @@ export function deleteOldSegments(
         timeMs: nowMs,
       })
     }
+
     if (total > 0) state.integrity.release(state.segments[Math.min(total, state.segments.length - 1)]!.baseOffset)
     for (const { reason, count } of sweeps) {
       deleted.push(...removeFirst(state, Math.min(count, state.segments.length - 1), nowMs, reason))
@@ -70,6 +73,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
   const plan: RetentionPlan = { sweeps: [], count: 0, rolls: false, needsSync: false, doubted: [] }
   // Return early for an empty log, to avoid reading its files.
   if (segments.length === 1 && state.active.size === 0) return plan
+
   const tiering = isCopying(state) ? config.tiering! : null
   let bytesLeft = state.size
   const mustStay = (next: Segment | undefined): boolean => {
@@ -81,6 +85,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     plan.needsSync = !state.isDurableFrom(next)
     return plan.needsSync
   }
+
   const sweep = (reason: Reason, isOld: (segment: Segment, next: Segment | undefined) => boolean): void => {
     const first = plan.count
     for (; plan.count < segments.length; plan.count++) {
@@ -93,18 +98,22 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     }
     if (plan.count > first) plan.sweeps.push({ reason, count: plan.count - first })
   }
+
   environment.reading(state.place.path, () => {
     sweep('log start offset', (_, next) => next !== undefined && next.baseOffset <= state.logStartOffset)
     plan.doubted = segments.slice(0, plan.count).filter(segment => isDoubted(state, segment, bytesLeft, nowMs))
     if (tiering === null && !config.cleanupPolicy.delete) return
+
     const kind = tiering === null ? '' : 'local.'
     const bytes = tiering?.localRetentionBytes ?? config.retentionBytes
     const ms = tiering?.localRetentionMs ?? config.retentionMs
     if (bytes >= 0) sweep(`${kind}retention.bytes`, segment => bytesLeft - bytes >= segment.size)
+
     // Drop the local segments up to a damaged one that was uploaded. The object store has it intact, so it needs no
     // repair.
     const dropsBelow = tiering === null ? 0 : endOfUploadedDamage(state)
     sweep('local.retention.bytes', segment => segment.baseOffset < dropsBelow)
+
     const timeOf = (segment: Segment): number =>
       // If a tiered segment's timestamp is in the future, use its modification time so that it still expires locally.
       tiering !== null && !segment.needsRewrite && segment.largestTimestamp > nowMs
@@ -113,6 +122,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, segment => nowMs - timeOf(segment) > ms)
     if (tiering !== null && plan.count > 0) void state.epochs
   })
+
   if (plan.count === segments.length) plan.rolls = true
   return plan
 }

@@ -69,6 +69,7 @@ export async function copyOf(log: PartitionLog, baseOffset: number): Promise<Seg
   if (segment?.baseOffset !== baseOffset || next === undefined) {
     throw new LogError('OFFSET_OUT_OF_RANGE', `${state.name} has no closed segment at offset ${baseOffset}`)
   }
+
   const source = new GuardedSegment(state, segment)
   const nextOffset = next.baseOffset
   const files = await readIntactIndexes(log, source, nextOffset)
@@ -78,6 +79,7 @@ export async function copyOf(log: PartitionLog, baseOffset: number): Promise<Seg
     epochs.map(([epoch]) => epoch),
     epochs.map(([, start]) => start),
   )
+
   const isCold = await isColdSegment(source)
   const read = async (position: number, target: Buffer): Promise<void> => {
     const length = await source.run(() => segment.file.readIntoAsync(target, 0, target.length, position))
@@ -89,10 +91,12 @@ export async function copyOf(log: PartitionLog, baseOffset: number): Promise<Seg
     const text = `Segment ${baseOffset} of ${state.name} ends at byte ${position + length}`
     throw new LogError('CORRUPT_MESSAGE', `${text}, before byte ${position + target.length}`)
   }
+
   const confirm = async (): Promise<void> => {
     if (isDeepStrictEqual(await readIntactIndexes(log, source, nextOffset), files)) return
     throw new LogError('CORRUPT_MESSAGE', `An index of segment ${baseOffset} of ${state.name} has changed meanwhile`)
   }
+
   return {
     ...(await source.lookUp(() => describe(segment, nextOffset))),
     indexes: { ...files, producerSnapshot, leaderEpochs },

@@ -125,10 +125,12 @@ export class Syncer {
     if (state.environment.failure !== null) throw state.environment.offlineError()
     if (state.isClosed) throw state.closedError()
     state.abortedCheckpoint.update()
+
     // The active segment may begin after a gap. Its base offset is then no recovery point without its first batch.
     isWhole ||= state.segments.at(-2)?.isWide(state.active.baseOffset) === true
     this.#appendedAfterSyncMs = Infinity
     this.#target = isWhole ? state.logEndOffset : state.active.baseOffset
+
     // Start at the segment with the last synced record, because that segment's indexes may still be unsynced.
     const from = Math.max(0, state.segmentIndexOf(state.recoveryPoint - 1))
     const active = state.active
@@ -140,14 +142,17 @@ export class Syncer {
     // Wait for the write queue too: `syncNow` marks a segment as synced while its sync is still queued.
     waiting.push(state.environment.io.whenWritten(state.place.path))
     await Promise.all(waiting)
+
     // Sync the folder after the files, so that a file whose name survives a crash is complete. Sync the leader epochs
     // last. Otherwise a crash could bring back a deleted segment whose epoch is no longer in the epoch file.
     do await this.#syncNames()
     while (state.folder.areNamesDirty)
     state.snapshots.endSync()
+
     // Sync the leader epochs only if the recovery point advances. Recovery rebuilds the epochs beyond that point.
     if (this.#target > state.recoveryPoint) await state.epochFile.sync()
     if (state.integrity.isDirty) await state.integrity.sync(() => Math.max(this.#target, state.recoveryPoint))
+
     const target = Math.min(this.#target, state.logEndOffset)
     if (target > state.recoveryPoint) state.recoveryPoint = target
     this.#noteSync(isWhole)

@@ -38,6 +38,7 @@ export function truncateTo(
     appender.forget()
     return
   }
+
   // A truncation to 0 that sets records aside also takes this path. It deletes the first segment instead of emptying
   // it, so that segment can be hard-linked instead of copied.
   if (offset < state.segments[0]!.baseOffset || (offset === 0 && cause !== null)) {
@@ -45,29 +46,35 @@ export function truncateTo(
     truncateFullyAndStartAt(state, appender, syncer, start, start, null, cause)
     return
   }
+
   const index = state.segmentIndexOf(offset)
   const active = state.segments[index]!
   if (active.damage.length > 0) {
     truncateDamaged(state, appender, syncer, offset, cause)
     return
   }
+
   const found: FoundBatch = { position: active.size, size: 0, baseOffset: offset }
   const isFound = state.environment.reading(state.place.path, () => {
     active.checkAborted()
     return active.find(offset, found)
   })
+
   state.environment.guarded(`truncating ${state.place.path}`, () => {
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
     state.integrity.noteTruncation(active.baseOffset, offset)
     if (found.baseOffset !== offset) state.integrity.noteGap(offset)
+
     if (cause !== null) {
       const startOffset = Math.min(offset, found.baseOffset)
       setEndAside(state, { index, position: found.position, startOffset, endOffset: state.logEndOffset }, cause)
     }
+
     removeSegmentsAbove(state, offset)
     if (isFound) active.truncate(found.position, offset)
     active.recorded = null
+
     state.logEndOffset = offset
     state.logStartOffset = Math.min(offset, state.logStartOffset)
     state.highestRemoteOffset = Math.min(offset - 1, state.highestRemoteOffset)
@@ -78,6 +85,7 @@ export function truncateTo(
       state.epochFile.write()
     }
   })
+
   finishTruncation(state, appender)
   // Sync the truncated segment in the background now. Otherwise the next roll has to wait for it.
   if (state.active.isTruncationUnsynced) syncer.syncRolled()
@@ -101,24 +109,29 @@ function truncateDamaged(
     truncateFullyAndStartAt(state, appender, syncer, offset, Math.min(offset, state.logStartOffset), null, cause)
     return
   }
+
   const { epochs, environment } = state
   environment.guarded(`truncating ${state.place.path}`, () => {
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
+
     const { kind, reason } = damaged.damage[0]!
     damaged.damage = wholeDamage(damaged, offset, kind === 'outdated' ? kind : 'unexamined', reason)
     state.integrity.noteTruncation(damaged.baseOffset, offset)
     state.integrity.store(damaged.baseOffset)
+
     const cut = { index: index - 1, position: Infinity, startOffset: offset, endOffset: state.logEndOffset }
     if (cause !== null) setEndAside(state, cut, cause)
     removeSegmentsAbove(state, offset - 1)
     state.spliceSegments(state.segments.length, 0, newSegment(environment, state.place, offset, damaged.createdMs))
     environment.disk.syncDirectory(state.place.path)
+
     state.logEndOffset = offset
     state.logStartOffset = Math.min(offset, state.logStartOffset)
     state.highestRemoteOffset = Math.min(offset - 1, state.highestRemoteOffset)
     if (epochs.truncateEnd(offset)) state.epochFile.write()
   })
+
   finishTruncation(state, appender)
   if (!damaged.isRemoved) environment.suspect(damaged.pathOf(logSuffix))
 }
@@ -141,15 +154,18 @@ export function truncateFullyAndStartAt(
   const createdMs = state.active.createdMs
   // Load the epochs before deleting the segments, which are needed to rebuild a malformed epoch file.
   const { epochs } = state
+
   state.environment.guarded(`truncating ${state.place.path}`, () => {
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
     state.integrity.noteTruncation(0, offset)
     if (state.integrity.listsBelow(offset)) state.integrity.store(0)
+
     if (cause !== null) setAllAside(state, cause)
     for (const segment of [...state.segments].reverse()) segment.removeFiles()
     state.snapshots.remove(() => true)
     state.environment.disk.syncDirectory(state.place.path)
+
     epochs.clear()
     if (history !== null) {
       for (const [epoch, start] of history.epochs) if (start < offset) epochs.assign(epoch, start)
@@ -157,6 +173,7 @@ export function truncateFullyAndStartAt(
       state.snapshots.storeFirst(offset, history.producerSnapshot)
       state.epochFile.store()
     }
+
     state.resetSegments([newSegment(state.environment, state.place, offset, createdMs)])
     state.logEndOffset = offset
     state.logStartOffset = logStartOffset
@@ -165,6 +182,7 @@ export function truncateFullyAndStartAt(
     // Sync the folder. If a crash lost the new segment, the log would restart at offset 0.
     state.environment.disk.syncDirectory(state.place.path)
   })
+
   finishTruncation(state, appender)
 }
 

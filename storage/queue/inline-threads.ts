@@ -19,6 +19,7 @@ export function inlineThreads(context: QueueContext): DiskThreads {
     sliceEnd = now() + SLICE_MS
     return result
   }
+
   return {
     ...threads,
     open: (path, options) =>

@@ -39,10 +39,12 @@ export async function scanHeaders(
   const isStale = (): boolean => segment.isRemoved || segment.truncations !== truncations || isOver()
   const batch = { buffer: Buffer.allocUnsafe(0), at: 0, position, size: 0 }
   let nextOffset = 0
+
   while (!isStale() && batch.position < segment.size) {
     const end = segment.size
     const wanted = Math.min(Math.max(CHUNK_BYTES_MIN, 2 * batch.buffer.length), CHUNK_BYTES_MAX, end - batch.position)
     if (batch.buffer.length < wanted) batch.buffer = Buffer.allocUnsafe(wanted)
+
     let length: number
     try {
       length = await segment.file.readIntoAsync(batch.buffer, 0, wanted, batch.position)
@@ -52,6 +54,7 @@ export async function scanHeaders(
     }
     if (isStale()) return -1
     if (length < wanted) break
+
     for (batch.at = 0; batch.at < length; batch.at += batch.size) {
       const left = end - batch.position
       if (length - batch.at < Math.min(left, HEADER_BYTES_MAX)) break
@@ -63,5 +66,6 @@ export async function scanHeaders(
       batch.position += batch.size
     }
   }
+
   return isStale() ? -1 : batch.position
 }

@@ -137,6 +137,7 @@ export class CachedPages {
   async prefetch(descriptor: number, size: number, position: number, length: number): Promise<boolean> {
     const calls = loadLinuxCalls()
     if (calls === null || this.#hasOwnCache) return false
+
     const hasNoWait = this.#takesNoWait(calls, descriptor)
     const cachedEnd = estimateCachedEnd(
       calls,
@@ -145,10 +146,12 @@ export class CachedPages {
       Math.min(size, position + STEP_BYTES_MAX),
       hasNoWait,
     )
+
     const at = uptimeMs()
     const earlier = this.#prefetchedWith(position, position, at)
     const aheadBytes = earlier === undefined ? 0 : computeAheadBytes(earlier, position, length, at)
     const until = Math.min(size, Math.max(position + length, cachedEnd, position + aheadBytes))
+
     this.beginDeviceRead()
     try {
       for (let next = position; next < until; ) {
@@ -162,10 +165,12 @@ export class CachedPages {
     } finally {
       this.endDeviceRead()
     }
+
     // Replace the reader's earlier range, but keep its end: a search begins at the index entry before its offset.
     const from = Math.max(earlier?.from ?? position, position - STEP_BYTES_MAX)
     const others = this.#prefetched?.filter(each => each !== earlier).slice(0, PREFETCHED_MAX - 1) ?? []
     this.#prefetched = [{ from, until, origin: earlier?.origin ?? position, position, at }, ...others]
+
     if (hasNoWait) return this.#confirm(position, until, uptimeMs())
     const isCached = this.has(descriptor, size, position, length)
     this.#hasOwnCache = isCached === null

@@ -129,14 +129,17 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
   const send = libc.func('long send(int, const void *, size_t, int)')
   const accept4 = libc.func('int accept4(int, intptr_t, intptr_t, int)')
   const syncfs = libc.func('int syncfs(int)')
+
   const pageBytes = Number(libc.func('int getpagesize()')())
   if (reportsAllAsCached(mmap, mincore, munmap)) throw new Error('the kernel reports all pages as cached')
+
   /** A reused argument buffer. It holds a `struct iovec`, a range for cachestat, or the position for sendfile. */
   const words = new BigUint64Array(new ArrayBuffer(16))
   /** Receives the five 64-bit counters of cachestat. Both supported architectures are little-endian. */
   const counts = new Uint32Array(new ArrayBuffer(40))
   let devNull: number | undefined
   const checked = (result: number | bigint): number => (result === -1 ? -koffi.errno() : Number(result))
+
   return {
     pageBytes,
     readNoWait(descriptor, target, offset, length, position) {

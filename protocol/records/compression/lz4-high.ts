@@ -118,8 +118,10 @@ function findLongest(
   const view = viewOf(source)
   const lastStart = size - START_MARGIN
   const lastEnd = start + size - END_MARGIN
+
   lastSeen.fill(-1)
   lengths.fill(0, 0, size)
+
   for (let at = 0; at <= lastStart; at++) {
     const from = start + at
     const word = view.getInt32(from, true)
@@ -127,12 +129,15 @@ function findLongest(
     let candidate = lastSeen[slot]!
     previous[at] = candidate
     lastSeen[slot] = at
+
+    // Inside a match that is long enough, reuse the rest of that match instead of searching.
     const before = at === 0 ? 0 : lengths[at - 1]!
     if (before > lengthSufficient) {
       lengths[at] = before - 1
       distances[at] = distances[at - 1]!
       continue
     }
+
     let longest = LENGTH_MIN - 1
     for (let attempts = attemptsMax; candidate >= 0 && attempts > 0; attempts--) {
       const other = start + candidate

@@ -141,10 +141,12 @@ function inflateBlock(
 ): number {
   const inflated = inflateBlockInWasm('lz4', source, start, end, target, targetStart, targetEnd)
   if (inflated >= 0) return inflated
+
   const views: Views = { source: viewOf(source), target: viewOf(target) }
   let at = start
   let to = targetStart
   while (at < end) {
+    // Each sequence begins with literals. The last sequence has nothing else.
     const token = source[at++]!
     let length = token >> 4
     if (length === 15) {
@@ -157,6 +159,8 @@ function inflateBlock(
     to += length
     at += length
     if (at === end) return to - targetStart
+
+    // A match follows, which repeats earlier output.
     const distance = source[at]! | (source[at + 1]! << 8)
     at += 2
     length = (token & 15) + 4
@@ -249,6 +253,7 @@ function deflateBlock(
   let anchor = start
   let at = start
   let misses = 0
+
   while (at <= lastStart) {
     const word = views.source.getInt32(at, true)
     const slot = hashOf(word)
@@ -258,11 +263,14 @@ function deflateBlock(
       at += 1 + (misses++ >> 6)
       continue
     }
+
+    // Extend the match forwards, and then backwards into the pending literals.
     misses = 0
     const distance = at - candidate
     let matched = at + 4
     while (matched < lastEnd && source[matched] === source[matched - distance]) matched++
     while (at > anchor && at - distance > start && source[at - 1] === source[at - 1 - distance]) at--
+
     to = writeSequence(views, anchor, at, distance, matched - at, target, to, targetEnd)
     if (to < 0) return 0
     at = matched
@@ -270,6 +278,7 @@ function deflateBlock(
     // Also index a position near the end of this match, so that later matches can refer to it.
     if (at <= lastStart) lastSeen[hashOf(views.source.getInt32(at - 2, true))] = at - 1
   }
+
   to = writeSequence(views, anchor, end, 0, 0, target, to, targetEnd)
   return to < 0 ? 0 : to - targetStart
 }

@@ -102,14 +102,19 @@ function inflateBlock(source: Uint8Array, start: number, end: number, target: Ui
   const plain = declaredLength(source, start, end)
   const targetEnd = targetStart + plain
   if (targetEnd > target.length) throw corrupt('snappy', 'a block inflates to more than announced')
+
+  // Skip the varint with the declared length.
   let at = start + 1
   while (source[at - 1]! > 0x7f) at++
   if (inflateBlockInWasm('snappy', source, at, end, target, targetStart, targetEnd) === plain) return plain
+
   const views: Views = { source: viewOf(source), target: viewOf(target) }
   let to = targetStart
   while (at < end) {
     const tag = source[at++]!
     let length = (tag >> 2) + 1
+
+    // A literal.
     if ((tag & 3) === 0) {
       if (length > 60) {
         const bytes = length - 60
@@ -124,6 +129,8 @@ function inflateBlock(source: Uint8Array, start: number, end: number, target: Ui
       at += length
       continue
     }
+
+    // A copy of earlier output, whose distance takes 1, 2 or 4 bytes.
     let distance = 0
     if ((tag & 3) === 1) {
       length = ((tag >> 2) & 7) + 4
@@ -136,12 +143,14 @@ function inflateBlock(source: Uint8Array, start: number, end: number, target: Ui
       distance = (source[at]! | (source[at + 1]! << 8) | (source[at + 2]! << 16) | (source[at + 3]! << 24)) >>> 0
       at += 4
     }
+
     if (at > end || distance === 0 || distance > to - targetStart || length > targetEnd - to) {
       throw corrupt('snappy', 'a copy starts before the block')
     }
     copyMatch(views.target, to, distance, length)
     to += length
   }
+
   if (to !== targetEnd) throw corrupt('snappy', 'a block inflates to less than announced')
   return plain
 }
@@ -185,6 +194,7 @@ function deflateBlock(
   let length = end - start
   for (; length > 0x7f; length >>>= 7) target[to++] = length | 0x80
   target[to++] = length
+
   let anchor = start
   let at = start
   let misses = 0
@@ -197,6 +207,7 @@ function deflateBlock(
       at += 1 + (misses++ >> 5)
       continue
     }
+
     misses = 0
     to = writeLiteral(views, anchor, at, target, to)
     const distance = at - from
@@ -205,6 +216,7 @@ function deflateBlock(
     to = writeCopies(distance, at - distance - from, target, to)
     anchor = at
   }
+
   return writeLiteral(views, anchor, end, target, to) - targetStart
 }
 

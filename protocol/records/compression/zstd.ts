@@ -185,23 +185,29 @@ function walkFrame(source: Uint8Array, start: number): Frame {
     if (end > source.length) throw corrupt('zstd', 'a skippable frame is incomplete')
     return { start, end, isSkippable: true, bound: 0, isSizeKnown: true, windowBytes: null }
   }
+
   if (word !== FRAME_MAGIC) throw corrupt('zstd', 'no frame header')
   const descriptor = uintAt(source, start + 4, 1)
   if (descriptor & 8) throw corrupt('zstd', 'a reserved bit of the frame header is set')
   const isSingleSegment = (descriptor & 0x20) !== 0
+
   let at = start + 5
   let window = 0
   if (!isSingleSegment) {
     const code = uintAt(source, at++, 1)
     window = 2 ** (10 + (code >> 3)) * (1 + (code & 7) / 8)
   }
+
   const idBytes = dictionaryIdBytes[descriptor & 3]!
   if (uintAt(source, at, idBytes) !== 0) throw corrupt('zstd', 'it needs a dictionary')
   at += idBytes
+
   const sizeBytes = descriptor >> 6 === 0 && isSingleSegment ? 1 : contentSizeBytes[descriptor >> 6]!
   const isSizeKnown = sizeBytes !== 0
   const declared = uintAt(source, at, sizeBytes) + (sizeBytes === 2 ? 256 : 0)
   at += sizeBytes
+
+  // Walk the blocks to find the frame's end, and an upper bound for its inflated size.
   const blockMax = Math.min(isSingleSegment ? declared : window, BLOCK_BYTES_MAX)
   let bound = 0
   for (let last = false; !last; ) {
@@ -215,6 +221,7 @@ function walkFrame(source: Uint8Array, start: number): Frame {
     bound += type === 2 ? blockMax : size
     at += 3 + (type === 1 ? 1 : size)
   }
+
   const end = at + (descriptor & 4 ? 4 : 0)
   if (end > source.length) throw corrupt('zstd', 'a frame is incomplete')
   if (isSizeKnown && declared > bound) throw corrupt('zstd', 'a frame announces more than it can inflate to')

@@ -49,11 +49,13 @@ export class ControllerRole {
     const { config, ports, clusterId, quorum, publisher } = parts
     const { nodeId, roles, logDirs, metadataLogDir } = config.node
     const { clock, random, logger, network, disk } = ports
+
     this.balancing = new BalancerSwitch({
       ...parts.balancing,
       ports,
       controller: { run: command => driver.run(command) },
     })
+
     const driver: ControllerDriver = new ControllerDriver({
       identity: {
         nodeId,
@@ -72,6 +74,7 @@ export class ControllerRole {
       watcher: this.balancing,
     })
     this.driver = driver
+
     this.deadBrokers = config.get('dead.process.detection.enable')
       ? new DeadBrokers({
           network,

@@ -33,6 +33,7 @@ export function openQuorum(
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
   const { path, metaProperties, wasCleanShutdown } = directories.metadata
   const raftConfig = buildRaftConfig(config, metaProperties?.directoryId ?? '', localEndpoints)
+
   const folder = `${path}/${METADATA_TOPIC}-0`
   const nowMs = clock.wallTime()
   const damageAtStart = repairFolder({ disk: ports.disk, folder, config: raftConfig, wasCleanShutdown, logger, nowMs })
@@ -48,6 +49,7 @@ export function openQuorum(
   })
   if (recovery !== null && recovery.truncated !== null)
     logger.warn({ ...recovery }, 'truncated the metadata log to its last valid batch')
+
   const driver = new RaftDriver({
     config: raftConfig,
     damageAtStart,
@@ -75,6 +77,7 @@ export function openQuorum(
     unwrittenBytesMax: UNWRITTEN_BYTES_MAX,
     onFault,
   })
+
   // Only a node without the broker role needs this schedule. On a broker, the partitions' scrubber also checks the
   // metadata log.
   const bytesPerSecond = config.get('log.scrub.bytes.per.second')
@@ -83,6 +86,7 @@ export function openQuorum(
     const schedule = { initialDelayMs, intervalMs: config.get('log.scrub.interval.ms'), bytesPerSecond }
     driver.scrubber.repeat(schedule, pace => driver.scrub(pace))
   }
+
   return driver
 }
 
@@ -99,6 +103,7 @@ function buildRaftConfig(
     minKRaftVersion: 0,
     maxKRaftVersion: 0,
   }))
+
   return {
     nodeId: node.nodeId,
     directoryId,

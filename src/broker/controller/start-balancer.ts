@@ -48,6 +48,7 @@ function connectToBrokers(parts: BalancerParts, image: MetadataImage, config: Br
   const { nodeId, interBrokerListenerName, securityProtocols } = config.node
   const listener = interBrokerListenerName.toUpperCase()
   const protocol = securityProtocols.get(listener) ?? 'PLAINTEXT'
+
   const closing = new AbortController()
   const idleMs = config.get('connections.max.idle.ms')
   const brokers = new ConnectedBrokers({
@@ -63,6 +64,7 @@ function connectToBrokers(parts: BalancerParts, image: MetadataImage, config: Br
     idleMs: idleMs < 0 ? Infinity : idleMs,
     callsMax: CALLS_MAX,
   })
+
   return {
     call: async (id, api, minVersion, request) => {
       const endpoints = image.cluster.broker(id)?.endpoints

@@ -16,6 +16,7 @@ export async function fetchEndOffsets(
 ): Promise<ByPartition<EndOffset>> {
   const ends = new Map<string, Map<number, EndOffset>>()
   const byLeader = new Map<number, Map<TopicImage, Set<number>>>()
+
   for (const [topicId, indexes] of partitions) {
     const topic = image.topics.byId(topicId)
     ends.set(topicId, new Map())
@@ -29,6 +30,7 @@ export async function fetchEndOffsets(
       byLeader.set(leader, led.set(topic!, (led.get(topic!) ?? new Set<number>()).add(index)))
     }
   }
+
   const calls = Array.from(byLeader, async ([leader, led]) => {
     const topics = Array.from(led, ([{ name }, indexes]) => ({
       name,
@@ -41,6 +43,7 @@ export async function fetchEndOffsets(
       }
     }
   })
+
   await Promise.allSettled(calls)
   return ends
 }

@@ -43,11 +43,13 @@ export class Transactions {
     const logger = ofNode.child({ component: 'transactions' })
     const start = config()
     const timeoutMs = start.get('request.timeout.ms')
+
     // Use separate connections: markers wait for replication, and must not delay the verification of producers.
     const markerConnections = connectBrokers(parts, `markers-${start.node.nodeId}`)
     const verifierConnections = connectBrokers(parts, `verification-${start.node.nodeId}`)
     this.#connections = [markerConnections, verifierConnections]
     this.#markers = createMarkerSender({ clients: markerConnections, image, clock, logger })
+
     this.coordinator = createTransactionCoordinator({
       config: new LiveTransactionConfig(config),
       partitionCount: () =>
@@ -62,6 +64,7 @@ export class Transactions {
       clock: parts.ports.dataClock ?? clock,
       logger,
     })
+
     this.verifier = createPartitionVerifier({
       coordinator: this.coordinator,
       nodeId: start.node.nodeId,

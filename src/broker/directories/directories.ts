@@ -40,15 +40,18 @@ export function openDirectories(
   const paths = directoriesOf(node)
   const mode = chooseIoMode(config, ports)
   const clusterId = formatIfNew(config, ports, paths)
+
   const { disk, clock, logger } = ports
   const onRestored = (file: string, reason: string): void =>
     logger.warn({ file, reason }, 'a file is missing or damaged: rebuilding its content from the log')
   const io = { mode, buffers, now: () => clock.now(), wallTime: () => clock.wallTime() }
+
   const opened: LogDirectory[] = []
   const offline = (path: string, error: Error): LogDirectory => {
     if (path === node.metadataLogDir) throw error
     return offlineLogDirectory({ disk, path }, error)
   }
+
   const open = (path: string): LogDirectory => {
     const damage = formatIfEmpty(config, ports, path, clusterId)
     if (damage !== null) return offline(path, damage)
@@ -73,6 +76,7 @@ export function openDirectories(
       return offline(path, error as Error)
     }
   }
+
   const of = (path: string) => opened.find(directory => directory.path === path)!
   try {
     // Open the metadata directory first, so that no other directory gets formatted if the node cannot start.
@@ -84,6 +88,7 @@ export function openDirectories(
     for (const directory of opened) directory.abandon()
     throw error
   }
+
   for (const { path, offline } of opened) {
     if (offline !== null) logger.error({ directory: path }, `starting with a log directory offline: ${offline.message}`)
   }

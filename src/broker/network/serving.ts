@@ -51,6 +51,7 @@ export function openServer(parts: ServingParts): { server: Server; dispatcher: D
   const { ports, turn, pool, budget, services, config } = parts
   const { clock, logger, network } = ports
   const { roles } = config.node
+
   const frames = new Dispatcher<NodeServices>({
     broker: roles.broker ? brokerHandlers : [],
     controller: roles.controller ? controllerHandlers : [],
@@ -63,6 +64,7 @@ export function openServer(parts: ServingParts): { server: Server; dispatcher: D
     writeGathered: parts.writeGathered,
     isMetadataOutdated: parts.isMetadataOutdated,
   })
+
   const limits = buildClosedLimits(config, parts.overrides)
   const server = new Server({
     network,

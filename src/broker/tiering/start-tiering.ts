@@ -32,13 +32,16 @@ export async function openTiering(parts: TieringParts): Promise<RunningTiering> 
   const store = await ports.openObjectStore(config())
   const { clock, random } = ports
   const logger = ports.logger.child({ component: 'tiered-storage' })
+
   const reading = connectBrokers(parts, OWN_CLIENT_ID)
   const writing = connectBrokers(parts, OWN_CLIENT_ID)
   const createMetadataTopic = () => topicMaker.ensureTopic(defineMetadataTopic(settings))
   const tasks = new TieredStorage({ ...parts, store, reading, writing, createMetadataTopic, clock, random, logger })
+
   const { catalog, counts, totals, count } = tasks
   const reader = new RemoteReader({ ...parts, store, catalog, count, clock, logger, runJob: replicas.runJob })
   const beginnings = new Beginnings({ store, catalog, count, runJob: replicas.runJob })
+
   replicas.tier = {
     store,
     catalog,
@@ -49,6 +52,7 @@ export async function openTiering(parts: TieringParts): Promise<RunningTiering> 
     statusOf: partition => tasks.statusOf(partition),
     findBeginning: (partition, target, isOver) => beginnings.find(partition, target, isOver),
   }
+
   logger.info({ store: store.url }, 'tiered storage is on')
   return {
     onMetadata: delta => {

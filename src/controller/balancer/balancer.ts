@@ -318,6 +318,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     const queue = this.#queue
     const candidates = queue?.moves.slice(0, CANDIDATES_MAX) ?? []
     const { reports } = yield* this.#describeTargets(candidates)
+
     const [settings, now] = [this.#settings, this.#now]
     const isRepairing = this.#queue?.reason === 'repair'
     const reviewed = this.#running.review({ reports, nodes: this.#nodes, settings, isRepairing, now })
@@ -326,8 +327,10 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
       this.journal.ended(move, failure)
       if (failure === null) this.#progressed(move.reason)
     }
+
     const isIdle = !settings.isEnabled && this.#throttled.size === 0 && storedStateText(this.#image) === null
     if (isIdle && this.runningMoves === 0) return true
+
     const written = yield* write(context => {
       const outcome = writeMoves(context, {
         input: this.#layoutInput(reports),
@@ -344,6 +347,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
       this.#adopt(outcome.response)
       return outcome
     })
+
     if (written === null) return false
     for (const move of written.cancelled) this.journal.ended(move, reviewed.unwanted.get(move)!)
     for (const move of written.started) this.journal.started(move, queue!)

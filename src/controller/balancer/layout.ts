@@ -89,6 +89,7 @@ export function* buildLayout(
   pinned: Iterable<{ topic: string; partition: number }>,
 ): Steps<ReportedLayout> {
   const nodes = buildNodeLayouts(input)
+
   const partitions: Draft[] = []
   const byTopic = new Map<string, Draft[]>()
   for (const topic of [...input.image.topics.all()]) {
@@ -102,6 +103,8 @@ export function* buildLayout(
     }
     yield
   }
+
+  // Add the sizes and directories that the brokers have reported.
   const copying: string[] = []
   let seen = 0
   for (const [id, directories] of input.reports) {
@@ -122,10 +125,12 @@ export function* buildLayout(
       }
     }
   }
+
   for (const { topic, partition } of pinned) {
     const draft = byTopic.get(topic)?.[partition]
     if (draft !== undefined) draft.isMoving = true
     if (isPause(++seen)) yield
   }
+
   return { layout: { nodes, partitions }, copying }
 }

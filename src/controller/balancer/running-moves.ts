@@ -173,16 +173,19 @@ export class RunningMoves {
   ): boolean {
     const { topic, partition } = move
     let isCopying = false
+
     for (const { node, directory } of copiesOf(move)) {
       if (directory === null) continue
       const { current, future } = findReplicaDirectories(review.reports.get(node) ?? [], topic, partition)
       if (current === directory && future === undefined) continue
+
       progress.failure ??= cancelReason
       if (current === undefined) {
         // The node has not answered, or has not created the replica yet.
         isCopying ||= progress.failure === null
         continue
       }
+
       progress.activeAt = review.now
       if (future !== undefined && future !== directory) {
         progress.failure ??= 'someone else moves it to another directory'
@@ -191,6 +194,7 @@ export class RunningMoves {
       if (future === undefined && ++progress.redirects > REDIRECTS_MAX) {
         progress.failure ??= `node ${node} does not move it to ${directory}`
       }
+
       const isWanted = progress.failure === null
       // To start a copy, move the replica to the planned directory. To cancel a copy, move it to its current one.
       if (isWanted === (future === undefined)) {
@@ -198,6 +202,7 @@ export class RunningMoves {
       }
       isCopying ||= isWanted || future !== undefined
     }
+
     return isCopying
   }
 }

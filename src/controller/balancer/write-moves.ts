@@ -89,6 +89,7 @@ function start(context: ControllerContext, changes: MoveChanges, records: Metada
   const started: OwnMove[] = []
   const used = new Set<Move>()
   if (candidates.length === 0) return { started, used }
+
   const { topics } = context.image
   const nodes = buildNodeLayouts(input)
   const partitions = [...candidates, ...running].flatMap(move => {
@@ -99,10 +100,12 @@ function start(context: ControllerContext, changes: MoveChanges, records: Metada
     // Count at least one byte, so that a move of unknown size also counts towards the limit of parallel moves.
     return { ...draft, bytes: Math.max(move.bytes, 1), isMoving: draft.isMoving || isRunning }
   })
+
   const scheduled = schedule({ nodes, partitions }, candidates, running, settings.parallelMoves)
   // Drop blocked moves from the queue. Keep a move that only lacks space, if running moves may still free some.
   for (const [move, blockReason] of scheduled.blocked)
     if (blockReason !== 'space' || running.length === 0) used.add(move)
+
   const percent = settings.fullPercent - (reason === 'repair' ? 0 : HEADROOM_PERCENT)
   for (const move of scheduled.start) {
     const moving = [...running, ...started]
@@ -112,6 +115,7 @@ function start(context: ControllerContext, changes: MoveChanges, records: Metada
     if (!isFitting || !reassign(context, move, records)) continue
     started.push({ ...move, topicId: topics.byName(move.topic)!.id, reason })
   }
+
   return { started, used }
 }
 

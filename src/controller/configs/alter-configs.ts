@@ -145,11 +145,13 @@ function alterOne<Entry extends NamedValue>(
   const { image, config } = context
   const scope = scopeOfResourceType(resourceType)
   if (scope === null) return refused(entriesProblem(configs) ?? unknownResourceType(resourceType))
+
   const isClearing = clearsLeavingBroker(image, { resourceType, resourceName, configs }, apply)
   if (scope === 'broker' && asked === 'controller' && !isClearing) {
     const problem = brokerProblem(context, resourceName)
     if (problem !== null) return problem
   }
+
   const isOfOtherBroker = isClearing || (asked === 'controller' && isOtherNode(context, scope, resourceName))
   const target: AlterTarget = {
     scope,
@@ -161,11 +163,13 @@ function alterOne<Entry extends NamedValue>(
     broker: config,
     eligibleLeaderReplicas: isElrEnabled(image),
   }
+
   const altered = apply(target, configs)
   if (!altered.ok) return refused(altered.error)
   if (scope === 'topic' && image.topics.byName(resourceName) === undefined) {
     return itemError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `The topic '${resourceName}' does not exist.`)
   }
+
   let { changes } = altered
   try {
     if (scope === 'topic') {
@@ -176,6 +180,7 @@ function alterOne<Entry extends NamedValue>(
     if (error instanceof ApiError) return toItemError(error)
     throw error
   }
+
   for (const { name, value } of changes) {
     records.push(configRecord(resourceType, resourceName, name, value))
   }

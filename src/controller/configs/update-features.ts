@@ -26,6 +26,7 @@ export function updateFeatures(request: UpdateFeaturesRequest): Command<Features
     // If a feature is named twice, the last level wins.
     const updates = new Map(featureUpdates.map(update => [update.feature, update]))
     const proposed = new Map(featureUpdates.map(update => [update.feature, update.maxVersionLevel]))
+
     const records: MetadataRecord[] = []
     for (const name of inHashOrder([...updates.keys()])) {
       const { feature, maxVersionLevel, upgradeType } = updates.get(name)!
@@ -37,12 +38,14 @@ export function updateFeatures(request: UpdateFeaturesRequest): Command<Features
         return { records: [], response: { response, newKRaftVersion: null } }
       }
     }
+
     for (const [name, featureLevel] of proposed) {
       if (name === KRAFT_VERSION) continue
       if (name === ELR_FEATURE && featureLevel > 0 && !isElrEnabled(context.image))
         records.push(...minIsrRecords(context))
       records.push({ type: 'FeatureLevelRecord', version: 0, value: { name, featureLevel } })
     }
+
     const results = featureUpdates.map(({ feature }) => ({
       feature,
       errorCode: ErrorCode.NONE,
@@ -65,14 +68,17 @@ function updateProblem(
 ): string | null {
   const { image, kraftVersion } = context
   const refuse = (why: string): string => `Invalid update version ${level} for feature ${name}. ${why}`
+
   const isDowngrade = upgradeType === UpgradeType.SAFE_DOWNGRADE || upgradeType === UpgradeType.UNSAFE_DOWNGRADE
   if (!isDowngrade && upgradeType !== UpgradeType.UPGRADE) {
     return refuse('The controller does not support the given upgrade type.')
   }
+
   const current = name === KRAFT_VERSION ? kraftVersion : image.features.level(name)
   if (level < 0) return refuse('A feature version cannot be less than 0.')
   const unsupported = unsupportedReason(context, name, level)
   if (unsupported !== null) return refuse(unsupported)
+
   if (level < current && !isDowngrade) {
     return refuse(
       "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe " +
@@ -80,6 +86,7 @@ function updateProblem(
     )
   }
   if (level > current && isDowngrade) return refuse("Can't downgrade to a newer version.")
+
   if (name === METADATA_VERSION) return metadataVersionProblem(current, level, upgradeType)
   if (featureSupport(name) === undefined) return refuse(`Feature ${name} not found.`)
   if (name === KRAFT_VERSION && level < current) return refuse("Can't downgrade the version of this feature.")

@@ -43,9 +43,11 @@ export function processHeartbeat(
     checkBrokerEpoch(context, brokerId, brokerEpoch)
     const broker = context.image.cluster.broker(brokerId)!
     const { ends, damaged } = decodeLogEnds(request)
+
     const session = ensureSession(context, broker)
     const state = stateOf(broker, session)
     const next = nextState(context, broker, request, session, state)
+
     const staysFenced = broker.fenced && next !== 'UNFENCED'
     const transition = staysFenced
       ? distrustDamaged(context, brokerId, damaged)
@@ -53,10 +55,12 @@ export function processHeartbeat(
     // If `transition` has records, failed directories need no ISR changes. Either the broker is fenced or stopping, and
     // so has left its ISRs, or it is being unfenced, which `nextState` postpones after a directory failure.
     const changes = [...transition, ...directoryRecords(context, broker, request, transition.length > 0)]
+
     // Elect leaders only if this heartbeat changes nothing else, because the image does not show those changes yet. A
     // skipped election can run at a later heartbeat, which repeats the broker's report.
     const elections = changes.length === 0 && ends.length > 0 ? electByLogEnds(context, broker, ends) : null
     const records = elections?.records ?? changes
+
     if (next === 'SHUTDOWN_NOW') session.lastContact = Number.NEGATIVE_INFINITY
     else if (isThisProcess) session.lastContact = Number.POSITIVE_INFINITY
     else if (session.lastContact !== Number.POSITIVE_INFINITY) session.lastContact = context.now
@@ -65,6 +69,7 @@ export function processHeartbeat(
     else if (next === 'CONTROLLED_SHUTDOWN' && session.shutdownOffset < 0) {
       session.shutdownOffset = context.nextOffset + records.length - 1
     }
+
     return {
       ...elections,
       records,
@@ -151,6 +156,7 @@ function directoryRecords(
   const { metadataVersion } = context.image.features
   const records: MetadataRecord[] = []
   const ids = { brokerId: broker.id, brokerEpoch: broker.epoch }
+
   const failed = newlyFailed(context, broker, request)
   if (failed.size > 0) {
     const isLost = (directory: string | undefined): boolean => directory !== undefined && failed.has(directory)
@@ -163,6 +169,7 @@ function directoryRecords(
     const logDirs = broker.directories.filter(directory => !failed.has(directory))
     records.push(registrationChange(2, { ...ids, logDirs }))
   }
+
   const { cordonedLogDirs } = request
   if (metadataAllows(metadataVersion, 'cordonedDirectories') && cordonedLogDirs !== null) {
     const cordoned = sortedUuids(cordonedLogDirs)
@@ -170,6 +177,7 @@ function directoryRecords(
       records.push(registrationChange(3, { ...ids, cordonedLogDirs: cordoned }))
     }
   }
+
   return records
 }
 

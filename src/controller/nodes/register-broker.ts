@@ -27,6 +27,7 @@ export function registerBroker(
     check(context, request, isThisProcess)
     const problem = supportsCopies(request) ? null : olderBrokerProblem(image, brokerId)
     if (problem !== null) return refuseVersion(context, request, problem)
+
     const existing = image.cluster.broker(brokerId)
     const isSameProcess = existing?.incarnationId === incarnationId
     // "Killed" means that the previous process died but the machine kept running, so no write was lost. It requires
@@ -36,6 +37,7 @@ export function registerBroker(
       ? wasKilled(existing)
       : request.previousBrokerEpoch === -1 && sharePageCache(existing, request)
     const hasAllWrites = isKilled || existing?.epoch === request.previousBrokerEpoch
+
     const cleanup = isSameProcess ? [] : brokerStopped(context, request, hasAllWrites)
     const epoch = isSameProcess ? existing.epoch : context.nextOffset
     const record = brokerRecord(
@@ -54,6 +56,7 @@ export function registerBroker(
       },
       image.features.metadataVersion,
     )
+
     const before = sessions.get(brokerId)
     sessions.begin({
       id: brokerId,
@@ -67,6 +70,7 @@ export function registerBroker(
       registrationOffset: context.nextOffset + cleanup.length,
       shutdownOffset: isSameProcess ? (before?.shutdownOffset ?? -1) : -1,
     })
+
     return {
       records: [...cleanup, record],
       response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, brokerEpoch: epoch },
@@ -95,8 +99,10 @@ function check(context: ControllerContext, request: BrokerRegistrationRequest, i
       `Expected cluster ID ${identity.clusterId}, but got cluster ID ${request.clusterId}`,
     )
   }
+
   // Reject negative ids, because the protocol uses them to mean "no broker".
   if (request.brokerId < 0) throw new ApiError(ErrorCode.INVALID_REQUEST, `Invalid broker ID ${request.brokerId}`)
+
   const existing = image.cluster.broker(request.brokerId)
   if (
     existing !== undefined &&
@@ -110,6 +116,7 @@ function check(context: ControllerContext, request: BrokerRegistrationRequest, i
         "self-resolve once the heartbeat manager expires the broker's session.",
     )
   }
+
   if (request.isMigratingZkBroker) {
     throw new ApiError(ErrorCode.BROKER_ID_NOT_REGISTERED, 'Controller does not support registering ZK brokers.')
   }

@@ -81,16 +81,19 @@ function validate(
 ): ErrorCode {
   if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID
   if (partition === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+
   const { leaderEpoch, partitionEpoch, isr, leaderRecoveryState } = proposal
   // The leader has newer metadata than this controller, so another controller is active.
   if (leaderEpoch > partition.leaderEpoch || partitionEpoch > partition.partitionEpoch) return ErrorCode.NOT_CONTROLLER
   if (leaderEpoch < partition.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH
   if (brokerId !== partition.leader) return ErrorCode.INVALID_REQUEST
   if (partitionEpoch < partition.partitionEpoch) return ErrorCode.INVALID_UPDATE_VERSION
+
   const members = isr.map(member => member.brokerId)
   const isWellFormed =
     members.length > 0 && new Set(members).size === members.length && containsAll(partition.replicas, members)
   if (!isWellFormed || !members.includes(brokerId)) return ErrorCode.INVALID_REQUEST
+
   if (leaderRecoveryState !== LeaderRecovery.RECOVERED && leaderRecoveryState !== LeaderRecovery.RECOVERING) {
     return ErrorCode.INVALID_REQUEST
   }
@@ -98,6 +101,7 @@ function validate(
   if (recovering && (members.length > 1 || partition.leaderRecoveryState === LeaderRecovery.RECOVERED)) {
     return ErrorCode.INVALID_REQUEST
   }
+
   for (const { brokerId: id, brokerEpoch } of isr) {
     const broker = image.cluster.broker(id)
     if (!isActiveBroker(image.cluster, id)) return ErrorCode.INELIGIBLE_REPLICA

@@ -21,12 +21,14 @@ export function electLeaders(request: ElectLeadersRequest): Command<ElectLeaders
     const { electionType, topicPartitions } = request
     // As in Kafka, an empty request succeeds with any election type.
     const election = topicPartitions?.length === 0 ? 'preferred' : parseElectionType(electionType)
+
     const change = partitionChanger(context)
     const records: MetadataRecord[] = []
     const elect = (topic: string, partitionId: number): { partitionId: number } & ItemError => ({
       partitionId,
       ...electOne(context, change, election, topic, partitionId, records),
     })
+
     let replicaElectionResults: ElectLeadersResponse['replicaElectionResults']
     if (topicPartitions !== null) {
       replicaElectionResults = topicPartitions.map(({ topic, partitions }) => ({
@@ -43,6 +45,7 @@ export function electLeaders(request: ElectLeadersRequest): Command<ElectLeaders
           .filter(result => result.errorCode !== ErrorCode.ELECTION_NOT_NEEDED),
       }))
     }
+
     return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults } }
   }
 }
@@ -65,14 +68,17 @@ function electOne(
   if (topic === undefined) {
     return itemError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `No such topic as ${shownTopicName(topicName)}`)
   }
+
   const partition = topic.partitions[partitionId]
   if (partition === undefined) {
     return itemError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `No such partition as ${topicName}-${partitionId}`)
   }
+
   const needless = election === 'preferred' ? hasPreferredLeader(partition) : partition.leader !== NO_LEADER
   if (needless) {
     return itemError(ErrorCode.ELECTION_NOT_NEEDED, 'Leader election not needed for topic partition.')
   }
+
   const record = change(topic, partitionId, { target: {}, election })
   if (record !== null) {
     records.push(record)

@@ -97,19 +97,23 @@ export function changePartition(input: PartitionChangeInput): MetadataRecord | n
     elr: partition.elr,
     directories: target.directories,
   }
+
   // Complete a reassignment only if the partition has a leader or is about to get one. Completion drops the old
   // replicas, and in a leaderless partition one of them may hold the only copy of committed records.
   if (partition.leader !== NO_LEADER || draft.isr.some(replica => isCleanLeader(input, draft, replica)))
     completeReassignment(draft)
   if (input.elrEnabled) draft.elr = targetElr(input, draft)
+
   const change: Change = { ...NO_PARTITION_CHANGE }
   elect(input, draft, change)
   if (change.leader === NO_LEADER_CHANGE && !containsAll(draft.replicas, partition.replicas)) {
     change.leader = partition.leader
   }
+
   // Clear the ELR after an unclean election. At this point, `change.isr` is set only if there was such an election.
   const elr = change.isr !== null || !input.elrEnabled ? [] : draft.elr
   if (!equal(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr]
+
   const isIsrAllowed = draft.isr.length > 0 || input.elrEnabled || input.mayEmptyIsr === true
   if (change.isr === null && isIsrAllowed && !equal(draft.isr, partition.isr)) {
     change.isr = [...draft.isr]
@@ -122,10 +126,12 @@ export function changePartition(input: PartitionChangeInput): MetadataRecord | n
   ) {
     change.leader = partition.leader
   }
+
   if (input.elrEnabled) updateLastKnownLeader(partition, change)
   assign(input, draft, change)
   const recoveryState = target.leaderRecoveryState ?? partition.leaderRecoveryState
   if (recoveryState !== partition.leaderRecoveryState) change.leaderRecoveryState = recoveryState
+
   if (changesNothing(change)) return null
   return {
     type: 'PartitionChangeRecord',

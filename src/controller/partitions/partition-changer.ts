@@ -37,15 +37,18 @@ export function partitionChanger(context: ControllerContext): PartitionChanger {
   const elrEnabled = isElrEnabled(image)
   const { metadataVersion } = image.features
   const isActiveInImage = (brokerId: number): boolean => isActiveBroker(cluster, brokerId)
+
   let last: TopicImage | null = null
   let minIsr = 1
   let allowed: ElectionType = 'online'
+
   return (topic, partitionId, { target, election, isActive = isActiveInImage, uncleanShutdownReplicas, ...rest }) => {
     if (topic !== last) {
       last = topic
       minIsr = effectiveMinIsr(context, topic.name)
       allowed = allowsUncleanElection(context, topic.name) ? 'unclean' : 'online'
     }
+
     const partition = rest.partition ?? topic.partitions[partitionId]!
     const reports = partition.leader === NO_LEADER ? context.reports.get(topic.id, partitionId) : undefined
     return changePartition({

@@ -35,6 +35,7 @@ export function alterPartitionReassignments(
     const records: MetadataRecord[] = []
     const changes = sequentialChanges(context)
     const { allowReplicationFactorChange } = request
+
     const responses = request.topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex, replicas }) => {
@@ -44,6 +45,7 @@ export function alterPartitionReassignments(
         return { partitionIndex, ...result.error }
       }),
     }))
+
     // Kafka responds to an empty request with an empty message instead of null.
     const isForNothing = request.topics.length === 0
     return {
@@ -83,6 +85,7 @@ function alterOne(
       const message = `Unable to find partition ${topicName}:${partitionIndex}.`
       throw new ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message)
     }
+
     if (replicas === null && !isReassigning(partition)) {
       return { record: null, error: { errorCode: ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, errorMessage: null } }
     }
@@ -108,11 +111,13 @@ function cancel(
   const isr = partition.isr.filter(replica => !partition.addingReplicas.includes(replica))
   const target = { replicas, isr, removingReplicas: [], addingReplicas: [] }
   if (isr.length > 0) return change(topic, partitionId, { target, election: 'online' })
+
   const [first] = replicas
   if (first === undefined) {
     const message = 'Invalid replica assignment: addingReplicas contains all replicas.'
     throw new ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
   }
+
   // None of the old replicas is in sync, so cancelling the reassignment would lose records.
   if (!allowsUncleanElection(context, topic.name)) {
     throw new ApiError(
@@ -121,6 +126,7 @@ function cancel(
         'leader election.',
     )
   }
+
   if (replicas.every(replica => reportsLogEnds(context.image.cluster.broker(replica)))) {
     return change(topic, partitionId, { target, election: 'unclean', mayEmptyIsr: true })
   }

@@ -56,10 +56,12 @@ export function createPartitions(
       if (byName.has(topic.name)) duplicates.add(topic.name)
       byName.set(topic.name, topic)
     }
+
     const names = inHashOrder([...byName.keys()].filter(name => !duplicates.has(name)))
     const { allowed, denied } = splitAllowed(names, name => permissions.allows('ALTER', 'TOPIC', name))
     const topics = allowed.map(name => byName.get(name)!)
     checkCount(context, topics)
+
     const records: MetadataRecord[] = []
     const results = inHashOrder([...duplicates]).map(name => ({
       name,
@@ -70,6 +72,7 @@ export function createPartitions(
     for (const topic of topics) {
       results.push({ name: topic.name, ...addTo(context, topic, isFromCopyWriter, records, quota) })
     }
+
     if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
     return { records: request.validateOnly ? [] : records, response: { throttleTimeMs: quota.throttleMs, results } }
   }
@@ -115,6 +118,7 @@ function newPartitions(
   const { cluster, features } = context.image
   const present = topic.partitions.length
   const { name, count, assignments } = request
+
   if (count === present) {
     throw new ApiError(ErrorCode.INVALID_PARTITIONS, `Topic already has ${present} partition(s).`)
   }
@@ -124,6 +128,7 @@ function newPartitions(
   }
   expectNotHashed(name)
   checkRegistryPartitions(context.image, name, count)
+
   const additional = count - present
   if (assignments !== null && assignments.length !== additional) {
     throw new ApiError(
@@ -132,12 +137,14 @@ function newPartitions(
         'specified.',
     )
   }
+
   quota.take(additional, context.now)
   const factor = topic.partitions[0]!.replicas.length
   const placements =
     assignments === null
       ? new ReplicaPlacer(cluster, context.random).place(additional, factor)
       : assignments.map(({ brokerIds }, i) => checked(context, brokerIds, factor, present + i))
+
   return placements.map((replicas, i) => {
     if (activeReplicas(cluster, replicas).length === 0) {
       const message =

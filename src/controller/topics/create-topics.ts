@@ -56,6 +56,7 @@ export function createTopics(
   return context => {
     const { valid, refused } = splitRequest(request.topics, permissions)
     checkPartitionCount(context, valid)
+
     const records: MetadataRecord[] = []
     const cases = context.identity.ignoresCase === true ? new TopicCases(context.image.topics) : null
     const topics = valid.map(topic => {
@@ -71,6 +72,7 @@ export function createTopics(
         throw error
       }
     })
+
     if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
     return {
       records: request.validateOnly ? [] : [...producerIdJump(context, records), ...records],

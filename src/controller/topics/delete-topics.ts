@@ -26,13 +26,16 @@ export function deleteTopics(
     const refuse = (name: string | null, topicId: string, errorCode: ErrorCode, errorMessage: string): void => {
       responses.push({ name, topicId, errorCode, errorMessage })
     }
+
     const { names, ids, twiceNamed, twiceGiven } = gather(request, refuse)
     for (const name of twiceNamed) refuse(name, ZERO_UUID, ErrorCode.INVALID_REQUEST, 'Duplicate topic name.')
     for (const id of twiceGiven) refuse(null, id, ErrorCode.INVALID_REQUEST, 'Duplicate topic id.')
+
     const mayDeleteAll = permissions.allowsQuietly('DELETE', 'CLUSTER')
     const may = (operation: 'DESCRIBE' | 'DELETE', name: string): boolean =>
       mayDeleteAll || permissions.allows(operation, 'TOPIC', name)
     const deny = (name: string | null, topicId: string) => responses.push({ name, topicId, ...DENIALS.TOPIC })
+
     const toDelete = new Map<string, string>()
     for (const id of ids) {
       const topic = image.topics.byId(id)
@@ -40,6 +43,7 @@ export function deleteTopics(
       else if (may('DELETE', topic.name)) toDelete.set(id, topic.name)
       else deny(may('DESCRIBE', topic.name) ? topic.name : null, id)
     }
+
     for (const name of names) {
       const topic = image.topics.byName(name)
       if (!may('DESCRIBE', name)) deny(name, ZERO_UUID)
@@ -51,6 +55,7 @@ export function deleteTopics(
         refuse(name, topic.id, ErrorCode.INVALID_REQUEST, message)
       } else toDelete.set(topic.id, name)
     }
+
     if (toDelete.size > USER_RECORDS_MAX) throw batchTooLargeError()
     const records: MetadataRecord[] = []
     for (const [topicId, name] of toDelete) {
@@ -64,6 +69,7 @@ export function deleteTopics(
         responses.push({ name, topicId, ...toItemError(error) })
       }
     }
+
     return { records, response: { throttleTimeMs: quota.throttleMs, responses } }
   }
 }

@@ -114,12 +114,14 @@ function commitTopic(
   const retentionTimeMs = command.type === 'commit' ? command.retentionTimeMs : -1
   const expireTimestampMs =
     retentionTimeMs === -1 ? -1 : Math.min(turn.wallTimeMs + retentionTimeMs, Number.MAX_SAFE_INTEGER)
+
   const partitions = topic.partitions.map(partition => {
     const { partitionIndex } = partition
     const metadata = partition.committedMetadata ?? ''
     if (metadata.length > turn.config.offsetMetadataBytesMax) {
       return { partitionIndex, errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE }
     }
+
     const value: CommittedOffset = {
       offset: partition.committedOffset,
       leaderEpoch: partition.committedLeaderEpoch,
@@ -131,6 +133,7 @@ function commitTopic(
     records.add(() => offsetRecord(command.groupId, name, partitionIndex, value))
     return { partitionIndex, errorCode: ErrorCode.NONE }
   })
+
   return { name, topicId, partitions }
 }
 

@@ -69,6 +69,7 @@ function hashLong(input: Buffer, length: number): bigint {
     0x27d4eb2f165667c5n,
     PRIME32,
   )
+
   const addStripe = (at: number, key: number) => {
     for (let lane = 0; lane < 8; lane++) {
       const word = input.readBigUInt64LE(at + 8 * lane)
@@ -77,12 +78,14 @@ function hashLong(input: Buffer, length: number): bigint {
       lanes[lane]! += (keyed & 0xffffffffn) * (keyed >> 32n)
     }
   }
+
   for (let stripe = 0; (stripe + 1) * STRIPE_BYTES < length; stripe++) {
     addStripe(stripe * STRIPE_BYTES, 8 * (stripe % STRIPES_PER_BLOCK))
     if ((stripe + 1) % STRIPES_PER_BLOCK !== 0) continue
     for (let lane = 0; lane < 8; lane++) lanes[lane] = (shiftMix(lanes[lane]!, 47n) ^ secret(128 + 8 * lane)) * PRIME32
   }
   addStripe(length - STRIPE_BYTES, 121)
+
   let sum = BigInt(length) * PRIME64
   for (let lane = 0; lane < 8; lane += 2) {
     sum += fold(lanes[lane]! ^ secret(11 + 8 * lane), lanes[lane + 1]! ^ secret(19 + 8 * lane))

@@ -43,9 +43,11 @@ export function withCheckedOptions<Services, Entry>(
       const found = checked.map(resource => checkResource(services, resource, context.listenerKind, apply))
       // Avoid a needless `await`: it would let the connection's later requests overtake this one.
       const problems = found.some(problem => problem instanceof Promise) ? await Promise.all(found) : found
+
       const refused = new Map(checked.map((resource, at) => [resource, problems[at] as string | null]))
       const resources = request.resources.filter(resource => (refused.get(resource) ?? null) === null)
       if (resources.length === request.resources.length) return inner.handle(services, request, context)
+
       const result: AlterResult = await inner.handle(services, { ...request, resources }, context)
       let next = 0
       const responses = request.resources.map(resource => {
@@ -78,6 +80,7 @@ function checkResource<Entry>(
   const isOfOtherBroker = resourceName !== '' && resourceName !== ownName
   // Skip the check: a broker listener refuses changes to another node's options anyway.
   if (isOfOtherBroker && listenerKind === 'broker') return null
+
   const current = image.configs.of(resourceType, resourceName)
   const target = {
     scope: 'broker',
@@ -88,11 +91,13 @@ function checkResource<Entry>(
   } as const
   const altered = apply({ ...target, resourceName: isOfOtherBroker ? ownName : resourceName }, configs)
   if (!altered.ok) return null
+
   // AlterConfigs resends every option, so skip those whose value is unchanged. But always check a key store or trust
   // store location, because setting it again reloads the file.
   const changes = altered.changes.filter(
     ({ name, value }) => value !== current.get(name) || name.endsWith('store.location'),
   )
+
   if (isOfOtherBroker) return checkOptions!(changes, null)
   const [cluster, own] =
     resourceName === '' ? [altered.config, broker.brokerConfig] : [broker.clusterConfig, altered.config]

@@ -38,6 +38,7 @@ export function forwarded<Services, SplitServices = unknown>(
       const { forwarder, controller } = services
       // Take the deadline now, so that time spent on a local controller that then resigns counts towards the timeout.
       const deadline = forwarder.deadline()
+
       if (forwarder.isLocal) {
         const watched = new WatchedController(controller)
         let outcome: { readonly response: unknown } | { readonly error: unknown }
@@ -51,12 +52,14 @@ export function forwarded<Services, SplitServices = unknown>(
           return outcome.response
         }
       }
+
       const forward = async (part: object): Promise<object> => {
         const response = await forwarder.forward(api, context, part, deadline)
         context.onForwarded?.(part, response)
         return response
       }
       if (split === undefined) return forward(request)
+
       const { forController, forThisNode, merge } = split(request, services, permissionsOf(services, api, context))
       const remote = forController === null ? null : await forward(forController)
       const local = forThisNode === null ? null : await inner.handle(services, forThisNode, context)

@@ -41,6 +41,7 @@ export function splitOptions<Entry>(
   const { resources } = request
   const counts = new Map<string, number>()
   for (const resource of resources) counts.set(resourceKey(resource), (counts.get(resourceKey(resource)) ?? 0) + 1)
+
   const refused = new Map<AlteredResource<Entry>, ItemError>()
   for (const resource of resources) {
     const problem =
@@ -49,10 +50,12 @@ export function splitOptions<Entry>(
         : itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
     if (problem !== null) refused.set(resource, problem)
   }
+
   const part = (wanted: boolean): AlterRequest<Entry> | null => {
     const some = resources.filter(resource => isForThisNode(resource) === wanted && !refused.has(resource))
     return some.length === 0 && !(resources.length === 0 && !wanted) ? null : { ...request, resources: some }
   }
+
   return {
     forController: part(false),
     forThisNode: part(true),

@@ -29,15 +29,18 @@ export async function visibleGroups<Group extends { readonly groupId: string; re
     if (!request.includeAuthorizedOperations || group.errorCode !== ErrorCode.NONE) return group
     return { ...group, authorizedOperations: permissions.operations('GROUP', groupId) }
   }
+
   const { allowed, denied } = splitAllowed(request.groupIds, id => permissions.allows('DESCRIBE', 'GROUP', id))
   const named = allowed.filter(id => id !== '')
   const described = await groups.runEach(named, describe, failed)
+
   const repeated = new RepeatedItems()
   const shown = new Map<string, Group>()
   for (const group of described) {
     if (shown.has(group.groupId)) repeated.add(group)
     else shown.set(group.groupId, visible(group))
   }
+
   return [
     ...denied.map(id => failed(id, ErrorCode.GROUP_AUTHORIZATION_FAILED, null)),
     ...allowed.filter(id => id === '').map(id => failed(id, ErrorCode.INVALID_GROUP_ID, null)),

@@ -22,12 +22,14 @@ export function scramRecord(argument: string, freshSalt: () => Buffer): Metadata
     fields.delete(name)
     return value
   }
+
   const name = take('name')
   if (name === undefined) throw new StorageFormatError("You must supply 'name' to add-scram")
   const givenSalt = take('salt')
   const iterationsText = take('iterations') ?? String(SCRAM_ITERATIONS_MIN)
   const password = take('password')
   const saltedPassword = take('saltedpassword')
+
   if (password === undefined && saltedPassword === undefined) {
     throw new StorageFormatError("You must supply one of 'password' or 'saltedpassword' to add-scram")
   }
@@ -36,6 +38,7 @@ export function scramRecord(argument: string, freshSalt: () => Buffer): Metadata
   }
   if (fields.size > 0)
     throw new StorageFormatError(`Unknown SCRAM configurations: ${[...fields.keys()].sort().join(', ')}`)
+
   const iterations = Number(iterationsText)
   if (!/^[+-]?\d+$/.test(iterationsText))
     throw new StorageFormatError(`Failed to parse iterations count: ${iterationsText}`)
@@ -48,6 +51,7 @@ export function scramRecord(argument: string, freshSalt: () => Buffer): Metadata
         `The 'iterations' value must be ${bound} for add-scram using ${mechanism.name.replaceAll('-', '_')}`,
       )
   }
+
   const salt = givenSalt === undefined ? textSalt(freshSalt()) : base64(givenSalt, 'salt')
   const { hash, bytes } = mechanism
   const salted =

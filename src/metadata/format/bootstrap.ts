@@ -199,12 +199,14 @@ function releaseLevel({ releaseVersion, features }: StorageFormatOptions): numbe
 function featureLevels(options: StorageFormatOptions, metadataVersion: number): Map<string, number> {
   const levels = new Map<string, number>([[METADATA_VERSION, metadataVersion]])
   const others = supportedFeatures.filter(feature => feature.name !== METADATA_VERSION)
+
   for (const name of [...options.features.keys()].sort()) {
     if (name !== METADATA_VERSION && featureSupport(name) === undefined) {
       const known = others.map(feature => feature.name).join(', ')
       throw new StorageFormatError(`Unsupported feature: ${name}. Supported features are: ${known}`)
     }
   }
+
   for (const feature of others) {
     const asked = options.features.get(feature.name)
     if (feature.name === KRAFT_VERSION) {
@@ -217,6 +219,8 @@ function featureLevels(options: StorageFormatOptions, metadataVersion: number): 
       levels.set(feature.name, asked)
     }
   }
+
+  // Check the dependencies between the features.
   for (const feature of others) {
     for (const need of feature.needs) {
       const level = levels.get(feature.name)!
@@ -227,6 +231,7 @@ function featureLevels(options: StorageFormatOptions, metadataVersion: number): 
       }
     }
   }
+
   return levels
 }
 

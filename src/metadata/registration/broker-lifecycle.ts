@@ -283,6 +283,7 @@ export class BrokerLifecycle {
     const wantFence = !this.#isReady || this.#isWithdrawn || logs.damaged.length > 0
     const wantsUnfence = !wantFence && !this.#wantsStop
     const renewals = this.#onRenewed.length
+
     const response = await controller.heartbeat({
       brokerId: this.#parts.registration().brokerId,
       brokerEpoch: this.#epoch,
@@ -294,17 +295,21 @@ export class BrokerLifecycle {
       ...encodeLogEnds(logs),
     })
     if (response.errorCode !== ErrorCode.NONE) throw new ApiError(response.errorCode as ErrorCode)
+
     logEnds?.confirm(logs)
     for (const resolve of this.#onRenewed.splice(0, renewals)) resolve()
+
     if (this.#state === 'stopping') {
       if (response.shouldShutDown) this.#end(true)
       return Math.min(backOffMs(STOP_BACK_OFF, this.#stopAttempts++), heartbeatIntervalMs)
     }
+
     if (this.#state !== 'fenced' && this.#state !== 'running') return heartbeatIntervalMs
     if (!response.isFenced) {
       this.#becomeRunning()
       return logEnds?.hasNews === true ? 0 : heartbeatIntervalMs
     }
+
     this.#state = 'fenced'
     if (logs.damaged.length > 0) return 0
     // The controller unfences the broker as soon as its metadata is up to date, so ask again soon.

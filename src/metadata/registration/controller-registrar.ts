@@ -73,12 +73,14 @@ export class ControllerRegistrar implements MetadataSubscriber {
     if (this.#closed || this.#inFlight || image === null || !image.features.hasMetadataVersion) return
     if (!metadataAllows(image.features.metadataVersion, 'controllerRegistration')) return
     if (image.cluster.controllers.get(controllerId)?.incarnationId === incarnationId) return
+
     this.#timer?.cancel()
     this.#timer = null
     if (this.#wasRegistered && !image.cluster.controllers.has(controllerId) && !this.#parts.isVoter()) {
       this.#timer = clock.at(clock.now() + UNREGISTERED_CHECK_MS, () => this.#check())
       return
     }
+
     const rival = this.#wasRegistered ? image.cluster.controllers.get(controllerId) : undefined
     if (rival !== undefined) {
       if (clock.now() < this.#nextContestAt) {
@@ -89,6 +91,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
       const message = `another process has registered as controller ${controllerId}: check that node.id is unique`
       this.#parts.logger.warn({ incarnationId: rival.incarnationId }, message)
     }
+
     this.#inFlight = true
     this.#register().then(registered => {
       this.#inFlight = false

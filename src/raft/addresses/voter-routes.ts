@@ -80,12 +80,14 @@ export class VoterRoutes {
     }
     const alternatives = route.searchAt > clock.now() ? [] : this.alternatives(voter.id, named)
     if (route.searchAt > clock.now() || (alternatives.length === 0 && route.detour === null)) return
+
     this.#routes.set(key, route)
     if (this.#routes.size > ROUTES_MAX) this.#routes.delete(this.#routes.keys().next().value!)
     const before = route.detour
     if (before !== null && !alternatives.some(address => sameAddress(address, before))) route.detour = null
     route.searchAt = Infinity
     route.isDirect = false
+
     const tryAddress = async (address: Address): Promise<void> => {
       if (!(await probe(voter, address)).isConfirmed) {
         if (sameAddress(route.detour, address)) route.detour = null
@@ -94,6 +96,7 @@ export class VoterRoutes {
     }
     await Promise.all([named, ...alternatives].map(tryAddress))
     route.searchAt = clock.now() + route.backOff.next()
+
     if (route.detour === null || sameAddress(route.detour, before)) return
     const address = addressText(route.detour)
     logger.warn(

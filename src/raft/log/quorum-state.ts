@@ -38,12 +38,14 @@ export function encodeQuorumState(state: ElectionState, kraftVersion: number, vo
 export function readQuorumState(disk: Disk, directory: string): ElectionState | null {
   const path = `${directory}/${quorumStateName}`
   if (!disk.exists(path)) return null
+
   const text = disk.readFile(path).toString('utf8')
   const refuse = (what: string): MetadataStartError =>
     new MetadataStartError(
       `${path}: ${what}. The file contains the vote of this node, which must not be lost. Restore it from a backup. Delete ` +
         'it only if this node is the only voter, or if you stop all voters and delete it on each of them.',
     )
+
   let value: unknown
   try {
     value = JSON.parse(text)
@@ -51,10 +53,12 @@ export function readQuorumState(disk: Disk, directory: string): ElectionState | 
     throw refuse(`'${text.slice(0, 80)}' is not JSON`)
   }
   if (typeof value !== 'object' || value === null) throw refuse('it is not a JSON object')
+
   const fields = value as Record<string, unknown>
   const version = fields.data_version
   if (version !== 0 && version !== 1)
     throw refuse(`unknown data_version ${JSON.stringify(version)}; supported are 0 and 1`)
+
   const integer = (name: string, least: number): number => {
     const field = fields[name]
     if (!Number.isInteger(field) || (field as number) < least || (field as number) > 0x7fffffff) {
@@ -62,6 +66,7 @@ export function readQuorumState(disk: Disk, directory: string): ElectionState | 
     }
     return field as number
   }
+
   const epoch = integer('leaderEpoch', 0)
   const leaderId = integer('leaderId', -1)
   const votedId = integer('votedId', -1)

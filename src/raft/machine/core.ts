@@ -253,12 +253,14 @@ export class RaftCore {
     const { nodeId } = this.config
     this.#epoch = Math.max(found.epoch, this.lastEpoch)
     if (this.abstention !== null) this.abstention.anonymousUntil = this.#now + 2 * this.config.fetchTimeoutMs
+
     const unattached = (leaderId: number, voted: ReplicaKey | null): UnattachedRole => ({
       name: 'unattached',
       leaderId,
       voted,
       electionDeadline: this.config.quickElections ? this.#soonInTurn() : this.randomElectionDeadline(),
     })
+
     const endpoints = endpointsOf(this.history.voters, found.leaderId)
     if (found.epoch < this.lastEpoch) {
       this.#enter(unattached(-1, null), this.#epoch)
@@ -274,6 +276,7 @@ export class RaftCore {
     } else {
       this.#enter(unattached(found.leaderId, found.voted), found.epoch)
     }
+
     if (this.isOnlyVoter && this.#role.name !== 'candidate') this.becomeCandidate()
     else this.afterVote()
     this.positions.requestSync()

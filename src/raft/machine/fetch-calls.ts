@@ -179,14 +179,17 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
   if (response.error !== ErrorCode.NONE || follower.name !== 'follower' || response.leaderId !== follower.leaderId)
     return false
   core.correctLeaderEndpoints(follower, response.leaderEndpoints)
+
   if (follower.snapshot !== null) {
     // A snapshot download is in progress, so this response only shows that the leader is alive. It answers an earlier
     // fetch, sent while the leader was unknown or unresponsive.
     noteSuccess(core, follower)
     return true
   }
+
   // Ignore the response if the log has changed since the request.
   if (call.fetchOffset !== core.endOffset || call.lastFetchedEpoch !== core.lastEpoch) return false
+
   if (response.diverging !== null) truncateTo(core, response.diverging)
   else if (response.snapshotId !== null) {
     const id = response.snapshotId
@@ -205,6 +208,7 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
     if (core.abstention !== null && call.replica.id >= 0) core.abstention.acknowledgedEpoch = core.epoch
     advanceFollower(core)
   }
+
   noteSuccess(core, follower)
   return true
 }
@@ -275,6 +279,7 @@ export function handleFetchSnapshotResponse(
 ): boolean {
   const follower = core.role
   if (follower.name !== 'follower' || follower.snapshot === null) return false
+
   const { snapshot } = follower
   const isOther = snapshot.id.endOffset !== response.id.endOffset || snapshot.id.epoch !== response.id.epoch
   if (response.error === ErrorCode.SNAPSHOT_NOT_FOUND || response.error === ErrorCode.POSITION_OUT_OF_RANGE) {
@@ -284,6 +289,7 @@ export function handleFetchSnapshotResponse(
     return true
   }
   if (response.error !== ErrorCode.NONE) return false
+
   const isWrong = isOther || response.position !== snapshot.position || call.position !== snapshot.position
   const isOversized =
     response.byteCount === 0 ||
@@ -296,6 +302,7 @@ export function handleFetchSnapshotResponse(
     follower.snapshot = null
     return false
   }
+
   core.emit({ type: 'writeSnapshot', id: snapshot.id, position: snapshot.position, handle: response.handle })
   snapshot.position += response.byteCount
   snapshot.size = response.size

@@ -25,6 +25,7 @@ function pollRole(core: RaftCore): Millis {
   if (core.isShutDown) return Infinity
   const { role } = core
   const isStopping = core.shutdownDeadline !== null
+
   switch (role.name) {
     case 'leader':
       return pollLeader(core, role)
@@ -157,11 +158,13 @@ function pollFollower(core: RaftCore, follower: FollowerRole): Millis {
     if (core.role.name === 'prospective' && !follower.leaderHasResigned) askBootstrapServers(core)
     return Infinity
   }
+
   // Fetch only after the previous records are on disk, because the next fetch acknowledges them to the leader.
   const isUnsynced = core.syncedOffset < core.endOffset && !core.isAnonymous
   if (isUnsynced || core.disk.isFull) return core.mayLead ? follower.fetchDeadline : Infinity
   // Send no fetch while a fully received snapshot is being installed.
   if (follower.snapshot !== null && follower.snapshot.position === follower.snapshot.size) return Infinity
+
   const { leaderId } = follower
   const address = core.addressOf(follower.leaderEndpoints)
   if (!core.mayLead && (follower.fetchDeadline <= core.now || core.connections.isFailing(leaderId, core.now))) {
@@ -169,15 +172,18 @@ function pollFollower(core: RaftCore, follower: FollowerRole): Millis {
     core.connections.giveUp(leaderId, core.now)
     return fetchFromAnybody(core)
   }
+
   if (core.isAnonymous) {
     const next = fetchAnonymously(core, follower, address)
     return core.mayLead ? Math.min(next, follower.fetchDeadline) : next
   }
+
   if (follower.updateVoterDeadline <= core.now && core.connections.readyAt(leaderId) <= core.now) {
     follower.updateVoterDeadline = core.now + 2 * core.config.fetchTimeoutMs
     const call = ownVoterCall(core, follower.hasUpdatedLeader)
     if (call !== null) core.call(leaderId, address, call)
   }
+
   core.call(leaderId, address, nextFetch(core, follower))
   // An overdue UpdateRaftVoter needs no timer: it is sent as soon as the leader can be called again.
   const updateAt = follower.updateVoterDeadline > core.now ? follower.updateVoterDeadline : Infinity

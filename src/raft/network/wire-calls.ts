@@ -131,6 +131,7 @@ async function sendVoterChange(
     const response = await sender.send(RemoveRaftVoter, 0, { clusterId, voterId, voterDirectoryId })
     return { api: 'removeVoter', error: response.errorCode as ErrorCode, message: response.errorMessage }
   }
+
   const listeners = call.endpoints.map(plainEndpoint)
   if (call.api === 'addVoter') {
     const { timeoutMs, ackWhenCommitted } = call
@@ -138,6 +139,7 @@ async function sendVoterChange(
     const response = await sender.send(AddRaftVoter, ackWhenCommitted ? 0 : 1, request)
     return { api: 'addVoter', error: response.errorCode as ErrorCode, message: response.errorMessage }
   }
+
   const kRaftVersionFeature = { minSupportedVersion: call.minKRaftVersion, maxSupportedVersion: call.maxKRaftVersion }
   const request = {
     clusterId,
@@ -147,6 +149,7 @@ async function sendVoterChange(
     listeners,
     kRaftVersionFeature,
   }
+
   const response = await sender.send(UpdateRaftVoter, 0, request)
   const { leaderId, leaderEpoch: epoch, host, port } = response.currentLeader
   const leaderEndpoints = host === '' ? [] : [{ name: listenerName, host, port }]
@@ -167,6 +170,7 @@ async function sendFetch(
     replicaDirectoryId: call.replica.directoryId,
     highWatermark: call.highWatermark,
   }
+
   const response = await sender.send(Fetch, 13, {
     clusterId: context.clusterId,
     replicaId: call.replica.id,
@@ -177,12 +181,14 @@ async function sendFetch(
     topics: [{ topic: METADATA_TOPIC, topicId: METADATA_TOPIC_ID, partitions: [partition] }],
     forgottenTopicsData: [],
   })
+
   if (response.errorCode !== ErrorCode.NONE)
     throw new UnusableResponseError(`Fetch failed with error ${response.errorCode}`)
   const result = response.responses[0]?.partitions[0]
   if (result === undefined || result.partitionIndex !== 0 || response.responses.length !== 1) {
     throw new UnusableResponseError('the Fetch response is for another partition')
   }
+
   const { leaderId, leaderEpoch } = result.currentLeader
   const hint = { errorCode: result.errorCode, leaderId, leaderEpoch }
   const fetched = splitBatches(result.records ?? Buffer.alloc(0))
@@ -211,12 +217,14 @@ async function sendFetchSnapshot(
     position: call.position,
     replicaDirectoryId: call.replica.directoryId,
   }
+
   const response = await sender.send(FetchSnapshot, 0, {
     clusterId: context.clusterId,
     replicaId: call.replica.id,
     maxBytes: call.bytesMax,
     topics: [{ name: METADATA_TOPIC, partitions: [partition] }],
   })
+
   if (response.errorCode !== ErrorCode.NONE) {
     throw new UnusableResponseError(`FetchSnapshot failed with error ${response.errorCode}`)
   }
@@ -224,6 +232,7 @@ async function sendFetchSnapshot(
   if (result === undefined || result.index !== 0 || response.topics.length !== 1) {
     throw new UnusableResponseError('the FetchSnapshot response is for another partition')
   }
+
   const { leaderId, leaderEpoch } = result.currentLeader
   const handle = Buffer.from(result.unalignedRecords)
   return {

@@ -165,6 +165,7 @@ export async function answerFetch(
 ): Promise<FetchResponse> {
   const error = refused(request, source)
   if (error !== null) return { errorCode: error, responses: [], ...historyFor(request, source) }
+
   const topic = request.topics[0]
   const partition = topic?.partitions[0]
   const isAbout =
@@ -173,6 +174,7 @@ export async function answerFetch(
     partition!.partition === 0 &&
     (apiVersion >= 13 ? topic!.topicId === METADATA_TOPIC_ID : topic!.topic === METADATA_TOPIC)
   if (!isAbout) return { errorCode: ErrorCode.INVALID_REQUEST, responses: [] }
+
   const replicaId = apiVersion >= 15 ? request.replicaState.replicaId : request.replicaId
   const { response, bytes } = await expectBytes(ask, 'fetch', {
     api: 'fetch',
@@ -215,6 +217,7 @@ export async function answerFetchSnapshot(
 ): Promise<FetchSnapshotResponse> {
   const error = refused(request, source)
   if (error !== null) return { errorCode: error, topics: [], ...historyFor(request, source) }
+
   const topic = request.topics[0]
   const partition = topic?.partitions[0]
   if (request.topics.length !== 1 || topic!.partitions.length !== 1) {
@@ -228,6 +231,7 @@ export async function answerFetchSnapshot(
       topics: [{ name: topic!.name, partitions: [{ index: partition!.partition, errorCode, ...nothing }] }],
     }
   }
+
   const { response, bytes } = await expectBytes(ask, 'fetchSnapshot', {
     api: 'fetchSnapshot',
     replica: replicaKey(request.replicaId, partition!.replicaDirectoryId),
@@ -236,6 +240,7 @@ export async function answerFetchSnapshot(
     position: partition!.position,
     bytesMax: request.maxBytes,
   })
+
   const isGood = response.error === ErrorCode.NONE
   const result = {
     index: 0,

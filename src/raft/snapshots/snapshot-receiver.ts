@@ -56,6 +56,7 @@ export class SnapshotReceiver {
     if (file === null) throw new Error(`snapshot ${id.endOffset}-${id.epoch} was not received`)
     const directory = this.#log.directoryPath
     file.syncNow()
+
     const path = this.#snapshots.pathOf(id)
     let snapshot: OpenedSnapshot
     try {
@@ -66,15 +67,18 @@ export class SnapshotReceiver {
       this.discard()
       return null
     }
+
     beforeReplacing(snapshot)
     file.close()
     this.#file = null
     this.#disk.rename(this.#partPath(id), path)
     this.#disk.syncDirectory(directory)
     this.#snapshots.add(id, snapshot.sizeInBytes, snapshot.lastContainedLogTimestamp)
+
     // After a crash here, the next start finds a snapshot beyond the end of the log and completes the installation.
     this.#log.truncateFullyAndStartAt(id.endOffset)
     this.#snapshots.removeDeleted(this.#snapshots.forgetBefore(id))
+
     this.#logger.info(
       { directory, ...id },
       `installed a metadata snapshot from the leader: the log continues at offset ${id.endOffset}`,

@@ -176,6 +176,7 @@ export class SnapshotGenerator {
     const writer = new SnapshotWriter(log.io.disk, log.directoryPath, content, () => clock.wallTime())
     this.#bytesSince = 0
     this.#lastTime = began
+
     try {
       let count = 0
       for (const record of image.records) {
@@ -187,6 +188,7 @@ export class SnapshotGenerator {
           if (this.#isClosed) return writer.discard()
         }
       }
+
       await writer.finish()
       snapshots.add(id, writer.sizeInBytes, content.lastContainedLogTimestamp)
       // A snapshot from the leader was installed in the meantime, and the log starts after it. Drop this older one.
@@ -194,6 +196,7 @@ export class SnapshotGenerator {
       if (isLate) snapshots.removeDeleted(snapshots.forgetBefore(snapshots.latest!))
       else if (!this.#isClosed) this.#options.onWritten(id.endOffset)
       if (!log.isWritten) await log.whenWritten()
+
       const tookMs = Math.round(clock.now() - began)
       const what = isLate
         ? 'dropped a metadata snapshot, because the leader sent a newer one'
@@ -203,6 +206,7 @@ export class SnapshotGenerator {
       writer.discard()
       throw error
     }
+
     this.#arm()
   }
 

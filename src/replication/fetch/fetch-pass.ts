@@ -122,29 +122,34 @@ export class FetchPass {
       asked.lastStableOffset = -1
       return
     }
+
     if (!wantsRecords) return
     // Mark the partition as loading, so that new appends to the local log do not wake this fetch.
     asked.isLoading = true
     const limit = this.#limitOf(asked)
     const minOneBatch = this.bytes === 0
     if (limit === 0 && !minOneBatch) return
+
     const { fetchOffset, boundOffset } = asked
     const bytesMax = Math.min(asked.maxBytes, maxBytes)
     const taken = this.bytes + this.#expectedRemoteBytes
     const request = { partition, fetchOffset, boundOffset, bytesMax, isReadCommitted }
     const load = partition.remote.load(request, taken === 0 || taken < this.#bytesMax)
     if (load === null) return
+
     if (load.state !== 'done') {
       this.pending.push(load)
       this.#expectedRemoteBytes += load.request.bytesMax
       return
     }
+
     const { bytes, nextOffset } = load.portion(limit, minOneBatch)
     if (bytes === 0) {
       // The loaded records do not fit into this response, so keep them for the next fetch.
       this.#expectedRemoteBytes += load.bytes
       return
     }
+
     asked.remote = load
     asked.remoteNextOffset = nextOffset
     asked.bytes = bytes

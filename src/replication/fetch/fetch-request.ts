@@ -62,6 +62,7 @@ export function readFetchRequest(
     forgotten: [],
     rackId: '',
   }
+
   for (let left = readCount(reader, flexible); left > 0; left--) readTopic(reader, version, flexible, topics, request)
   if (version >= SESSIONS_FROM) {
     for (let left = readCount(reader, flexible); left > 0; left--) readForgotten(reader, version, flexible, request)
@@ -73,6 +74,7 @@ export function readFetchRequest(
       else reader.take(size)
     })
   }
+
   reader.finish()
   return request
 }

@@ -186,9 +186,11 @@ export class FetchSessions {
     const size = results.length
     if (this.#cachedPartitions + size > CACHED_PARTITIONS_MAX) return NO_SESSION
     if (this.#byId.size >= this.#slots && !this.#evict(isFollower, size, now)) return NO_SESSION
+
     let id = 0
     do id = this.#random.below(EPOCH_MAX) + 1
     while (this.#byId.has(id))
+
     const partitions = new Map<string, FetchPartition>()
     const followerSession = isFollower && usesTopicIds ? new FollowerFetchSession(replicaId) : null
     followerSession?.onFetch(now)
@@ -198,6 +200,7 @@ export class FetchSessions {
       partitions.set(sessionKey(partition), partition)
       followerSession?.add(partition)
     }
+
     this.#byId.set(id, {
       id,
       owner,

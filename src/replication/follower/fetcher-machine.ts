@@ -228,6 +228,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
         this.#tick(effects, now)
         break
     }
+
     this.#isApplying = effects.some(isChange)
     if (!this.#isApplying) this.#proceed(effects, now)
     return effects
@@ -374,6 +375,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       this.#reset(state, afterMovedToStore, effects, now)
       return
     }
+
     switch (code) {
       case ErrorCode.NONE:
         if (part.diverging !== null) {
@@ -536,12 +538,15 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       this.#disconnect(effects)
       return
     }
+
     if (this.#link === 'none' && now >= this.#connectAt) {
       this.#link = 'connecting'
       effects.push({ type: 'connect' })
     }
+
     if (this.#writing.size > 0 && now >= this.#writingUntil) this.#writing.clear()
     if (this.#link !== 'open' || this.#isFetching || this.#writing.size > 0) return
+
     const dirty = this.#dirty
     this.#dirty = []
     for (const state of dirty) {
@@ -558,6 +563,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       }
       this.#session.update(state, state.stage === 'fetching' && state.delayedUntil <= now)
     }
+
     const request = this.#session.next()
     if (request === null) return
     this.#sentAt = now

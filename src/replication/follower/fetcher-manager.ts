@@ -72,8 +72,10 @@ export class FetcherManager {
       if (isFollower(partition) && partition.log.io.mode === 'inline')
         ignoreLogError(() => void partition.log.latestEpoch)
     }
+
     const leaving = new Map<Fetcher, FollowerPartition[]>()
     const joining = new Map<Fetcher, FetcherAssignment[]>()
+
     for (const partition of partitions) {
       const before = this.#places.get(partition)
       if (!isFollower(partition)) {
@@ -81,6 +83,7 @@ export class FetcherManager {
         if (before?.fetcher != null) entryOf(leaving, before.fetcher, () => []).push(before.replica)
         continue
       }
+
       const { leaderId, leaderEpoch } = partition
       if (before?.fetcher != null && before.leaderId === leaderId && before.leaderEpoch === leaderEpoch) continue
       const replica = before?.replica ?? new FollowerPartition(partition, this.#parts.nodeId)
@@ -91,11 +94,13 @@ export class FetcherManager {
       this.#places.set(partition, place)
       if (fetcher !== null) entryOf(joining, fetcher, () => []).push(place)
     }
+
     for (const [fetcher, replicas] of leaving) fetcher.run({ type: 'unfollow', replicas })
     for (const [fetcher, places] of joining) {
       const replicas = places.map(({ replica }) => replica)
       fetcher.run({ type: 'follow', replicas, epochs: places.map(({ leaderEpoch }) => leaderEpoch) })
     }
+
     this.#closeIdle()
   }
 

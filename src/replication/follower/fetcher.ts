@@ -221,6 +221,7 @@ export class Fetcher {
     if (state.isOver) return
     const { partition } = state.replica as FollowerPartition
     const { logger, clock } = this.#parts
+
     try {
       const preparing = prepareChange(effect, partition)
       if (preparing !== null) {
@@ -228,6 +229,7 @@ export class Fetcher {
         this.#continueAfter(state, preparing)
         return
       }
+
       switch (effect.type) {
         case 'append':
           this.#append(effect.state, effect.part, outcomes)
@@ -325,6 +327,7 @@ export class Fetcher {
       })
       return
     }
+
     const { host, port } = this.#endpoint
     const beganAt = clock.now()
     network.connect({ host, port, timeoutMs: CONNECT_MS_MAX }).then(
@@ -333,6 +336,7 @@ export class Fetcher {
           transport.destroy()
           return
         }
+
         const { turn, pool, budget } = this.#parts
         this.#connection = new LeaderConnection(transport, {
           turn,

@@ -55,12 +55,15 @@ export function encodeFollowerFetch(terms: FollowerFetchParameters, request: Ses
       named.length * (TOPIC_BYTES + PARTITION_BYTES) +
       forgotten.length * (TOPIC_BYTES + FORGOTTEN_BYTES),
   )
+
+  // The request header. The frame's size, at position 0, is written last.
   writeInt16(target, 4, FETCH_KEY)
   writeInt16(target, 6, version)
   writeInt32(target, 8, terms.correlationId)
   writeInt16(target, 12, clientId.length)
   let at = 14 + target.utf8Write(clientId, 14, clientId.length)
   target[at++] = 0
+
   if (version < REPLICA_STATE_FROM) {
     writeInt32(target, at, terms.replicaId)
     at += 4
@@ -71,6 +74,7 @@ export function encodeFollowerFetch(terms: FollowerFetchParameters, request: Ses
   target[at + 12] = 0
   writeInt32(target, at + 13, request.sessionId)
   writeInt32(target, at + 17, request.sessionEpoch)
+
   at = writeTopics(
     target,
     at + 21,
@@ -91,6 +95,7 @@ export function encodeFollowerFetch(terms: FollowerFetchParameters, request: Ses
       writeInt32(target, partition, index)
     },
   )
+
   // An empty rack id.
   target[at++] = 1
   if (version < REPLICA_STATE_FROM) target[at++] = 0
@@ -103,6 +108,7 @@ export function encodeFollowerFetch(terms: FollowerFetchParameters, request: Ses
     target[at + 15] = 0
     at += 16
   }
+
   writeInt32(target, 0, at - 4)
   return target.subarray(0, at)
 }
@@ -190,15 +196,18 @@ function readPart(reader: Reader): FetchedPart {
   // Skip the last stable offset, which a follower calculates itself.
   reader.take(8)
   const logStartOffset = reader.int64()
+
   // Skip aborted transactions, which followers do not get.
   for (let left = reader.count(Math.max(0, reader.unsignedVarint() - 1)); left > 0; left--) {
     reader.take(16)
     skipTaggedFields(reader)
   }
+
   // Skip the preferred replica.
   reader.take(4)
   const bytes = reader.unsignedVarint() - 1
   const records = bytes < 0 ? null : reader.bytes(bytes)
+
   let diverging: FetchedPart['diverging'] = null
   let deletionNotes: FetchedPart['deletionNotes']
   readTaggedFields(reader, (tag, size) => {
@@ -215,6 +224,7 @@ function readPart(reader: Reader): FetchedPart {
     skipTaggedFields(reader)
     if (epoch >= 0 || endOffset >= 0) diverging = { epoch, endOffset }
   })
+
   const part = { errorCode, highWatermark, logStartOffset, diverging, records }
   return deletionNotes === undefined ? part : { ...part, deletionNotes }
 }

@@ -119,6 +119,7 @@ export class LeaderAppender {
         `the min.isr requirement of ${leader.effectiveMinInsyncReplicas} for partition ${this.#partition.name}`
       throw apiError('NOT_ENOUGH_REPLICAS', text)
     }
+
     const context = this.#context
     context.nowMs = nowMs
     validateBatch(buffer, start, this.policy, context as AppendContext, validated, checked)
@@ -126,6 +127,7 @@ export class LeaderAppender {
     const { log, topic, index } = this.#partition
     if (log.logEndOffset === 0 && log.gatheredBytes === 0)
       this.#host.firstSequences.admit(topic.name, index, buffer, start)
+
     const options = this.#options
     options.leaderEpoch = this.#partition.leaderEpoch
     options.nowMs = nowMs
@@ -137,6 +139,7 @@ export class LeaderAppender {
       from + validated.sizeInBytes,
       options,
     )
+
     if (!info.isDuplicate) {
       this.#onAppended(info)
       if (!this.isGathered) this.#host.markGathered(this.#partition)

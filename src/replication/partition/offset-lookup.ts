@@ -84,6 +84,7 @@ function answerAtOnce(partition: Partition, query: OffsetQuery): FoundOffset | S
       : reader === 'committed'
         ? log.lastStableOffset(highWatermark)
         : highWatermark
+
   // A new leader's high watermark may be stale until it reaches the start offset of the current epoch.
   const mayLag = reader !== 'replica' && partition.leaderEpochStartOffset > highWatermark
   if (timestamp !== LATEST && log.state.integrity.mayStartEarlier) {
@@ -92,6 +93,7 @@ function answerAtOnce(partition: Partition, query: OffsetQuery): FoundOffset | S
       `${partition.name} may have lost its first segments, and waits for a replica`,
     )
   }
+
   switch (timestamp) {
     case LATEST:
       if (mayLag) throw notAvailable(partition)

@@ -99,10 +99,12 @@ export class ProduceHandler {
     const request = this.#request
     request.read(raw.buffer, raw.start, raw.end, raw.apiVersion)
     const { acks } = request
+
     const pending = this.#pending
     pending.reset()
     raw.channel.hasWideRequests = request.partitionCount >= WIDE_PARTITIONS_MIN
     pending.results.throttleMs = raw.channel.throttle?.onProduce(raw.end - raw.start, acks !== ACKS_NONE) ?? 0
+
     if (!this.#rejectsWhole(raw)) {
       const nowMs = this.#wallTime()
       if (pending.verification !== null && !this.#beginVerification(raw, nowMs)) return this.#continueLater(raw, -1)
@@ -115,6 +117,7 @@ export class ProduceHandler {
       this.#options.work.end(raw.channel, raw.end - raw.start)
       if (pending.need !== null || pending.skipped !== null) return this.#continueLater(raw, i)
     }
+
     if (acks === ACKS_NONE) this.#respondNothing(raw)
     else if (pending.mustWait) this.#respondLater(raw)
     else this.#respond(raw)
@@ -458,12 +461,14 @@ export class ProduceHandler {
       if (found.isExplained) pending.results.details[i] ??= { recordErrors: [], message: found.error.message }
       return
     }
+
     try {
       if (this.#skips(raw, i, partition)) return
       const records = findings?.records.get(i)
       const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
       if (checked === null) pending.need = this.#findNeed(raw, i, partition)
       if (pending.need !== null) return
+
       findings?.records.delete(i)
       const info = partition.appender.appendFromClient(
         raw.buffer,
@@ -473,12 +478,14 @@ export class ProduceHandler {
         checked,
         guard,
       )
+
       const end = info.lastOffset + 1
       partition.topic.traffic.produces++
       pending.results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
       pending.partitions[i] = partition
       pending.ends[i] = end
       if (findings !== null) findings.leaders[i] = partition.leader
+
       if (acks === ACKS_ALL) pending.mustWait ||= !partition.commitsAtOnce && end > partition.highWatermark
       else pending.mustWait ||= !partition.durability.isStored(end)
     } catch (error) {

@@ -93,6 +93,7 @@ export function writeResponse(
   writeInt32(target, at + 4, correlationId)
   at += 8
   if (flexible) target[at++] = 0
+
   at = writeCount(target, at, countNamed(request), flexible)
   for (let topic = 0; topic < request.topicCount; topic++) {
     const first = request.topicFirst[topic]!
@@ -106,10 +107,12 @@ export function writeResponse(
     }
     if (flexible) target[at++] = 0
   }
+
   writeInt32(target, at, results.throttleMs)
   at += 4
   const endpoints = version >= LEADER_FROM ? encodeEndpoints(results.hints, results.count) : null
   if (flexible) at = writeEndpoints(target, at, endpoints)
+
   writeInt32(target, start, at - start - 4)
   return at
 }

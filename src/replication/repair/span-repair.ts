@@ -158,6 +158,7 @@ export class SpanRepair {
     const toOffset = [this.#doubted.fromOffset, this.#doubted.toOffset, spanEnd].find(end => end > fromOffset)!
     const range = { fromOffset, toOffset: Math.min(toOffset, spanEnd) }
     let nextOffset = fromOffset < logStartOffset ? Math.min(logStartOffset, range.toOffset) : range.toOffset
+
     let withGap: Piece | null = null
     const damagedToo: number[] = []
     /**
@@ -165,11 +166,13 @@ export class SpanRepair {
      * unreachable, so the offsets are not declared lost, and a later attempt asks again.
      */
     const ahead: number[] = []
+
     for (const source of this.#sourcesFor(fromOffset)) {
       const piece = await readPiece(this.#parts, this.#partition, source, range)
       if (this.#partition.log !== this.#log || this.#log.isClosed) throw this.#log.state.closedError()
       if (piece === null) this.#findings.unreachable.add(source)
       if (piece === null || piece.nextOffset <= fromOffset) continue
+
       if (piece.kind === 'damaged') damagedToo.push(source)
       if (piece.kind === 'absent' && this.#log.isTiered && piece.committedBelow > fromOffset) ahead.push(source)
       if (piece.kind !== 'intact') nextOffset = Math.min(nextOffset, piece.nextOffset)
@@ -183,9 +186,12 @@ export class SpanRepair {
         withGap ??= piece
       }
     }
+
+    // No replica has batches at exactly `fromOffset`. Accept a gap if the integrity record explains it.
     const gapEnd = withGap === null ? Infinity : firstOffsetOf(withGap)
     const isGivenUp = this.#isGivenUp({ fromOffset, toOffset: gapEnd })
     if (withGap !== null && gapEnd <= this.#log.state.integrity.gapsBelow && !isGivenUp) return withGap
+
     for (const source of damagedToo) this.#findings.damagedToo.add(source)
     for (const source of ahead) if (source !== nodeId) this.#findings.unreachable.add(source)
     return Math.min(nextOffset, gapEnd)

@@ -166,10 +166,12 @@ export class IsrManager {
     const proposed = this.#proposed.get(change)
     this.#proposed.delete(change)
     if (proposed === undefined) return
+
     const { partition, proposal } = proposed
     const { logger, onSettled } = this.#parts
     const before = partition.isr.length
     const outcome = partition.settleIsr(proposal, response)
+
     const fields = { partition: partition.name, isr: partition.isr, code: errorName(response.errorCode as ErrorCode) }
     switch (outcome) {
       case 'committed':

@@ -42,10 +42,12 @@ export function entriesToGiveUp(
   const ordered = entries
     .filter(({ kind }) => kind !== 'stray')
     .sort((left, right) => rank(left) - rank(right) || left.timeMs - right.timeMs)
+
   // Some file systems report a size of 0.
   const bytesMax = retentionBytes ?? (totalBytes > 0 ? totalBytes / 2 : -1)
   let bytes = ordered.reduce((sum, entry) => sum + entry.bytes, 0)
   let freeBytes = totalBytes > 0 ? usableBytes : Infinity
+
   const exceededLimit = (entry: SetAsideEntry, count: number): string | null => {
     if (isOld(entry)) return 'they are older than log.set.aside.retention.ms'
     const hasSizeLimit = bytesMax >= 0 && (retentionBytes !== null || entry.kind === 'precaution')
@@ -54,6 +56,7 @@ export function entriesToGiveUp(
     const freeBytesMin = Math.min(totalBytes * FREE_SHARE_MIN, FREE_BYTES_MIN, bytes + MARGIN_BYTES)
     return freeBytes < freeBytesMin ? 'the disk is nearly full' : null
   }
+
   const found = []
   for (const entry of ordered) {
     const why = exceededLimit(entry, ordered.length - found.length)

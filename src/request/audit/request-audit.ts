@@ -117,6 +117,7 @@ export class RequestAudit {
           client: context.clientAddress,
           clientId: context.clientId,
         }
+
     for (const { object, details = [], errorCode } of changes) {
       const code = errorCode || ofRequest || (errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR)
       // Skip a request that a node will send again to the active controller, because that controller logs it.

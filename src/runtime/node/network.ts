@@ -106,6 +106,7 @@ async function startListener(
   })
   if (rewrap) acceptBacklog(server, fd => onConnection(adopt({ fd }, shared)))
   if (!shared.keepAlive) server.unref()
+
   const { port, backlog } = options
   try {
     const host = await bindAddress(options.host)
@@ -116,10 +117,12 @@ async function startListener(
   } catch (error) {
     throw new Error(`cannot listen on ${options.host || '*'}:${port}: ${reason(error)}`, { cause: error })
   }
+
   server.removeAllListeners('error')
   // A failed accept affects only that peer.
   server.on('error', error => options.onAcceptError?.(error))
   const stopWatch = watchDescriptors(server, error => options.onAcceptError?.(error))
+
   return {
     port: (server.address() as net.AddressInfo).port,
     close: () =>
@@ -368,12 +371,14 @@ class NodeConnection implements Connection {
       this.#files.add(chunks, done)
       return false
     }
+
     const sent = chunks.length === 1 ? this.#writeDirectly(chunks[0]!) : 0
     if (sent > 0 && sent === chunks[0]!.length) {
       done?.()
       if (this.#expects) this.#expectRequest()
       return true
     }
+
     if (this.#closed || socket.destroyed || !socket.writable) {
       // Drop this write, but do not release the buffers of earlier writes. The socket still sends those after the
       // peer's FIN or our `end`. If they were released now, the peer would get whatever their next owner puts into
@@ -381,6 +386,7 @@ class NodeConnection implements Connection {
       done?.()
       return false
     }
+
     this.#written++
     this.#dones.push(done)
     if (chunks.length === 1) {
@@ -392,6 +398,7 @@ class NodeConnection implements Connection {
       socket.write(chunks[last]!, this.#onWritten)
       socket.uncork()
     }
+
     const waiting = socket.writableLength
     // The operating system took all bytes during this call.
     if (waiting === 0) {
@@ -399,6 +406,7 @@ class NodeConnection implements Connection {
       if (this.#expects) this.#expectRequest()
       return true
     }
+
     this.#expects = false
     if (waiting < HIGH_WATER_BYTES) return true
     this.#wantsDrain = true

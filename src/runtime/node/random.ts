@@ -8,6 +8,7 @@ const TWO_26 = 2 ** 26
 export function createNodeRandom(): Random {
   const pool = Buffer.alloc(2048)
   let used = pool.length
+
   /** Returns a random 53-bit integer. */
   const bits53 = (): number => {
     if (used + 8 > pool.length) {
@@ -19,6 +20,7 @@ export function createNodeRandom(): Random {
     used += 8
     return high * TWO_26 + low
   }
+
   return {
     below: bound => {
       if (!Number.isSafeInteger(bound) || bound <= 0) throw new RangeError(`invalid bound of random numbers: ${bound}`)

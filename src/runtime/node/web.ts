@@ -47,6 +47,7 @@ async function request(asked: WebRequest): Promise<WebResponse> {
   const client = url.protocol === 'https:' ? await import('node:https') : await import('node:http')
   const socket = url.protocol === 'https:' && asked.tls !== null ? await connectTls(asked, asked.tls) : null
   const transport = socket === null ? { agent: false } : { createConnection: () => socket, defaultPort: HTTPS_PORT }
+
   let cancelTimer = (): void => {}
   return new Promise<WebResponse>((resolve, reject) => {
     const { method = body === null ? 'GET' : 'POST' } = asked
@@ -59,11 +60,13 @@ async function request(asked: WebRequest): Promise<WebResponse> {
       headers,
       signal,
     })
+
     const fail = (error: Error): void => {
       reject(error)
       sent.destroy()
       socket?.destroy()
     }
+
     const limit = (ms: number, what: string): void => {
       cancelTimer()
       cancelTimer = startTimer(ms, () => fail(new Error(`no ${what} within ${ms} ms`)))
@@ -72,6 +75,7 @@ async function request(asked: WebRequest): Promise<WebResponse> {
     if (socket === null) limit(asked.connectTimeoutMs, 'connection')
     else onConnected()
     sent.on('socket', opened => opened.once('connect', onConnected))
+
     sent.on('error', fail)
     sent.on('response', response => {
       const chunks: Buffer[] = []
@@ -84,6 +88,7 @@ async function request(asked: WebRequest): Promise<WebResponse> {
       response.on('error', fail)
       response.on('end', () => resolve({ status: response.statusCode ?? 0, body: Buffer.concat(chunks) }))
     })
+
     sent.end(body ?? undefined)
   }).finally(() => cancelTimer())
 }

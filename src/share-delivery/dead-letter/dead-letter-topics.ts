@@ -44,6 +44,7 @@ export async function resolveDestination(parts: DeadLetterTopicsParts, key: Shar
   if (!name.startsWith(config().get('errors.deadletterqueue.topic.name.prefix'))) {
     throw refusal('does not begin with errors.deadletterqueue.topic.name.prefix')
   }
+
   if (image().topics.byName(name) === undefined) {
     if (!config().get('errors.deadletterqueue.auto.create.topics.enable')) {
       throw refusal('does not exist, and errors.deadletterqueue.auto.create.topics.enable is false')
@@ -54,13 +55,16 @@ export async function resolveDestination(parts: DeadLetterTopicsParts, key: Shar
     ]
     await topicMaker.ensureTopic({ name, numPartitions: -1, replicationFactor: -1, assignments: [], configs })
   }
+
   const topic = image().topics.byName(name)
   if (topic === undefined) throw new ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   const options = topicConfigOf(config(), image().configs.of(ResourceType.TOPIC, name))
   if (!options.errorsDeadletterqueueGroupEnable) throw refusal('needs errors.deadletterqueue.group.enable=true')
+
   const index = key.partition % topic.partitions.length
   const { leader } = topic.partitions[index]!
   if (leader === -1) throw new ApiError(ErrorCode.LEADER_NOT_AVAILABLE)
+
   return {
     copiesRecords: groupOptions['errors.deadletterqueue.copy.record.enable'],
     bytesMax: options.maxMessageBytes,

@@ -103,6 +103,7 @@ export class DeadLetterWriter {
     const origin = this.#isClosed || queue.ranges.length === 0 ? null : sourceOf(key)
     // Give up if this broker no longer leads. The next leader finds the records in ARCHIVING and writes them.
     if (origin === null) return abandon(queue)
+
     const { topicName } = origin
     const fields = { groupId: key.groupId, topic: topicName, partition: key.partition }
     let attempted = Infinity
@@ -110,11 +111,13 @@ export class DeadLetterWriter {
       const { copiesRecords, bytesMax, produce } = await resolveDestination(key)
       const source = copiesRecords ? new SourceReader(origin.read) : null
       const batch = await buildLetters(queue.ranges, { key, topicName, source, bytesMax, timestamp: wallTime() })
+
       if (this.#isClosed) return
       attempted = batch.count
       await produce(batch.bytes)
       queue.failures = 0
       this.counts.written += finish(queue, batch.count)
+
       if (batch.uncopied === 0) return
       const message = 'wrote dead letters without key and value: the records are deleted, damaged or too large'
       logger.warn({ ...fields, records: batch.uncopied }, message)

@@ -43,11 +43,13 @@ export function acknowledge(
     rollBack(inFlight, changed, now)
     return error
   }
+
   for (const each of acknowledgements) {
     if (each.lastOffset < inFlight.startOffset) continue
     let offset = Math.max(each.firstOffset, inFlight.startOffset)
     const outside = boundsError(inFlight, offset, each.lastOffset)
     if (outside !== null) return refuse(outside)
+
     const types = each.acknowledgeTypes
     while (offset <= each.lastOffset) {
       const found = inFlight.runs[inFlight.indexOf(offset)]!
@@ -55,21 +57,25 @@ export function acknowledge(
         offset = found.lastOffset + 1
         continue
       }
+
       if (found.memberId !== memberId || found.nextState !== null) return refuse(ownerError(found))
       if (types.length > 1) found.batch!.isSplit = true
       const type = types[types.length > 1 ? offset - each.firstOffset : 0]!
       const run = inFlight.cut(offset, lastOfSameType(each, offset, found.lastOffset))
       offset = run.lastOffset + 1
+
       if (type === AcknowledgeType.RENEW) {
         if (!config.isRenewEnabled) return refuse(invalid('Renewing acquisition locks is not enabled for the group.'))
         inFlight.setDeadline(run, now + config.lockDurationMs)
         continue
       }
+
       run.nextState = stateAfter(type, run, config)
       run.isRejected = type === AcknowledgeType.REJECT
       changed.push(run)
     }
   }
+
   return changed
 }
 

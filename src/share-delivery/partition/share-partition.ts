@@ -262,6 +262,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     const changes = this.#queued
     this.#queued = []
     this.#isWriting = true
+
     const runs = changes.length === 1 ? changes[0]!.runs : changes.flatMap(change => change.runs)
     const { startOffset } = this.inFlight!
     const written = this.#host.state.write(this.key, {
@@ -276,13 +277,16 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
         deliveryCount,
       })),
     })
+
     void written.then(stored => {
       const result = stored.errorCode === ErrorCode.NONE ? SUCCESS : this.#failure('write', stored)
       this.#isWriting = false
       if (result === SUCCESS) this.#storedStart = startOffset
+
       // INVALID_REQUEST means that the state was deleted. Do not retry: that could hit a new group of the same name.
       if (stored.errorCode === ErrorCode.INVALID_REQUEST) this.close(result.errorCode)
       if (this.errorCode === ErrorCode.NONE) this.#settle(runs, result)
+
       this.#write()
       for (const { done } of changes) done?.(result)
       this.#afterChange()

@@ -31,6 +31,7 @@ export function* keepEarlierOwners(
     topics.set(topic.id, { ...topic, owners: new Int32Array(topic.partitionCount).fill(NO_OWNER) })
     yield 2
   }
+
   const loads = new Int32Array(drafts.length)
   for (const [member, draft] of drafts.entries()) {
     for (const [id, partitions] of draft.member.assignment) {
@@ -50,5 +51,6 @@ export function* keepEarlierOwners(
     }
     yield countSteps(draft.member.assignment) / 4
   }
+
   return { drafts, topics, loads }
 }

@@ -221,6 +221,7 @@ function keepGeneration(
 ): void {
   const record = groupRecord(group.groupId, group.metadata())
   const current = joinResponse(group, member.memberId)
+
   if (batchBytes([record]) > turn.limits.batchBytesMax) {
     const text = `refusing static member ${member.groupInstanceId}: the state of group ${group.groupId} exceeds max.message.bytes`
     log(turn, 'error', { group: group.groupId }, text)
@@ -234,6 +235,7 @@ function keepGeneration(
     watchSession(turn, restored)
     return
   }
+
   append(turn, [record], true)
   if (command.canSkipAssignment) {
     // A returning leader must learn that it is still the leader, because the leader watches the topics for changes.

@@ -67,6 +67,7 @@ function assign(turn: GroupTurn, group: ClassicGroup, command: SyncCommand): voi
     const text = `the leader of group ${group.groupId} sent no assignment for ${without.length} members`
     log(turn, 'warn', { ...fields, members: named(without) }, text)
   }
+
   const record = groupRecord(group.groupId, group.metadata(assignmentOf))
   if (batchBytes([record]) > turn.limits.batchBytesMax) {
     const text = `the assignment of group ${group.groupId} exceeds max.message.bytes of __consumer_offsets`
@@ -75,6 +76,7 @@ function assign(turn: GroupTurn, group: ClassicGroup, command: SyncCommand): voi
     rebalance(turn, group, 'the assignment could not be stored')
     return
   }
+
   let growth = 0
   for (const member of group.members.values()) growth += assignmentOf(member).length - member.assignment.length
   if (growth > 0 && !turn.account.hasRoomFor(growth)) {
@@ -83,6 +85,7 @@ function assign(turn: GroupTurn, group: ClassicGroup, command: SyncCommand): voi
     rebalance(turn, group, 'there was no memory for the assignment')
     return
   }
+
   append(turn, [record], true)
   for (const member of group.members.values()) {
     setAssignment(turn, member, assignmentOf(member))

@@ -55,10 +55,12 @@ function planMember(turn: GroupTurn, classic: ClassicGroup, member: ClassicMembe
   const assignment =
     member.assignment.length === 0 ? undefined : readEmbedded(ConsumerProtocolAssignment, member.assignment)
   if (assignment?.userData?.length) throw noUpgrade(classic, CUSTOM_ASSIGNOR)
+
   // Fall back to the member's first protocol: a member that has just joined may not support the group's current one.
   const protocol = protocols.find(({ name }) => name === classic.protocolName) ?? protocols[0]!
   const subscription = readEmbedded(ConsumerProtocolSubscription, protocol.metadata)
   if (assignment === null || subscription === null) throw noUpgrade(classic, MALFORMED)
+
   const assigned = withTopicIds(assignment?.assignedPartitions ?? [], turn.cluster.topics)
   // Refuse the upgrade if a partition does not exist or has two owners. Only a custom assignor can cause that.
   for (const { topicId, partitions } of assigned) {
@@ -66,6 +68,7 @@ function planMember(turn: GroupTurn, classic: ClassicGroup, member: ClassicMembe
     const isInvalid = (index: number) => index < 0 || index >= partitionCount || group.isOwned(topicId, index)
     if (partitions.some(isInvalid)) throw noUpgrade(classic, CUSTOM_ASSIGNOR)
   }
+
   group.setMetadata(memberId, {
     ...NO_METADATA,
     instanceId: member.groupInstanceId,
@@ -92,9 +95,11 @@ export function upgrade(turn: GroupTurn, classic: ClassicGroup, planned: Consume
     respondToJoin(turn, classic, member, joinError(member.memberId, ErrorCode.REBALANCE_IN_PROGRESS))
     respondToSync(turn, member, syncError(ErrorCode.REBALANCE_IN_PROGRESS))
   }
+
   write(turn, [groupRecord(groupId, null)])
   const members = planned.orderedMembers()
   if (members.length === 0) return
+
   write(turn, [
     ...members.map(({ memberId, metadata }) => memberRecord(groupId, memberId, metadata)),
     // If the classic group was rebalancing, its assignment is incomplete. Store a wrong metadata hash (0), so that the
@@ -108,6 +113,7 @@ export function upgrade(turn: GroupTurn, classic: ClassicGroup, planned: Consume
     targetEpochRecord(groupId, epoch, 0),
     ...members.map(({ memberId, current }) => currentRecord(groupId, memberId, current)),
   ])
+
   log(
     turn,
     'info',

@@ -48,10 +48,12 @@ export function updateEpoch(turn: GroupTurn, group: ConsumerGroup, reason: strin
 export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMemberId?: string): void {
   const { groupId, epoch } = group
   if (group.assignmentEpoch >= epoch || group.isAssigning) return
+
   const { cluster } = turn
   const options = cluster.optionsOf(groupId)
   const intervalMs = pacedAssignmentMs(turn, group, options['consumer.assignment.interval.ms'])
   if (!mayAssign(turn, group.assignmentTimestampMs, intervalMs) || !hasMemory(turn, group)) return
+
   const members = Array.from(group.members.values(), ({ memberId, metadata }) => ({
     memberId,
     instanceId: metadata.instanceId,
@@ -59,6 +61,7 @@ export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMembe
     regexTopicNames: group.resolved.get(metadata.regex)?.topics,
     assignment: group.targets.get(memberId) ?? NO_ASSIGNMENT,
   }))
+
   const assignor = chooseAssignor(cluster, group)
   const instanceIdOf = indexInstanceIds(members)
   assignTargets(turn, group, {

@@ -43,9 +43,11 @@ export function shareHeartbeat(
 ): ShareHeartbeatResult {
   const { groupId, memberId, memberEpoch } = request
   if (memberEpoch === -1) return leave(turn, groupId, memberId)
+
   rejoinIfVanished(turn, groupId, memberEpoch)
   const before = admit(turn, request)
   const hasOtherTopics = updateMember(turn, before, request, client)
+
   const group = requireShareGroup(turn, groupId)
   const { version } = turn.cluster.topics
   const mustCheck = group.checkedVersion !== version
@@ -55,15 +57,18 @@ export function shareHeartbeat(
       ? reasonToRebalance(turn, group)
       : null
   if (reason !== null) rebalance(turn, group, reason)
+
   const options = turn.cluster.optionsOf(groupId)
   if (group.assignmentEpoch < group.epoch && !group.isAssigning) {
     const intervalMs = pacedAssignmentMs(turn, group, options['share.assignment.interval.ms'])
     const joiningMemberId = before === undefined ? memberId : undefined
     if (mayAssign(turn, group.assignmentTimestampMs, intervalMs)) assign(turn, group, joiningMemberId)
   }
+
   const member = reconcile(turn, group, memberId, reason !== null)
   watchSession(turn, group, memberId)
   if (mustCheck && markSubscribedPartitions(turn, group)) group.checkedVersion = version
+
   const isNews =
     request.subscribedTopicNames !== null || !sameAssignment(before?.assigned ?? NO_ASSIGNMENT, member.assigned)
   const isWaiting = member.epoch < group.epoch || group.initializeAt !== Infinity

@@ -77,11 +77,14 @@ function repartitionCounts(subtopologies: readonly Subtopology[], existing: Part
       if (partitions !== 0) counts.set(name, partitions)
     }
   })
+
   const largestInput = (subtopology: Subtopology) =>
     Math.max(
       largestCount(subtopology.sourceTopics, existing),
       largestCount(subtopology.repartitionSourceTopics.map(nameOf), name => counts.get(name)),
     )
+
+  // A subtopology is ready once the count of one of its inputs is known. Its sink topics then inherit the largest.
   const progress = Uint8Array.from(subtopologies, each => (largestInput(each) > -Infinity ? READY : WAITING))
   for (let index = progress.indexOf(READY); index >= 0; ) {
     progress[index] = DONE
@@ -94,6 +97,7 @@ function repartitionCounts(subtopologies: readonly Subtopology[], existing: Part
     const next = progress.indexOf(READY, index)
     index = next >= 0 ? next : progress.indexOf(READY)
   }
+
   const failure = 'Failed to compute number of partitions for all repartition topics'
   if (subtopologies.some(each => each.repartitionSinkTopics.some(sink => !counts.has(sink)))) {
     throw invalidTopology(`${failure}. There may be loops in the topology that cannot be resolved.`)
@@ -113,9 +117,11 @@ function alignJoins(
   const repartitions = subtopologies.flatMap(each => each.repartitionSourceTopics)
   const internal = new Set(repartitions.map(nameOf))
   const fixed = new Set(repartitions.filter(topic => topic.partitions !== 0).map(nameOf))
+
   // A join normally takes its partition count from its source topics. If it has only repartition topics, Kafka uses the
   // explicit counts of all repartition topics in the topology, even those outside the join.
   const fixedCounts = new Set([...fixed].map(countOf))
+
   for (const topics of joins.filter(join => join.length > 0)) {
     const sources = topics.filter(topic => !internal.has(topic))
     const given = sources.length > 0 ? new Set(sources.map(countOf)) : fixedCounts
@@ -123,6 +129,7 @@ function alignJoins(
       const shown = (sources.length > 0 ? sources : topics).toSorted().map(topic => `${topic}=${countOf(topic)}`)
       return `Following topics do not have the same number of partitions: [{${shown.join(', ')}}]`
     }
+
     const [count = largestCount(topics, countOf)] = given
     for (const topic of topics.filter(name => internal.has(name))) {
       if (fixed.has(topic) && countOf(topic) !== count) {

@@ -52,9 +52,11 @@ export function updateTarget(
   if (group.initialDelay !== null) return delayedBy('initial rebalance delay')
   if (group.assignmentEpoch >= metadata.epoch) return null
   if (group.isAssigning) return inProgress()
+
   const options = turn.cluster.optionsOf(groupId)
   const intervalMs = pacedAssignmentMs(turn, group, options['streams.assignment.interval.ms'])
   if (!mayAssign(turn, group.assignmentTimestampMs, intervalMs)) return delayedBy('assignment interval')
+
   const members = Array.from(group.members.values(), member => ({
     memberId: member.memberId,
     instanceId: member.metadata.instanceId,
@@ -63,6 +65,7 @@ export function updateTarget(
     taskOffsets: member.taskOffsets,
     target: targets.get(member.memberId),
   }))
+
   const assignor = assignStickyTasks({
     members,
     joiningMemberId: order.joiningMemberId,
@@ -74,6 +77,7 @@ export function updateTarget(
     })),
     standbyReplicas: Number(metadata.lastAssignmentConfigs.find(({ key }) => key === STANDBY_REPLICAS)?.value ?? 0),
   })
+
   const instanceIdOf = indexInstanceIds(members)
   assignTargets(turn, group, {
     mayPause: options['streams.assignor.offload.enable'],

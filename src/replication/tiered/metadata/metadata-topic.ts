@@ -173,6 +173,7 @@ export class MetadataTopic implements Catalog {
     const { reading, clock, signal } = this.#parts
     const failures: Error[] = []
     const partitions = sources.map(({ partition }) => partition)
+
     const ends = await listOffsets(reading, topic, partitions, 'end')
     let open = sources.flatMap((source, at) => {
       const end = ends[at]!
@@ -180,10 +181,12 @@ export class MetadataTopic implements Catalog {
       failures.push(end)
       return []
     })
+
     // Fetch at least once, even if nothing seems new. The leader's log may have the same end offset but other records.
     while (open.length > 0) {
       const positions = open.map(({ source: { partition, offset, lastEpoch } }) => ({ partition, offset, lastEpoch }))
       const results = await fetchRecords(reading, topic, positions)
+
       const behind: typeof open = []
       for (const [at, { source, end }] of open.entries()) {
         try {
@@ -194,6 +197,7 @@ export class MetadataTopic implements Catalog {
           failures.push(error as Error)
         }
       }
+
       const hasMoved = open.some(({ source }, at) => source.offset > positions[at]!.offset)
       if (behind.length > 0 && !hasMoved) return [...failures, notReady()]
       open = behind
@@ -201,6 +205,7 @@ export class MetadataTopic implements Catalog {
       if (open.length > 0) await new Promise<void>(resolve => clock.soon(resolve))
       signal.throwIfAborted()
     }
+
     return failures
   }
 

@@ -50,6 +50,7 @@ export function encodeManifest(segment: RemoteSegment, indexes: SegmentIndexes, 
     end += length
     return { position: end - length, size: length }
   }
+
   const manifest = {
     version: '1',
     chunkIndex: {

@@ -31,6 +31,7 @@ export async function collectAborted(
   const { partition } = spans
   const transactions: AbortedTransaction[] = []
   let to = toMax
+
   for (let next = from, steps = 1; ; steps++) {
     if (next >= partition.log.localStartOffset) {
       const markersFrom = next
@@ -40,6 +41,7 @@ export async function collectAborted(
       // Null means that local retention has just deleted the segment, so the loop continues with its remote copy.
       if (local !== null) return { from, to, transactions: transactions.concat(local) }
     }
+
     const { segment, endOffset } = spans.find(next) ?? (await spans.require(next))
     if (!segment.isTransactionIndexEmpty) {
       const index = await files.index(await files.open(segment), 'transactionIndex')
@@ -49,6 +51,7 @@ export async function collectAborted(
         if (transaction.lastStableOffset >= to) return { from, to, transactions }
       }
     }
+
     next = endOffset
     const pause = pace(steps)
     if (pause !== null) await pause

@@ -58,12 +58,14 @@ export class RemoteReader {
     const { signal } = this.#closing
     setMaxListeners(0, signal)
     this.#parts = parts
+
     const slotsMax = (): number => config().get('remote.log.reader.threads')
     // Use strict priority: reads that a client is waiting for go first, and read-ahead gets the remaining slots.
     const slots = (this.#slots = new Limiter(slotsMax, 'strict'))
     this.#indexes = new IndexCache({ slots, clock, budget, counts, bytesMax: () => this.#indexBytesMax })
     const bytesMax = Math.ceil(budget.bytesMax * CHUNKS_SHARE)
     this.#chunks = new ChunkCache({ slots, clock, pool, budget, counts, signal, bytesMax })
+
     const pace = (steps: number) => (steps % STEPS_PER_TURN > 0 ? null : new Promise<void>(done => clock.soon(done)))
     this.#tools = { catalog, runJob, pace, files: new SegmentFiles(parts, this.#indexes, signal) }
     this.#loads = new RemoteLoads({
@@ -75,6 +77,7 @@ export class RemoteReader {
       pendingMax: () => config().get('remote.log.reader.max.pending.tasks'),
       onFailure: (partition, error) => this.#report(partition, error),
     })
+
     this.#quota = new ReplicationQuota({
       bytesPerSecondMax: () => config().get('remote.log.manager.fetch.max.bytes.per.second'),
       windowCount: config().get('remote.log.manager.fetch.quota.window.num'),

@@ -29,9 +29,11 @@ export async function deleteSegments(
   const listed = segments.filter(({ state }) => state !== SegmentState.DELETE_STARTED)
   const { of } = segments[0]!
   const known = metadata.segmentsOf(of)
+
   signal.throwIfAborted()
   if (listed.length > 0)
     await metadata.write(listed.map(one => buildStateUpdate(context, one, SegmentState.DELETE_STARTED)))
+
   const deleted: RemoteSegment[] = []
   let hasFailed = false
   const deleteOne = async (segment: RemoteSegment): Promise<void> => {
@@ -49,6 +51,7 @@ export async function deleteSegments(
       throw error
     }
   }
+
   try {
     await allFinished(segments.map(segment => deleters.run(() => deleteOne(segment))))
   } finally {

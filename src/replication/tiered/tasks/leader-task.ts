@@ -219,6 +219,7 @@ export class LeaderTask {
     const isWanted = (): boolean =>
       log.config.tiering?.isCopyDisabled === false && log.state.segments[0]!.baseOffset <= baseOffset
     if (!(await this.#withLog(isWanted))) return
+
     const copy = await log.copyOf(baseOffset)
     const epochs = await this.#withLog(() => epochsBetween(log.epochEntries(), baseOffset, copy.nextOffset))
     const segment: RemoteSegment = {
@@ -236,15 +237,18 @@ export class LeaderTask {
       brokerId: nodeId,
       eventMs: clock.wallTime(),
     }
+
     this.#failedIds.add(segment.id)
     await metadata.write([{ type: 'segment', segment }])
     count(segment.of.topic, 'copyRequests')
     await uploadSegment(store, segment, copy, this.#stop.signal)
     await copy.confirm()
     this.#failedIds.delete(segment.id)
+
     await metadata.write([buildStateUpdate(context, segment, SegmentState.COPY_FINISHED)])
     count(segment.of.topic, 'copyBytes', segment.size)
     logger.debug({ partition: this.#partition.name, baseOffset, bytes: segment.size }, 'copied a segment')
+
     await this.#withLog(() => {
       noteRemoteOffset(context, this.#partition)
       // Fail if the metadata does not show the upload, because the segment would otherwise be uploaded endlessly.

@@ -147,6 +147,7 @@ export class Sweep {
     const { signal } = this.#parts
     const folder = folderOf(segments.of)
     const oldBeforeMs = clock.wallTime() - safeAgeMs
+
     /** The ids of segments that are fully uploaded but not in the metadata. They may be the only copy of records. */
     const completeIds = new Set<string>()
     const isOrphan = ({ key }: { readonly key: string }): boolean => {
@@ -158,6 +159,8 @@ export class Sweep {
       warnings.warn({ key }, text)
       return false
     }
+
+    // Compare the objects in the store with the metadata.
     const unseen = expectedObjects(segments)
     const unlisted: { readonly key: string }[] = []
     for await (const page of store.list(folder, signal)) {
@@ -168,10 +171,13 @@ export class Sweep {
         if (modifiedMs < oldBeforeMs) unlisted.push({ key })
       }
     }
+
     for (const some of batches(unlisted, REMOVED_TOGETHER_MAX)) {
       if (await this.#isUpToDate(segments)) await this.#remove(segments, some.filter(isOrphan), [])
     }
     if (unseen.size > 0 && (await this.#isUpToDate(segments))) this.#reportLost(segments, unseen)
+
+    // Remove old unfinished uploads that no upload in progress owns.
     const isGivenUp = ({ key }: UnfinishedUpload): boolean => {
       const name = parseKey(key)
       return name !== null && segments.byId(name.id)?.state !== SegmentState.COPY_STARTED
