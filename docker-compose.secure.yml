@@ -1,11 +1,12 @@
-# Three nodes with TLS, logins and ACLs on every listener.
+# Three nodes with TLS, authentication and ACLs on every listener.
 #
 #   export ADMIN_PASSWORD=$(openssl rand -hex 16) NODE_PASSWORD=$(openssl rand -hex 16) TOKEN_SECRET=$(openssl rand -hex 32)
 #   docker compose -f docker-compose.secure.yml up -d --build
 #   docker compose -f docker-compose.secure.yml cp node-1:/etc/kafka/secrets/ca.pem .
 #
-# Clients on this machine use SASL_SSL at localhost:9192,localhost:9292,localhost:9392, or a client certificate at the
-# ports 9194, 9294 and 9394. The user admin logs in with PLAIN and creates all other users: docs/operate/docker.md.
+# Clients on this machine use SASL_SSL at localhost:9192,localhost:9292,localhost:9392, or mTLS (a client certificate)
+# at the ports 9194, 9294 and 9394. The user admin authenticates with PLAIN and creates all other users. See
+# docs/operate/docker.md.
 
 x-image: &image
   image: ottla

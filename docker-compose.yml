@@ -22,7 +22,7 @@ x-node: &node
     start_period: 30s
 
 x-options: &options
-  # The same for all nodes: of which cluster they are, and who votes.
+  # The same for all nodes: the cluster id and the KRaft voters.
   CLUSTER_ID: ${CLUSTER_ID:-eS0PFeKVQqyUm5wZqnI2Ug}
   KAFKA_PROCESS_ROLES: broker,controller
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@node-1:9093,2@node-2:9093,3@node-3:9093
@@ -30,7 +30,7 @@ x-options: &options
   KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT
   KAFKA_LOG_DIRS: /var/lib/kafka/data
-  # A copy of every record on each node; two of them must have what is acknowledged, so that any one may be lost.
+  # Each broker has a replica of every partition. acks=all needs two replicas, so any one broker may be lost.
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
 

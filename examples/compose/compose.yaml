@@ -2,7 +2,7 @@ services:
   kafka:
     image: ottla
     pull_policy: never
-    # The broker asks for no login, so publish its ports only on this machine.
+    # The broker requires no authentication, so publish its ports only on this machine.
     ports:
       - 127.0.0.1:9092:9092
       - 127.0.0.1:8080:8080

@@ -17,7 +17,7 @@ import { findOverriddenSettings, MIN_ISR_OF_TOPICS } from './overridden-settings
  * subscriber runs before those that read the options.
  */
 export class DynamicConfig implements MetadataSubscriber {
-  readonly name = 'dynamic options'
+  readonly name = 'dynamic configs'
   #current: BrokerConfig
   #image: MetadataImage | null = null
   /** The warnings about overridden settings that have been logged and still apply. */

@@ -316,7 +316,7 @@ export class Node {
   #makeWatches(): DirectoryWatches {
     const option = 'log.dir.stall.timeout.ms'
     if (this.#config.staticConfig.has(option) && this.#directories.metadata.io.mode === 'inline') {
-      this.#ports.logger.warn({}, `option ${option} has no effect: log.dir.io.mode is inline`)
+      this.#ports.logger.warn({}, `config ${option} has no effect: log.dir.io.mode is inline`)
     }
     return new DirectoryWatches({
       directories: this.#directories.all,

@@ -29,7 +29,7 @@ export function nonEmpty(text: string): string {
 /** Refuses a second use of an option that may seem repeatable. Commander would silently keep only the last value. */
 export function once<T>(parse: (text: string) => T): (text: string, previous?: T) => T {
   return (text, previous) => {
-    if (previous !== undefined) throw new InvalidArgumentError('This option may be given only once.')
+    if (previous !== undefined) throw new InvalidArgumentError('This flag may be given only once.')
     return parse(text)
   }
 }

@@ -41,7 +41,7 @@ function pairs(option: string, example: string): (text: string, previous: Pairs)
 
 /** How long a finished command waits for pending file I/O on a folder-based object store. */
 const HUNG_FOLDER_MS = 3000
-const TIERED_STORAGE = 'folder or s3:// URL for the old records of tiered topics (docs/operate/tiered-storage.md)'
+const TIERED_STORAGE = 'remote storage for tiered topics: a directory or s3:// URL (docs/operate/tiered-storage.md)'
 
 const override = pairs('--override', 'num.partitions=3')
 const featurePairs = pairs('--feature', 'metadata.version=30')
@@ -82,7 +82,7 @@ function fail(message: string): never {
 const logLevel = () =>
   new Option('--log-level <level>', 'lowest log level that is printed').choices(LOG_LEVELS).default('info')
 
-const profile = () => new Option('--profile <profile>', 'a cluster of `ottla profiles` (env: OTTLA_PROFILE)')
+const profile = () => new Option('--profile <profile>', 'use a cluster saved with `ottla profiles` (env: OTTLA_PROFILE)')
 
 const service = (flag: string, description: string, port: number) =>
   new Option(`--${flag} [address]`, description).preset(String(port)).argParser(httpAddress(`--${flag}`))
@@ -144,21 +144,21 @@ function endDespiteHungFolder(): void {
 function addStart(program: Command, around: ProgramContext): void {
   program
     .command('start')
-    .description('start a broker (and the controller in it)')
-    .argument('[properties]', 'a server.properties file of Apache Kafka; default: a single node on localhost:9092')
-    .option('--override <key=value>', 'override an option of the file (repeatable)', override, {})
-    .option('--host <address>', 'address for the listeners that are not on loopback, such as localhost', hostName)
+    .description('start a node: a broker, a KRaft controller, or both')
+    .argument('[properties]', 'a Kafka server.properties file; default: a single node on localhost:9092')
+    .option('--override <key=value>', 'override a broker config of the file (repeatable)', override, {})
+    .option('--host <address>', 'bind the non-loopback listeners to this address, such as localhost', hostName)
     .option('--port <number>', 'port for clients (0: any free port)', portNumber)
     .option('--data <directory>', 'data directory (log.dirs)')
     .addOption(
-      new Option('--ephemeral', 'store the data in a temporary directory, which is deleted at the end').conflicts(
+      new Option('--ephemeral', 'store the data in a temporary directory, which is deleted on exit').conflicts(
         'data',
       ),
     )
     .option('--cluster-id <id>', 'cluster id for a new data directory (22 characters of base64)')
     .option('--tiered-storage <url>', TIERED_STORAGE)
-    .option('--stop-with-parent', 'stop when the parent process ends, or closes the pipe of standard input')
-    .option('--dev', 'for development: consumers do not wait for rebalances and expired sessions')
+    .option('--stop-with-parent', 'stop when the parent process exits or closes our standard input')
+    .option('--dev', 'for development: skip the rebalance delays and session timeouts of consumers')
     .option('--seed <file>', 'create the topics, users, ACLs and records of a YAML or JSON file (docs/testing/seed.md)')
     .option(
       '--http <[host:]port>',
@@ -169,7 +169,7 @@ function addStart(program: Command, around: ProgramContext): void {
     .addOption(service('console', 'serve the web console at [host:]port (docs/use/console.md)', 8080))
     .option('--controls', 'serve the test controls over HTTP; needs --http')
     .addOption(
-      new Option('--clock <kind>', 'virtual: the test controls can advance the time').choices(['real', 'virtual']),
+      new Option('--clock <kind>', 'a virtual clock can be advanced with the test controls').choices(['real', 'virtual']),
     )
     .addOption(logLevel())
     .addOption(
@@ -186,25 +186,25 @@ function addStart(program: Command, around: ProgramContext): void {
 function addCluster(program: Command, around: ProgramContext): Command {
   return program
     .command('cluster')
-    .summary('start several nodes on this machine, or inspect a running cluster')
+    .summary('start several nodes on this machine, or operate a running cluster')
     .description('start several nodes on this machine and print their logs side by side; Ctrl-C stops them')
-    .argument('[properties...]', 'one file for each node; default: config/broker-{1,2,3}.properties')
-    .option('--override <key=value>', 'override an option of all nodes (repeatable)', override, {})
+    .argument('[properties...]', 'one properties file for each node; default: config/broker-{1,2,3}.properties')
+    .option('--override <key=value>', 'override a broker config on all nodes (repeatable)', override, {})
     .option('--tiered-storage <url>', TIERED_STORAGE)
     .option(
       '--nodes <number>',
-      'start this many nodes without files, up to one for each core (docs/operate/scaling.md)',
+      'start this many nodes without properties files, up to one per core (docs/operate/scaling.md)',
     )
     .option('--data <directory>', 'with --nodes: data directory of all nodes; default: ottla-cluster')
     .option('--host <address>', 'with --nodes: address to listen on and to advertise; default: localhost')
     .option('--port <number>', "with --nodes: the first node's port for clients; default: 9092")
     .option('--http <[host:]port>', "with --nodes: the first node's port for /livez, /readyz and /metrics")
-    .addOption(service('registry', "the first node's schema registry; each further node adds 10 to the port", 8081))
-    .addOption(service('console', "the first node's web console; each further node adds 10 to the port", 8080))
+    .addOption(service('registry', "serve a schema registry at this port, plus 10 for each further node", 8081))
+    .addOption(service('console', "serve the web console at this port, plus 10 for each further node", 8080))
     .option('--machines <hosts>', 'with --nodes: the --host of each machine of the cluster, separated by commas')
     .option(
       '--cluster-id <id>',
-      'with --nodes: id for a new data directory, for a machine that joins a restored cluster',
+      'with --nodes: cluster id for a new data directory, needed to join a restored cluster',
     )
     .addOption(logLevel())
     .action(async (files: string[], options: ClusterOptions) => {
@@ -218,7 +218,7 @@ function addContainer(program: Command): void {
   program
     .command('docker-start')
     .description(
-      'start a node with the options in KAFKA_* variables, like the apache/kafka image (docs/operate/docker.md)',
+      'start a node configured by KAFKA_* variables, like the apache/kafka image (docs/operate/docker.md)',
     )
     .argument('[assignments...]', 'VARIABLE=value, overrides the environment')
     .action(async (assignments: string[]) => {
@@ -242,7 +242,7 @@ function addContainer(program: Command): void {
     .command('health')
     .description('check that a node serves clients; exit status 0 if it does')
     .argument('[address]', 'host:port; default: the node of this container')
-    .option('--command-config <file>', "TLS and SASL settings for this address, as for Kafka's tools")
+    .option('--command-config <file>', "client configs for TLS and SASL, as for Kafka's tools")
     .action(async (address: string | undefined, options: { commandConfig?: string }) => {
       const { health } = await import('./node/health.js')
       process.exitCode = await health(address, options.commandConfig)
@@ -253,12 +253,12 @@ function addConsole(program: Command): void {
   program
     .command('console')
     .description('serve the web console for any Kafka cluster (docs/use/console.md)')
-    .argument('[address]', 'host:port, or several separated by commas; default: as for the other commands')
+    .argument('[address]', 'host:port, or several separated by commas; default: as for `ottla topics`')
     .addOption(profile())
     .option('--listen <[host:]port>', 'address of the console; on loopback unless a host is given', '8080')
-    .option('--registry <url>', 'a schema registry, or several of its nodes separated by commas')
-    .option('--command-config <file>', "TLS and SASL settings, as for Kafka's tools")
-    .option('--msk-iam <region>', 'log in at Amazon MSK with IAM; auto finds the region')
+    .option('--registry <url>', 'schema registry URL, or several separated by commas')
+    .option('--command-config <file>', "client configs for TLS and SASL, as for Kafka's tools")
+    .option('--msk-iam <region>', 'authenticate to Amazon MSK with IAM in this region; auto detects the region')
     .option('--read-only', 'refuse all changes')
     .action(async (address: string | undefined, flags: ConsoleFlags) => {
       const { runConsole } = await import('./console.js')
@@ -274,9 +274,9 @@ function addTools(program: Command): void {
     )
     .argument('[address]', "host:port, or several separated by commas: the client's bootstrap.servers")
     .addOption(profile())
-    .option('--command-config <file>', "the client's properties, with TLS and SASL settings, as for Kafka's tools")
-    .option('--msk-iam <region>', 'log in at Amazon MSK with IAM; auto finds the region')
-    .option('--timeout <duration>', 'time for all checks', '30s')
+    .option('--command-config <file>', "the client's configs, including TLS and SASL, as for Kafka's tools")
+    .option('--msk-iam <region>', 'authenticate to Amazon MSK with IAM in this region; auto detects the region')
+    .option('--timeout <duration>', 'time limit for all checks together', '30s')
     .option('--json', 'print the report as JSON')
     .action(async (address: string | undefined, options: DoctorOptions) => {
       const { doctor } = await import('./doctor/doctor.js')
@@ -287,7 +287,7 @@ function addTools(program: Command): void {
     .command('format')
     .description('format log directories, like kafka-storage format (`start` formats new directories itself)')
     .argument('[properties]', 'a server.properties file')
-    .option('--override <key=value>', 'override an option of the file (repeatable)', override, {})
+    .option('--override <key=value>', 'override a broker config of the file (repeatable)', override, {})
     .option('-t, --cluster-id <id>', 'cluster id (22 characters of base64); default: a random id')
     .option('-g, --ignore-formatted', 'skip directories that are already formatted')
     .option('-r, --release-version <version>', 'initial metadata.version, for example 4.3 or 4.3-IV0')
@@ -304,10 +304,10 @@ function addTools(program: Command): void {
   program
     .command('certificates')
     .description('create a certificate authority, and certificates for nodes and clients (docs/operate/tls.md)')
-    .option('--out <directory>', 'directory of the files; an authority in it is used again', 'certificates')
-    .option('--node <name=hosts...>', 'a node, and the names and addresses at which it is reached, separated by commas')
-    .option('--client <name...>', 'a client')
-    .option('--days <number>', 'validity of the certificates of nodes and clients', '365')
+    .option('--out <directory>', 'output directory; a certificate authority in it is reused', 'certificates')
+    .option('--node <name=hosts...>', 'create a node certificate for these host names and IPs, separated by commas')
+    .option('--client <name...>', 'create a client certificate for mTLS (mutual TLS)')
+    .option('--days <number>', 'days for which node and client certificates are valid', '365')
     .option('--renew', 'replace the keys and certificates of these nodes and clients')
     .action(async (options: CertificatesOptions) => {
       const { certificates } = await import('./certificates.js')
@@ -316,7 +316,7 @@ function addTools(program: Command): void {
 
   program
     .command('random-uuid')
-    .description('print a random uuid in the format of Kafka, for example for a cluster id')
+    .description("print a random UUID in Kafka's format, for example for a cluster id")
     .action(async () => {
       const { createNodeRandom } = await import('../runtime/node/random.js')
       say(createNodeRandom().uuid())
@@ -326,15 +326,15 @@ function addTools(program: Command): void {
 function addRecovery(program: Command): void {
   program
     .command('recover-quorum')
-    .description('make a stopped node the only voter, after most voters were lost for good (docs/operate/quorum.md)')
+    .description('make a stopped node the only KRaft voter, after losing a majority (docs/operate/quorum.md)')
     .argument('<properties>', 'the server.properties file of the node')
-    .option('--override <key=value>', 'override an option of the file (repeatable)', override, {})
-    .option('--lost <ids>', 'the nodes that are gone, separated by commas; without it, only show the metadata')
-    .option('--from <directory>', "a copy of another node's metadata directory, to use if it has more")
-    .option('--ignore-reachable', 'go on although a proxy or another program answers at the address of a node')
-    .option('--follow', 'let this node follow a recovery that left it out, and give up what only it has')
+    .option('--override <key=value>', 'override a broker config of the file (repeatable)', override, {})
+    .option('--lost <ids>', 'ids of the permanently lost nodes, separated by commas; omit it to only inspect')
+    .option('--from <directory>', "a copy of another node's metadata directory; used if its log is ahead")
+    .option('--ignore-reachable', "continue even if a proxy or another program answers at a node's address")
+    .option('--follow', 'rejoin a quorum recovered without this node; data that only this node has is lost')
     .option('--dry-run', 'show the change, but do not make it')
-    .option('-y, --yes', 'do not ask')
+    .option('-y, --yes', 'do not ask for confirmation')
     .action(async (properties: string, options: RecoverOptions) => {
       const { recoverQuorum } = await import('./recovery/recover-quorum.js')
       process.exitCode = await recoverQuorum(properties, options, process)
@@ -347,37 +347,37 @@ function addRestore(program: Command): void {
   program
     .command('restore')
     .description('restore a backup into a running cluster, or as new nodes (docs/operate/restore.md)')
-    .argument('<source>', 'the folder or URL to which `ottla backup` has written')
-    .option('--backup <id>', 'one of `ottla backup list`; default: the newest')
-    .option('--at <time>', 'go back to a time such as 2025-01-31T12:00Z, or 2h (ago)')
-    .option('--topics <names>', 'only these, separated by commas; * stands for any text (repeatable)', all)
-    .option('--exclude <names>', 'not these (repeatable)', all)
-    .option('--replication-factor <number>', 'of all topics; default: as before, but at most the number of brokers')
-    .option('--keep-old-records', 'turn retention off, so that it does not delete the old records')
+    .argument('<source>', 'the directory or URL that `ottla backup` wrote to')
+    .option('--backup <id>', 'an id from `ottla backup list`; default: the newest')
+    .option('--at <time>', 'restore to a point in time, such as 2025-01-31T12:00Z, or 2h (ago)')
+    .option('--topics <names>', 'only these topics, separated by commas; * is a wildcard (repeatable)', all)
+    .option('--exclude <names>', 'leave out these topics (repeatable)', all)
+    .option('--replication-factor <number>', 'for all topics; default: as in the backup, capped at the broker count')
+    .option('--keep-old-records', 'turn retention off, so that old restored records are not deleted')
     .option('--dry-run', 'show what would be restored, but write nothing')
-    .optionsGroup('For topics of a running cluster, which one of the first three flags must name:')
-    .option('-b, --bootstrap-server <host:port>', 'brokers, separated by commas')
-    .option('--profile <profile>', 'a cluster of `ottla profiles`')
-    .option('--command-config <file>', "TLS and SASL settings, as for Kafka's tools")
+    .optionsGroup('To restore topics into a running cluster (name it with -b, --profile or --command-config):')
+    .option('-b, --bootstrap-server <host:port>', 'bootstrap servers, separated by commas')
+    .option('--profile <profile>', 'use a cluster saved with `ottla profiles`')
+    .option('--command-config <file>', "client configs for TLS and SASL, as for Kafka's tools")
     .option('--as <name>', 'restore one topic under this name')
-    .option('--without <parts>', 'leave out groups or schemas (repeatable)', all)
-    .option('--wait-for-delete', 'if a topic exists, wait until you delete it, and take its name before clients do')
-    .option('--throttle <rate>', 'bytes per second to the cluster, such as 50MiB (default: none)')
+    .option('--without <parts>', 'leave out groups (committed offsets) or schemas (repeatable)', all)
+    .option('--wait-for-delete', 'if a topic exists, wait for its deletion, and create it before clients can')
+    .option('--throttle <rate>', 'limit the bytes written per second, such as 50MiB (default: none)')
     .option('--timeout <duration>', 'how long to wait for a response (default: 30s)')
     .option('--json', 'print JSON instead of text')
-    .option('-y, --yes', 'do not ask')
-    .optionsGroup('For the directories of new nodes:')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .optionsGroup('To restore into the data directories of new nodes:')
     .option('--data <directory>', 'an empty directory, for `ottla start --data` or `ottla cluster --data`')
     .option('--nodes <number>', 'for `ottla cluster --nodes`: the number of nodes')
-    .option('--override <key=value>', 'an option with which the nodes will start (repeatable)', override, {})
-    .option('--add-scram <credential>', 'SCRAM-SHA-512=[name=alice,password=secret] (repeatable)', all)
-    .optionsGroup('For a cluster on several machines, where each restores its own nodes:')
+    .option('--override <key=value>', 'a broker config that the nodes will start with (repeatable)', override, {})
+    .option('--add-scram <credential>', 'add a user: SCRAM-SHA-512=[name=alice,password=secret] (repeatable)', all)
+    .optionsGroup('To restore a cluster on several machines (run the command on each):')
     .addOption(ofNode('--config <file>', "the node's server.properties"))
-    .addOption(ofNode('--container', 'the node has its options in KAFKA_* variables').conflicts(['config', 'data']))
+    .addOption(ofNode('--container', 'read the broker configs from KAFKA_* variables').conflicts(['config', 'data']))
     .option('--brokers <ids>', 'all brokers of the new cluster, such as 1,2,3, or with racks 1@a,2@b,3@c')
-    .option('--label <text>', 'the same on all machines, and a new one for each restore')
-    .option('--machines <hosts>', 'with --nodes: as for `ottla cluster`')
-    .option('--host <address>', 'with --machines: this machine')
+    .option('--label <text>', 'any text that identifies this restore: the same on all machines, and never reused')
+    .option('--machines <hosts>', 'with --nodes: the --host of each machine, as for `ottla cluster`')
+    .option('--host <address>', 'with --machines: the address of this machine')
     .addOption(ofNode('--standalone', 'as for `ottla format`: this node is the first voter of a dynamic quorum'))
     .addOption(ofNode('--initial-controllers <list>', 'as for `ottla format`: id@host:port:directory-id,...'))
     .addOption(ofNode('--no-initial-controllers', 'as for `ottla format`: this node joins a dynamic quorum'))

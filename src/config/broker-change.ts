@@ -42,7 +42,7 @@ export function variableProblem(options: ConfigMap, staticConfig: ConfigMap): st
   const option = optionWithVariable(options, staticConfig)
   return option === undefined
     ? null
-    : `${option}: variables of config.providers work only in options that are set at start`
+    : `${option}: variables of config.providers work only in configs that are set at start`
 }
 
 function namesProblem(names: readonly string[], message: string): string | null {

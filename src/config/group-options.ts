@@ -90,7 +90,7 @@ export const groupOptions = {
     importance: 'MEDIUM',
     synonyms: ['group.streams.heartbeat.interval.ms'],
   }),
-  'streams.num.standby.replicas': int(0, 'Standby copies of each stateful task.', {
+  'streams.num.standby.replicas': int(0, 'Standby replicas of each stateful task.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
     synonyms: ['group.streams.num.standby.replicas'],
@@ -116,14 +116,14 @@ export const groupOptions = {
     internal: true,
     synonyms: ['group.streams.task.offset.interval.ms'],
   }),
-  'streams.num.warmup.replicas': int(2, 'Warm-up copies beyond the assigned ones.', {
+  'streams.num.warmup.replicas': int(2, 'Warm-up replicas beyond the assigned ones.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
     internal: true,
     synonyms: ['group.streams.num.warmup.replicas'],
     effective: false,
   }),
-  'streams.rack.aware.assignment.tags': list('', 'Client tags over which standby copies are spread.', {
+  'streams.rack.aware.assignment.tags': list('', 'Client tags over which standby replicas are spread.', {
     rule: ANY_LIST,
     importance: 'LOW',
     synonyms: ['group.streams.rack.aware.assignment.tags'],

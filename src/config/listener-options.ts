@@ -31,10 +31,10 @@ export function whyPrefixIsIgnored(name: string, node: NodeConfig): string | nul
 
   const [, mechanism, base = option] = /^(.+?)\.((?:sasl|connections)\..*)$/.exec(option) ?? []
   if (!OF_MECHANISM.test(base) && !OF_ALL_MECHANISMS.includes(base))
-    return brokerOptionOf(name) === null ? 'the option is not known' : 'this option cannot be set for one listener'
+    return brokerOptionOf(name) === null ? 'the config is not known' : 'this config cannot be set for one listener'
   if (!usesSasl(protocol)) return `listener ${shown} does not use SASL`
   if (mechanism === undefined) return null
-  if (!OF_MECHANISM.test(base)) return 'this option cannot be set for one mechanism'
+  if (!OF_MECHANISM.test(base)) return 'this config cannot be set for one mechanism'
   return MECHANISMS.includes(mechanism) ? null : `the mechanism must be one of ${MECHANISMS.join(', ')}`
 }
 

@@ -4,10 +4,10 @@ import { topicOptions } from './topic-options.js'
 import { whyInapplicable } from './warnings.js'
 
 const TITLES: readonly (readonly [OptionScope, string, string])[] = [
-  ['broker', 'Broker options', 'Set in the properties file, with `--override`, or with `KAFKA_` variables.'],
-  ['topic', 'Topic options', 'Set for one topic when it is created or later.'],
-  ['group', 'Group options', 'Set for one group.'],
-  ['client-metrics', 'Client metrics options', 'Set for one subscription.'],
+  ['broker', 'Broker configs', 'Set in the properties file, with `--override`, or with `KAFKA_` variables.'],
+  ['topic', 'Topic configs', 'Set for one topic when it is created or later.'],
+  ['group', 'Group configs', 'Set for one group.'],
+  ['client-metrics', 'Client metrics configs', 'Set for one subscription.'],
 ]
 
 /** Renders config/REFERENCE.md. */
@@ -16,18 +16,18 @@ export function renderReference(): string {
   return `${INTRODUCTION}\n${sections.join('\n')}`
 }
 
-const INTRODUCTION = `# Options
+const INTRODUCTION = `# Configuration reference
 
-All options of Ottla. Names, types, defaults and validation are those of Apache Kafka. This page is generated from the
+All configs of Ottla. Names, types, defaults and validation are those of Apache Kafka. This page is generated from the
 tables in \`src/config/\`.
 
-Each line contains the name, the type, the default and the valid values. For broker options it also says how they can
+Each line contains the name, the type, the default and the valid values. For broker configs it also says how they can
 change: _at start_ requires a restart, _broker_ can change for one running broker, and _cluster_ can change for one
-running broker or for all of them. An option that is not effective yet is validated, stored and shown. If it is set to
+running broker or for all of them. A config that is not effective yet is validated, stored and shown. If it is set to
 anything but its default, the broker logs a warning.
 
-The value 9223372036854775807 of a LONG option means "no limit". Only some options can be set for one listener, as
-\`listener.name.<listener in lower case>.<option>\`: \`max.connections\`, \`max.connection.creation.rate\`,
+The value 9223372036854775807 of a LONG config means "no limit". Only some configs can be set for one listener, as
+\`listener.name.<listener in lower case>.<config>\`: \`max.connections\`, \`max.connection.creation.rate\`,
 \`connections.max.reauth.ms\`, \`ssl.*\`, and \`sasl.*\` except \`sasl.mechanism.*\`.
 `
 

@@ -50,18 +50,18 @@ function startWarning(name: string, text: string, node: NodeConfig): string | nu
   if (option === null) {
     if (name.startsWith('config.providers.')) return null
     const removed = REMOVED_OPTIONS[name]
-    if (removed !== undefined) return `option ${name} no longer exists and is ignored: ${removed}`
+    if (removed !== undefined) return `config ${name} no longer exists and is ignored: ${removed}`
     const closest = closestName(name, Object.keys(brokerOptions))
     const suggestion = closest === null ? '' : `; did you mean ${closest}?`
-    return `option ${name} is not known and is ignored${suggestion}`
+    return `config ${name} is not known and is ignored${suggestion}`
   }
-  if (option.dynamicOnly) return `option ${name} can only be set dynamically and is ignored here`
+  if (option.dynamicOnly) return `config ${name} can only be set dynamically and is ignored here`
   return noEffectWarning('broker', name, text)
 }
 
 function prefixWarning(name: string, node: NodeConfig): string | null {
   const reason = whyMisplaced(name, node)
-  return reason === null ? null : `option ${name} has no effect: ${reason}`
+  return reason === null ? null : `config ${name} has no effect: ${reason}`
 }
 
 /** Like `whyPrefixIsIgnored`, but null for an option that would have no effect without its prefix either. */
@@ -97,7 +97,7 @@ export function findNoEffect(scope: OptionScope, name: string, node: NodeConfig)
   if (ofPrefix !== null) return { reason: ofPrefix, mayApplyAtStart: false }
   const option = scope === 'broker' ? brokerOptionOf(name) : findOption(scope, name)
   // The options of config providers and of tiered storage plugins are in no table, and are read at the start.
-  if (option === null) return scope === 'broker' ? { reason: 'the option is not known', mayApplyAtStart: true } : null
+  if (option === null) return scope === 'broker' ? { reason: 'the config is not known', mayApplyAtStart: true } : null
   if (AUTHORIZER_OPTIONS.includes(name)) return { reason: 'only its value at the start applies', mayApplyAtStart: true }
   if (option.effective !== false) return null
   return { reason: whyInapplicable(listenerBaseName(name) ?? name), mayApplyAtStart: false }
@@ -111,10 +111,10 @@ function noEffectWarning(scope: OptionScope, name: string, text: string): string
   const parsed = parseValue(name, option, text)
   if (!parsed.ok || (exact !== null && parsed.text === option.defaultText)) return null
   const reason = whyInapplicable(listenerBaseName(name) ?? name)
-  if (reason !== null) return `option ${name} has no effect: ${reason}`
-  if (option.effective === false) return `option ${name} has no effect yet`
+  if (reason !== null) return `config ${name} has no effect: ${reason}`
+  if (option.effective === false) return `config ${name} has no effect yet`
   // Warn about a partly supported option only if this value is unsupported.
-  return isServedPart(name, parsed.text) ? null : `option ${name} is only partly supported: ${option.note}`
+  return isServedPart(name, parsed.text) ? null : `config ${name} is only partly supported: ${option.note}`
 }
 
 function isServedPart(name: string, text: string): boolean {

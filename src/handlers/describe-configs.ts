@@ -43,7 +43,7 @@ const resourceTypes: readonly number[] = Object.values(ResourceType)
  * all the defaults, so without a limit a small request could cause a huge response.
  */
 const UNSET_RESOURCES_MAX = 1000
-const TOO_MANY = `more than ${UNSET_RESOURCES_MAX} resources without options of their own in one request`
+const TOO_MANY = `more than ${UNSET_RESOURCES_MAX} resources without configs of their own in one request`
 
 /** Kafka's standard message for INVALID_REQUEST. */
 const MALFORMED =

@@ -10,7 +10,7 @@ import type { ClientMechanism } from '../security/sasl/mechanism.js'
 /** The connection logs in again after this fraction of the session's lifetime. */
 const RENEWAL_SHARE = 0.75
 const LOGIN_RESPONSE_BYTES_MAX = 1024 * 1024
-const CLOSED = 'the peer closed the connection during the login'
+const CLOSED = 'the peer closed the connection during authentication'
 
 export interface SaslConnectionParts {
   readonly mechanism: ClientMechanism
@@ -120,7 +120,7 @@ export class SaslConnection implements Connection {
     const aborted = new Promise<never>((_, reject) => {
       this.#abortLogin = reject
     })
-    const timer = clock.at(startedAt + timeoutMs, () => this.#fail(new Error('the login timed out')))
+    const timer = clock.at(startedAt + timeoutMs, () => this.#fail(new Error('authentication timed out')))
     try {
       const lifetimeMs = await Promise.race([this.#exchange(), aborted])
       this.#renewAt = lifetimeMs > 0 ? clock.now() + lifetimeMs * RENEWAL_SHARE : Infinity
@@ -182,7 +182,7 @@ export class SaslConnection implements Connection {
     const frameBytes = FRAME_SIZE_BYTES + received.readUInt32BE(0)
     const respond = this.#onLoginResponse
     if (respond === null || frameBytes > LOGIN_RESPONSE_BYTES_MAX || received.length > frameBytes) {
-      this.#fail(new Error('the response to the login is invalid; check the security protocol of the listener'))
+      this.#fail(new Error('the authentication response is invalid; check the security protocol of the listener'))
     } else if (received.length === frameBytes) {
       this.#received = Buffer.alloc(0)
       this.#onLoginResponse = null

@@ -74,13 +74,13 @@ export class Login {
     const state = this.#state
     if (state === 'complete') {
       if (now < this.#expiresAt || (key === SASL_HANDSHAKE_KEY && this.#mayRenew(now))) return null
-      return 'the session has expired, and the client did not log in again'
+      return 'the session has expired, and the client did not re-authenticate'
     }
-    if (state === 'failed') return 'the login has failed'
-    if (++this.#requests > REQUESTS_MAX) return `the client did not log in within ${REQUESTS_MAX} requests`
-    if (state === 'exchange') return key === SASL_AUTHENTICATE_KEY ? null : `the client sent ${name} during its login`
+    if (state === 'failed') return 'authentication has failed'
+    if (++this.#requests > REQUESTS_MAX) return `the client did not authenticate within ${REQUESTS_MAX} requests`
+    if (state === 'exchange') return key === SASL_AUTHENTICATE_KEY ? null : `the client sent ${name} during authentication`
     if (key === SASL_HANDSHAKE_KEY || (key === API_VERSIONS_KEY && state === 'versions')) return null
-    return `the client sent ${name} without logging in; this listener requires SASL`
+    return `the client sent ${name} without authenticating; this listener requires SASL`
   }
 
   /** Records a successful ApiVersions request. As in Kafka, the client may not send another before its login. */
@@ -125,7 +125,7 @@ export class Login {
 
   #step(message: Buffer): LoginStep | Promise<LoginStep> {
     if (message.length > this.#host.messageBytesMax) return failure('a message exceeds sasl.server.max.receive.size')
-    if (this.#isBare && ++this.#requests > REQUESTS_MAX) return failure('the login has too many messages')
+    if (this.#isBare && ++this.#requests > REQUESTS_MAX) return failure('the authentication exchange has too many messages')
     const onError = (error: unknown): LoginStep => failure(`unexpected error: ${(error as Error).message}`)
     try {
       const step = this.#exchange!.step(message)

@@ -39,11 +39,11 @@ export class PendingLogins<C> {
   }
 
   add(connection: C): void {
-    const onTimeout = (): void => this.#drop(connection, `the client did not log in within ${LOGIN_MS_MAX} ms`)
+    const onTimeout = (): void => this.#drop(connection, `the client did not authenticate within ${LOGIN_MS_MAX} ms`)
     this.#pending.set(connection, { bytes: 0, timer: this.#clock.at(this.#clock.now() + LOGIN_MS_MAX, onTimeout) })
     if (this.#pending.size <= PENDING_LOGINS_MAX) return
     const [oldest] = this.#pending.keys()
-    this.#drop(oldest!, `more than ${PENDING_LOGINS_MAX} connections have not logged in, and this one is the oldest`)
+    this.#drop(oldest!, `more than ${PENDING_LOGINS_MAX} connections have not authenticated, and this one is the oldest`)
   }
 
   /** Counts memory that a connection is about to take. */
@@ -55,7 +55,7 @@ export class PendingLogins<C> {
     if (this.#bytes <= this.#bytesMax) return
     // The largest connection holds at least the bytes that were just added, so closing it is enough.
     const [largest] = [...this.#pending].reduce((a, b) => (b[1].bytes > a[1].bytes ? b : a))
-    this.#drop(largest, 'connections that have not logged in use too much memory, and this one uses the most')
+    this.#drop(largest, 'unauthenticated connections use too much memory, and this one uses the most')
   }
 
   remove(connection: C): void {

@@ -24,15 +24,15 @@ clusterDomain: cluster.local
 
 # The default for new topics, internal ones included. 0 means 3, or 1 with a single node.
 replicationFactor: 0
-# Further options of all nodes (config/REFERENCE.md), for example {num.partitions: 6}.
+# Further broker configs for all nodes (config/REFERENCE.md), for example {num.partitions: 6}.
 options: {}
-# A Secret whose keys are names of options. Options with passwords or keys belong there.
+# A Secret whose keys are config names. Configs with passwords or keys belong there.
 optionsSecret: ""
 # trace, debug, info, warn or error.
 logLevel: info
 
 autoBalance:
-  # The controller fills new nodes, relieves full disks and replaces lost replicas. Tune it with auto.balance.* options.
+  # The controller reassigns partitions to new brokers, off full disks and off lost brokers. See auto.balance.* configs.
   enabled: false
 
 # Topics with remote.storage.enable=true keep their old records here (docs/operate/tiered-storage.md).
@@ -49,8 +49,8 @@ backup:
   # As for tieredStorage.
   existingSecret: ""
   schedule: "*/15 * * * *"
-  # A Job is ended after this time, so that it cannot block the later ones. The next Job resumes its copy.
-  # 0 means an hour, a day, a week or a month: the shortest that always has a run of the schedule.
+  # A Job is ended after this time, so that it cannot block the later ones. The next Job resumes the backup.
+  # 0 means the schedule's interval, rounded up to an hour, day, week or month.
   timeoutSeconds: 0
   # Older backups are deleted, but never the newest. Empty keeps all.
   keep: 30d
@@ -64,12 +64,13 @@ backup:
   extraVolumes: []
   extraVolumeMounts: []
 
-# One pod that runs `ottla mirror`, which copies another cluster into this one (docs/operate/kubernetes.md).
+# One pod that runs `ottla mirror`, which replicates another cluster into this one (docs/operate/kubernetes.md).
 mirror:
   # The bootstrap addresses of the other cluster, as HOST:PORT,HOST:PORT. Empty: no mirror.
   source: ""
   name: default
-  # A Secret with the key client.properties, which has the login for the source. Its keys are files in /etc/ottla/source.
+  # A Secret with the key client.properties, which has the credentials for the source.
+  # Each of its keys becomes a file in /etc/ottla/source.
   existingSecret: ""
   # Further arguments, for example [--exclude, "tmp-*", --acls].
   arguments: []
@@ -85,23 +86,23 @@ auth:
   # A Secret with the keys admin-password, node-password and metrics-token, and optionally node2-password.
   # Empty: the chart generates one.
   existingSecret: ""
-  # The user with which nodes log in: node or node2. Switch it to change the password of the other one.
+  # The user as which nodes authenticate: node or node2. To rotate the password of one, switch to the other first.
   nodeUser: node
-  # Further principals to which no ACL applies, for example [User:alice].
+  # Further super users, to which no ACL applies, for example [User:alice].
   superUsers: []
 
-# With neither Secret, the chart generates an authority. Both have the keys tls.crt, tls.key and optionally ca.crt.
+# Without either Secret, the chart generates a CA. Both Secrets have the keys tls.crt, tls.key and optionally ca.crt.
 tls:
   # A Secret with one certificate for all pods.
   existingSecret: ""
-  # A Secret with an authority, with which each pod issues its own certificate.
+  # A Secret with a certificate authority, with which each pod issues its own certificate.
   existingAuthority: ""
   # Further names and addresses in the certificates that pods issue.
   extraHosts: []
 
 # Kubernetes does not let an upgrade change these values.
 persistence:
-  # The number of volumes of each pod. The first also has the metadata log.
+  # The number of volumes of each pod (JBOD, if more than 1). The first also has the metadata log.
   volumes: 1
   # The size of each volume.
   size: 20Gi
@@ -110,10 +111,10 @@ persistence:
   annotations: {}
 
 rack:
-  # The label of the Kubernetes node whose value becomes broker.rack.
+  # Rack awareness: the label of the Kubernetes node whose value becomes broker.rack.
   label: topology.kubernetes.io/zone
   # node: read it through the API, which needs a ClusterRole.
-  # pod: read the copy on the pod, which Kubernetes 1.35 and later make of the zone and the region.
+  # pod: read it from the pod. Kubernetes 1.35 and later copy the zone and region labels there.
   # auto: pod where that works, otherwise node.
   # none: set no rack.
   source: auto
@@ -156,7 +157,7 @@ registry:
   enabled: false
 
 console:
-  # Serves the web console with HTTPS on port 8080 of the Service NAME-console. People log in as Kafka users.
+  # Serves the web console with HTTPS on port 8080 of the Service NAME-console. People sign in as Kafka users.
   enabled: false
   # Refuses all changes.
   readOnly: false
@@ -184,7 +185,7 @@ shutdown:
 # The ids of nodes that may be down while an upgrade restarts the others. That can cause an outage.
 upgradeWhileDown: []
 
-# The Job before an upgrade or a rollback. It refuses restarts while a pod is down, and moves the data off leaving pods.
+# A Job before each upgrade or rollback. It refuses restarts while a pod is down, and decommissions pods that are removed.
 scaleDown:
   # Without it, check the pods yourself before an upgrade, and run `ottla cluster remove` before you lower replicas.
   enabled: true
@@ -245,7 +246,7 @@ tolerations: []
 affinity: {}
 topologySpreadConstraints: []
 priorityClassName: ""
-# For example NODE_OPTIONS. KAFKA_* variables set no options here, so they are refused, except for KAFKA_OPTS.
+# For example NODE_OPTIONS. KAFKA_* variables set no configs here, so they are refused, except for KAFKA_OPTS.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

@@ -72,7 +72,7 @@ function connectToBrokers(parts: BalancerParts, image: MetadataImage, config: Br
       if (endpoints?.every(one => one.name !== listener || one.securityProtocol !== protocolId) === true) {
         throw new PeerError(
           `broker ${id} has no listener ${listener} with ${protocol}: give this controller the ` +
-            'inter.broker.listener.name of the brokers, with its protocol, stores and login',
+            'inter.broker.listener.name of the brokers, with its protocol, TLS stores and credentials',
         )
       }
       return brokers.call(id, api, minVersion, request)

@@ -117,7 +117,7 @@ function chooseIoMode(config: BrokerConfig, { disk }: BrokerPorts): IoMode {
   const mode = config.get('log.dir.io.mode') as IoMode
   if (mode === 'inline' || (disk.threads?.() ?? null) !== null) return mode
   if (!config.staticConfig.has('log.dir.io.mode')) return 'inline'
-  const text = `log.dir.io.mode=${mode} is not available on Windows. Remove the option, or set it to inline.`
+  const text = `log.dir.io.mode=${mode} is not available on Windows. Remove the config, or set it to inline.`
   throw new LogError('KAFKA_STORAGE_ERROR', text)
 }
 

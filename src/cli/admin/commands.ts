@@ -1,4 +1,4 @@
-/** The names, arguments and options of the commands for any Kafka cluster. docs/reference/commands.md lists them. */
+/** The names, arguments and flags of the commands for any Kafka cluster. docs/reference/commands.md lists them. */
 
 import { type Command, Option } from 'commander'
 import type { Environment } from '../../config/sources.js'
@@ -52,7 +52,7 @@ export interface Host extends Stdio {
   exit(status: number): never
 }
 
-const MSK_IAM = 'log in at Amazon MSK with IAM; auto finds the region'
+const MSK_IAM = 'authenticate to Amazon MSK with IAM in this region; auto detects the region'
 const TIMEOUT_MS = 30_000
 const INT16_MAX = 32_767
 const names = repeated(nonEmpty)
@@ -88,23 +88,23 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   const schemas = bare('schemas', 'list, register, check, compare and delete the schemas of a registry')
   withConnectionFlags(schemas, host, undefined, registryOption()).configureHelp({ showGlobalOptions: true })
   addSchemas(listByDefault(schemas, run(listSubjects)), run)
-  addGroups(family('groups', 'show the lag of groups, and reset their offsets', groups.list), run)
+  addGroups(family('groups', 'show consumer groups and their lag, and reset offsets', groups.list), run)
   addTransactions(family('transactions', 'list and abort transactions, and find hanging ones', listTransactions), run)
-  addConfigs(family('configs', 'show and change options and quotas'), run)
-  family('quotas', 'list the quotas of users, clients and addresses', quotas.list)
+  addConfigs(family('configs', 'show and change configs and client quotas'), run)
+  family('quotas', 'list the client quotas of users, client ids and IP addresses', quotas.list)
     .command('list')
     .description('list all quotas; `ottla configs` changes them')
     .action(run(quotas.list))
   addAcls(family('acls', 'list, create and delete ACLs', acls.list), run)
-  addUsers(family('users', 'list, set and delete SCRAM passwords', users.list), run)
+  addUsers(family('users', 'list, set and delete SCRAM credentials', users.list), run)
   addFeatures(family('features', 'show, upgrade and downgrade feature levels', features.list), run)
-  const backup = add('backup', 'save a cluster to a folder or bucket', 'print a line of JSON for each backup')
+  const backup = add('backup', 'back up a cluster to a directory or S3 bucket', 'print a line of JSON for each backup')
   // Without --against, the subcommands of `backup` use no cluster, so they ignore profiles and variables.
   addBackup(backup, run, runLocally)
-  const mirror = 'copy a cluster into Ottla with the same offsets, and follow it (docs/reference/mirror.md)'
+  const mirror = 'replicate a cluster into Ottla continuously, keeping its offsets (docs/reference/mirror.md)'
   addMirror(add('mirror', mirror, 'print the status as lines of JSON'), run)
-  addProfiles(withOutputFlags(bare('profiles', 'name the clusters that you work with'), host), host)
-  const setAside = program.command('set-aside').description('list, export and delete records that a node had to drop')
+  addProfiles(withOutputFlags(bare('profiles', 'save connection configs under a name'), host), host)
+  const setAside = program.command('set-aside').description('list, export and delete records that a broker removed from a log but kept on disk')
   addSetAside(withOutputFlags(setAside, host), host)
   addCluster(syntax => withConnectionFlags(cluster.command(syntax), host), run, runLocally)
   cluster.hook('preSubcommand', refuseNodeOptions)
@@ -128,9 +128,9 @@ function refuseNodeOptions(cluster: Command, subcommand: Command): void {
 function withConnectionFlags(command: Command, host: Host, json?: string, place = bootstrapOption()): Command {
   command
     .addOption(place)
-    .option('--command-config <file>', "TLS and SASL settings, as for Kafka's tools (env: OTTLA_COMMAND_CONFIG)")
+    .option('--command-config <file>', "client configs for TLS and SASL, as in Kafka (env: OTTLA_COMMAND_CONFIG)")
     .option('--msk-iam <region>', MSK_IAM, once(nonEmpty))
-    .option('--profile <profile>', 'a cluster of `ottla profiles` (env: OTTLA_PROFILE)', once(nonEmpty))
+    .option('--profile <profile>', 'use a cluster saved with `ottla profiles` (env: OTTLA_PROFILE)', once(nonEmpty))
     .addOption(
       new Option('--timeout <duration>', 'how long to wait for a response')
         .argParser(timeout)
@@ -140,14 +140,14 @@ function withConnectionFlags(command: Command, host: Host, json?: string, place 
 }
 
 function bootstrapOption(): Option {
-  const about = 'brokers, separated by commas (env: OTTLA_BOOTSTRAP_SERVER; default: localhost:9092)'
+  const about = 'bootstrap servers, separated by commas (env: OTTLA_BOOTSTRAP_SERVER; default: localhost:9092)'
   return new Option('-b, --bootstrap-server <host:port>', about)
 }
 
 function withOutputFlags(command: Command, host: Host, json = 'print JSON instead of a table'): Command {
   return command
     .option('--json', json)
-    .showHelpAfterError('Add --help to see all options.')
+    .showHelpAfterError('Add --help to see all flags.')
     .configureOutput({
       writeOut: text => host.stdout.write(text),
       writeErr: text => host.stderr.write(text),
@@ -174,7 +174,7 @@ function listByDefault(command: Command, list: ReturnType<RunTask>): Command {
 
 function addTopics(parent: Command, run: RunTask): void {
   const forceable = (command: Command) =>
-    command.option('--force', 'allow this for a topic _schemas or __remote_log_metadata that is no longer used')
+    command.option('--force', 'allow this for _schemas or __remote_log_metadata, if the topic is no longer used')
   const changing = (syntax: string) => forceable(withConfirmationFlags(parent.command(syntax)))
   parent
     .command('list')
@@ -183,8 +183,8 @@ function addTopics(parent: Command, run: RunTask): void {
     .action(run(topics.list))
   parent
     .command('describe [topics...]')
-    .description('show options, leaders, replicas, offsets and health')
-    .option('--unhealthy', 'only partitions that are offline or lack in-sync replicas')
+    .description('show configs, leaders, replicas, offsets and health')
+    .option('--unhealthy', 'only offline and under-replicated partitions')
     .action(run(topics.describe))
   withTieringFlags(parent.command('create <names...>'))
     .description('create topics, and wait until they have leaders')
@@ -196,7 +196,7 @@ function addTopics(parent: Command, run: RunTask): void {
     )
     .option(
       '-c, --config <name=value>',
-      'an option of the topics, such as retention.ms=7d (repeatable)',
+      'a topic config, such as retention.ms=7d (repeatable)',
       repeated(pair),
     )
     .option('--if-not-exists', 'leave existing topics as they are')
@@ -204,7 +204,7 @@ function addTopics(parent: Command, run: RunTask): void {
   forceable(addAlter(parent.command('alter <topic>'), run))
   changing('truncate <topic>')
     .description('delete the oldest records')
-    .requiredOption('--before <position>', POSITIONS, text => ({ ...position(text), text }))
+    .requiredOption('--before <position>', `delete up to here: ${POSITIONS}`, text => ({ ...position(text), text }))
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
     .action(run(topics.truncate))
   changing('empty <topic>').description('delete all records, and keep the topic').action(run(topics.empty))
@@ -222,22 +222,22 @@ function addGroups(parent: Command, run: RunTask): void {
     .action(run(groups.list))
   parent.command('describe <groups...>').description('show members, offsets and lag').action(run(groups.describe))
   withConfirmationFlags(parent.command('reset-offsets <group>'))
-    .description('set the offsets of a group without members')
+    .description('reset the committed offsets of a group that has no members')
     .option('--to <position>', POSITIONS, position)
     .addOption(
       new Option('--shift-by <number>', 'add this to each offset; negative to read again')
         .argParser(integer(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER))
         .conflicts('to'),
     )
-    .option('--topic <topic>', 'default: all topics of the group (repeatable)', names)
+    .option('--topic <topic>', 'only this topic (repeatable); default: all topics of the group', names)
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
     .action(run(groups.resetOffsets))
   withConfirmationFlags(parent.command('delete-offsets <group>'))
-    .description('delete the offsets of topics that a group no longer reads')
+    .description("delete a group's committed offsets for topics that it no longer reads")
     .requiredOption('--topic <topic>', 'a topic (repeatable)', names)
     .action(run(groups.deleteOffsets))
   withConfirmationFlags(parent.command('delete <groups...>'))
-    .description('delete groups without members')
+    .description('delete groups that have no members')
     .action(run(groups.remove))
 }
 
@@ -245,22 +245,22 @@ function addConfigs(parent: Command, run: RunTask): void {
   const add = (syntax: string) =>
     parent
       .command(syntax)
-      .option('--topic <topic>', 'options of a topic', once(nonEmpty))
-      .option('--broker <id>', 'options of a broker', once(integer(0)))
-      .option('--cluster', 'defaults of all brokers')
-      .option('--group <group>', 'options of a group', once(nonEmpty))
+      .option('--topic <topic>', 'topic configs', once(nonEmpty))
+      .option('--broker <id>', 'configs of one broker', once(integer(0)))
+      .option('--cluster', 'cluster-wide default broker configs')
+      .option('--group <group>', 'group configs', once(nonEmpty))
       .option('--user <name>', "quotas of a user, or of '<default>'", once(nonEmpty))
       .option('--client <id>', "quotas of a client id, or of '<default>'", once(nonEmpty))
       .option('--ip <address>', "quotas of an IP address, or of '<default>'", once(nonEmpty))
   add('list [names...]')
-    .description('show the options that are set, or the named ones')
+    .description('show the configs that are set, or the named configs')
     .option('--all', 'include defaults')
     .action(run(configs.list))
   withConfirmationFlags(add('set <name=value...>'))
-    .description('set options; times and sizes may have units, such as 7d and 10GiB')
+    .description('set configs; times and sizes may have units, such as 7d and 10GiB')
     .action(run(configs.set))
   withConfirmationFlags(add('unset <names...>'))
-    .description('return options to their defaults')
+    .description('reset configs to their defaults')
     .action(run(configs.unset))
 }
 
@@ -276,8 +276,8 @@ function addAcls(parent: Command, run: RunTask): void {
       .option('--topic <topic>', "a topic, or '*' (repeatable)", names)
       .option('--group <group>', "a group, or '*' (repeatable)", names)
       .option('--transactional-id <id>', "a transactional id, or '*' (repeatable)", names)
-      .option('--cluster', 'the cluster')
-      .option('--prefixed', 'the names are prefixes')
+      .option('--cluster', 'the cluster resource')
+      .option('--prefixed', 'treat the resource names as prefixes')
       .option('--operation <names>', 'read, write, create, delete, alter, describe, all, ...', listed(nonEmpty))
       .option('--host <address>', "the client's IP address", once(nonEmpty))
       .addOption(new Option('--allow', 'ACLs that allow').conflicts('deny'))
@@ -289,17 +289,17 @@ function addAcls(parent: Command, run: RunTask): void {
     .option('--consumer', 'the operations that a consumer needs')
     .action(run(acls.create))
   withConfirmationFlags(add('delete'))
-    .description('delete the ACLs that match the options exactly')
+    .description('delete the ACLs that match the flags exactly')
     .action(run(acls.remove))
 }
 
 function addUsers(parent: Command, run: RunTask): void {
   const mechanism = () =>
-    new Option('--mechanism <name>', 'default: both').choices(SCRAM_MECHANISMS.map(({ name }) => name))
-  parent.command('list').description('list the users that have SCRAM passwords').action(run(users.list))
+    new Option('--mechanism <name>', 'SCRAM mechanism; default: both').choices(SCRAM_MECHANISMS.map(({ name }) => name))
+  parent.command('list').description('list the users that have SCRAM credentials').action(run(users.list))
   parent
     .command('set <user>')
-    .description('create a user or change its password; asks for it, or reads it from standard input')
+    .description('create a user or change a password, which is read from a prompt or standard input')
     .addOption(mechanism())
     .option(
       '--iterations <number>',
@@ -309,7 +309,7 @@ function addUsers(parent: Command, run: RunTask): void {
     )
     .action(run(users.set))
   withConfirmationFlags(parent.command('delete <users...>'))
-    .description('delete the passwords of users; their ACLs stay')
+    .description('delete the SCRAM credentials of users, but not their ACLs')
     .addOption(mechanism())
     .action(run(users.remove))
 }
@@ -317,10 +317,10 @@ function addUsers(parent: Command, run: RunTask): void {
 function addFeatures(parent: Command, run: RunTask): void {
   parent.command('list').description('list features with their levels').action(run(features.list))
   withConfirmationFlags(parent.command('upgrade [name=level...]'))
-    .description('raise levels (default: all but kraft.version, to the highest)')
+    .description('raise feature levels (default: all except kraft.version, to their maximum)')
     .action(run(features.upgrade))
   withConfirmationFlags(parent.command('downgrade <name=level...>'))
-    .description('lower levels')
+    .description('lower feature levels')
     .action(run(features.downgrade))
 }
 
@@ -342,18 +342,18 @@ function addProfiles(parent: Command, host: Host): void {
   parent.command('list').description('list the profiles').action(run(profiles.list))
   parent
     .command('add <name>')
-    .description('save the addresses and settings of a cluster')
-    .option('-b, --bootstrap-server <host:port>', 'brokers, separated by commas', once(nonEmpty))
-    .option('--command-config <file>', 'TLS and SASL settings, which are copied', once(nonEmpty))
+    .description('save the addresses and client configs of a cluster')
+    .option('-b, --bootstrap-server <host:port>', 'bootstrap servers, separated by commas', once(nonEmpty))
+    .option('--command-config <file>', 'client configs for TLS and SASL; the profile keeps a copy', once(nonEmpty))
     .option('--msk-iam <region>', MSK_IAM, once(nonEmpty))
-    .option('--registry <url>', 'a schema registry, or several of its nodes separated by commas', once(nonEmpty))
+    .option('--registry <url>', 'schema registry URL, or several separated by commas', once(nonEmpty))
     .option('--replace', 'replace an existing profile')
-    .option('--use', 'also choose it, like `profiles use`')
+    .option('--use', 'also make it the default, like `profiles use`')
     .action(run(profiles.add))
   parent.command('show [profile]').description('show a profile without its secrets').action(run(profiles.show))
   parent
     .command('use [profile]')
-    .description('choose the profile for commands that name no cluster')
+    .description('choose the default profile, for commands that name no cluster')
     .option('--none', 'use no profile')
     .action(run(profiles.use))
   parent.command('remove <profile>').alias('delete').description('delete a profile').action(run(profiles.remove))
@@ -362,14 +362,14 @@ function addProfiles(parent: Command, host: Host): void {
 function addCluster(add: (syntax: string) => Command, run: RunTask, runLocally: RunTask): void {
   add('describe').description('show the brokers and the health of a running cluster').action(run(brokers.describe))
   add('quorum')
-    .description('show the nodes that replicate the metadata, with their lag')
-    .option('--verbose', 'also directory ids, endpoints, and whether the quorum is static')
+    .description('show the voters and observers of the KRaft quorum, with their lag')
+    .option('--verbose', 'also show directory ids, endpoints, and whether the quorum is static')
     .action(run(brokers.quorum))
   add('log-dirs [topics...]').description('show used and free disk space').action(run(brokers.logDirs))
   addElections(add, run)
   add('reassignments')
-    .description('show the partitions that are moving between brokers')
-    .option('--wait', 'wait until all have moved')
+    .description('show the partition reassignments in progress')
+    .option('--wait', 'wait until they have finished')
     .action(run(brokers.reassignments))
   addBalancing(add, run)
   addAssigning(add, run)

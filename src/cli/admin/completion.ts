@@ -65,7 +65,7 @@ const LOOKUPS = new Map<string, LookUp>([
 export function addCompletion(program: Command, stdio: Stdio, env: Environment): void {
   program
     .command('completion')
-    .description('print a script that completes commands, options and names')
+    .description('print a shell completion script for commands, flags and names')
     .addArgument(new Argument('<shell>').choices(Object.keys(SCRIPTS)))
     .action((shell: keyof typeof SCRIPTS) => say(SCRIPTS[shell]))
   program.command('__complete [words...]', { hidden: true }).action(async (words: string[]) => {

@@ -36,7 +36,7 @@ export async function list(session: AdminSession, options: ResourceOptions, name
   const resource = await findResource(session.client, options)
   const entries = await resource.read()
   const known = entries.map(({ name }) => name)
-  for (const name of names) if (!known.includes(name)) throw missing('option', name, known)
+  for (const name of names) if (!known.includes(name)) throw missing('config', name, known)
   const rows = entries.filter(({ name, source }) =>
     names.length > 0 ? names.includes(name) : options.all || source !== 'default',
   )
@@ -61,7 +61,7 @@ async function findWarnings(
   if (resource === undefined) return new Map()
   const survey = new Survey(client)
   const warnings = await readConfigWarnings(survey, ...resource, settings)
-  for (const gap of survey.gaps) terminal.note(`Warning: ${gap} It may ignore or override these options.`)
+  for (const gap of survey.gaps) terminal.note(`Warning: ${gap} It may ignore or override these configs.`)
   return warnings
 }
 
@@ -104,7 +104,7 @@ async function change(
     const entry = entries.get(name)
     // Brokers have checked the names to set, which include unlisted internal options. They accept any name to unset.
     const isUnknown = entry === undefined && value === null
-    if (isUnknown && (options.topic ?? options.group)) throw missing('option', name, entries.keys())
+    if (isUnknown && (options.topic ?? options.group)) throw missing('config', name, entries.keys())
     const isSecret = entry?.sensitive ?? SECRET_NAME.test(name)
     return { name, previous: entry?.value ?? null, value: isSecret && value !== null ? HIDDEN : value }
   })
@@ -120,7 +120,7 @@ async function change(
     VALUE: row => row.value,
     ...noteColumn(warnings),
   })
-  const what = `${counted(rows.length, 'option')} of ${resource.subject}`
+  const what = `${counted(rows.length, 'config')} of ${resource.subject}`
   const mayDelete = rows.some(
     row => (row.value !== null || entries.get(row.name)?.source === resource.source) && mayDeleteRecords(row),
   )
@@ -156,7 +156,7 @@ async function warnOfUnknown(
       error => hasCode(error, ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_CONFIG),
     )
     if (isChecked) continue
-    terminal.note(`Warning: the brokers know no option '${name}'${suggestion(name, known)}`)
+    terminal.note(`Warning: the brokers know no config '${name}'${suggestion(name, known)}`)
     unknown.push(name)
   }
   return unknown

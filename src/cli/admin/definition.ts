@@ -19,7 +19,7 @@ export function lazy(load: () => Promise<CommandTask>): CommandTask {
 
 /** Adds --dry-run and --yes to a command that calls `AdminSession.confirm`. */
 export function withConfirmationFlags(command: Command): Command {
-  return command.option('--dry-run', 'show the change, but do not make it').option('-y, --yes', 'do not ask')
+  return command.option('--dry-run', 'show the change, but do not make it').option('-y, --yes', 'do not ask for confirmation')
 }
 
 /**
@@ -38,9 +38,9 @@ export function refuseParentFlags(purpose: string): (parent: Command, subcommand
 
 /** Adds the tiered storage flags of `topics create` and `topics alter`. */
 export function withTieringFlags(command: Command): Command {
-  const about = 'what stays on local disks, such as 1h or 10GiB for each partition; implies --tiered (repeatable)'
+  const about = 'local retention per partition, such as 1h or 10GiB; implies --tiered (repeatable)'
   return command
-    .option('--tiered', "move closed segments to the brokers' object store")
+    .option('--tiered', "use tiered storage: upload closed segments to the object store")
     .option('--local-retention <limit>', about, repeated(nonEmpty))
 }
 
@@ -51,11 +51,11 @@ export function keySeparator(description: string): Option {
 }
 
 export function registryOption(): Option {
-  const about = 'a schema registry, or several of its nodes separated by commas (env: OTTLA_REGISTRY)'
+  const about = 'schema registry URL, or several separated by commas (env: OTTLA_REGISTRY)'
   return new Option('--registry <url>', about).argParser(once(nonEmpty))
 }
 
 export function protoPath(): Option {
-  const about = 'a folder with the files that a schema imports (repeatable)'
+  const about = 'a directory with the files that a schema imports (repeatable)'
   return new Option('--proto-path <folder>', about).argParser(repeated(nonEmpty))
 }

@@ -9,7 +9,7 @@ const ANYWHERE: Hints = {
   '--zookeeper': 'name a broker instead, with `--bootstrap-server HOST:PORT`',
   '--consumer.config --producer.config --admin.config -F': 'use `--command-config FILE`',
   '--consumer-property --producer-property --command-property -X':
-    'put TLS and SASL settings into `--command-config FILE`',
+    'put client configs for TLS and SASL into `--command-config FILE`',
   '--timeout-ms': 'use `--timeout 30s`',
   '-J': 'use `--json`',
 }

@@ -94,7 +94,7 @@ export function withoutVariablesIfNamed(flags: TargetFlags, env: Environment): E
 async function targetOfProfile(profile: string, flags: TargetFlags, env: Environment, timeoutMs: number) {
   if (flags.commandConfig !== undefined) throw usage('--profile cannot be used with --command-config')
   if (flags.mskIam !== undefined)
-    throw usage(`--msk-iam cannot be used with profile '${profile}', which has its own login`)
+    throw usage(`--msk-iam cannot be used with profile '${profile}', which has its own credentials`)
   const commandConfig = new Profiles(env).existing(profile)
   const { properties, ...own } = await loadClientSettings({ commandConfig, timeout: timeoutMs })
   if (!properties.has('bootstrap.servers')) throw usage(`${commandConfig}: a profile needs bootstrap.servers`)

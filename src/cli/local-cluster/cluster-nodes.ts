@@ -39,7 +39,7 @@ export interface PreparedNodes {
 
 const MIB = 1024 * 1024
 const NODE_MIB_MIN = 128
-const HEADER = ' `ottla cluster --nodes` replaces this file at every start. Change options with --override.'
+const HEADER = ' `ottla cluster --nodes` replaces this file at every start. Change configs with --override.'
 
 /** Checks the flags and the directory, formats new nodes and writes all properties files. */
 export function prepareNodes(flags: NodesFlags): PreparedNodes {

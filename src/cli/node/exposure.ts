@@ -16,7 +16,7 @@ export function whoCanConnect(config: BrokerConfig): string {
   const reachable = config.node.listeners.filter(each => !isLocal(each))
   if (reachable.length === 0) return 'open to this machine only'
   const isOpen = reachable.some(each => !needsCredentials(config, each))
-  return isOpen ? 'open to the network without a login' : 'open to the network with a login'
+  return isOpen ? 'open to the network without authentication' : 'open to the network with authentication'
 }
 
 /** Lists the IP addresses of this machine, and resolves host names. */
@@ -38,8 +38,9 @@ export async function exposureWarnings(config: BrokerConfig, addresses: Addresse
     )
     if (address === undefined) continue
     warnings.push(
-      `listener ${name} has no encryption, login or authorizer, and has the public address ${address}: everybody who ` +
-        'reaches it can read and delete data. Use --host localhost, a firewall, or docs/operate/security.md',
+      `listener ${name} has no encryption, authentication or authorizer, and has the public address ${address}: ` +
+        'everybody who reaches it can read and delete data. ' +
+        'Use --host localhost, a firewall, or docs/operate/security.md',
     )
   }
   return warnings

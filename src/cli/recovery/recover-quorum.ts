@@ -260,7 +260,7 @@ function planLines(survivor: Survivor, lost: readonly number[]): string[] {
   return [
     ...stateLines(survivor),
     `This metadata replaces that of all other nodes, and the cluster goes on without ${nodesText(lost)}.`,
-    '- All changes after its last record are lost: topics, options, users, ACLs, moves and changes of ISRs.',
+    '- All changes after its last record are lost: topics, configs, users, ACLs, reassignments and ISR changes.',
     '  Records are lost if their topic is newer, or if a replica has fallen behind since.',
     ...(orphaned.length > 0 ? offline : []),
     '- All nodes must be stopped. One that has later metadata exits when it meets this node.',

@@ -38,7 +38,7 @@ export class RestoreReport {
       `Backup ${id} of cluster ${clusterId} from ${textOfTime(timeMs)}.`,
       ...(stage === 'new' ? [] : ['This continues an unfinished restore, and stops its command if that still runs.']),
       ...topics.map(describeTopic),
-      ...list('Offsets of groups', groupsWith(null)),
+      ...list('Consumer group offsets', groupsWith(null)),
       ...list('No offsets for the groups that are running', this.#isRenamed ? groupsWith(HAS_MEMBERS) : []),
       ...list('Schemas to add', schemas?.additions ?? []),
       ...notes.map(note => toSentence('Note', note)),

@@ -71,7 +71,7 @@ async function oneNode(flags: RestoreTargetFlags) {
 
 function configOfNode(flags: RestoreTargetFlags): BrokerConfig {
   if (flags.container) {
-    if (Object.keys(flags.override).length > 0) throw usage('with --container, options are KAFKA_* variables')
+    if (Object.keys(flags.override).length > 0) throw usage('with --container, configs are KAFKA_* variables')
     const read = loadImageConfig(process.env, [])
     return checked(read.ok ? read.config.loaded : read)
   }

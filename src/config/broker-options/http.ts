@@ -18,7 +18,7 @@ export const httpOptions = {
   ),
   'http.login.listener.name': string(
     null,
-    'The Kafka listener whose TLS and logins the schema registry and the console use; by default the most ' +
+    'The Kafka listener whose TLS and authentication the schema registry and the console use; by default the most ' +
       'protected one. Not in Kafka.',
     OWN,
   ),
@@ -41,7 +41,7 @@ export const consoleOptions = {
     OWN,
   ),
   'console.token': password(
-    'The secret with which people log in to the console of a node without SASL. Not in Kafka.',
+    'The secret with which people sign in to the console of a node without SASL. Not in Kafka.',
     OWN,
   ),
   'console.read.only': boolean(false, 'The console refuses all changes. Not in Kafka.', OWN),

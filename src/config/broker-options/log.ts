@@ -267,7 +267,7 @@ export const logOptions = {
     importance: 'LOW',
     effective: false,
   }),
-  'alter.config.policy.class.name': className(null, 'Class that may refuse changes of options.', {
+  'alter.config.policy.class.name': className(null, 'Class that may refuse config changes.', {
     importance: 'LOW',
     effective: false,
   }),

@@ -16,19 +16,19 @@ import {
 
 /** Broker options of SASL logins, OAuth and delegation tokens. */
 export const oauthOptions = {
-  'sasl.login.refresh.window.factor': double(0.8, "Share of a login's life after which it is refreshed.", {
+  'sasl.login.refresh.window.factor': double(0.8, "Fraction of a token's lifetime after which it is refreshed.", {
     importance: 'MEDIUM',
     mode: 'per-broker',
   }),
-  'sasl.login.refresh.window.jitter': double(0.05, 'Random share of the refresh time of a login.', {
+  'sasl.login.refresh.window.jitter': double(0.05, 'Largest random jitter that is added to the refresh time of a token, as a fraction.', {
     importance: 'MEDIUM',
     mode: 'per-broker',
   }),
-  'sasl.login.refresh.min.period.seconds': short(60, 'Shortest time between two refreshes of a login.', {
+  'sasl.login.refresh.min.period.seconds': short(60, 'Shortest time between two refreshes of a token.', {
     importance: 'MEDIUM',
     mode: 'per-broker',
   }),
-  'sasl.login.refresh.buffer.seconds': short(300, 'Time before expiry at which a login is refreshed at the latest.', {
+  'sasl.login.refresh.buffer.seconds': short(300, 'Time before expiry at which a token is refreshed at the latest.', {
     importance: 'MEDIUM',
     mode: 'per-broker',
   }),
@@ -38,8 +38,8 @@ export const oauthOptions = {
   'sasl.login.read.timeout.ms': int(null, 'Time limit for reading from the authentication provider.', {
     importance: 'LOW',
   }),
-  'sasl.login.retry.backoff.max.ms': long(10_000, 'Largest pause before a login is retried.', { importance: 'LOW' }),
-  'sasl.login.retry.backoff.ms': long(100, 'First pause before a login is retried.', { importance: 'LOW' }),
+  'sasl.login.retry.backoff.max.ms': long(10_000, 'Largest pause before a token request is retried.', { importance: 'LOW' }),
+  'sasl.login.retry.backoff.ms': long(100, 'First pause before a token request is retried.', { importance: 'LOW' }),
   'sasl.oauthbearer.jwt.retriever.class': className(
     'org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever',
     'Class that obtains OAuth tokens.',

@@ -19,15 +19,15 @@ export const saslOptions = {
     mode: 'per-broker',
     effective: false,
   }),
-  'sasl.jaas.config': password('Login module and credentials for SASL.', {
+  'sasl.jaas.config': password('JAAS login module and credentials for SASL.', {
     importance: 'MEDIUM',
     mode: 'per-broker',
   }),
   'sasl.client.callback.handler.class': className(null, 'Class that supplies SASL credentials.', {
     importance: 'MEDIUM',
   }),
-  'sasl.login.class': className(null, 'Class that performs the SASL login.', { importance: 'MEDIUM' }),
-  'sasl.login.callback.handler.class': className(null, 'Class that supplies login credentials.', {
+  'sasl.login.class': className(null, "Class that implements Kafka's Login interface for SASL.", { importance: 'MEDIUM' }),
+  'sasl.login.callback.handler.class': className(null, 'Class that supplies the credentials for SASL authentication.', {
     importance: 'MEDIUM',
   }),
   'sasl.kerberos.service.name': string(null, 'Kerberos name under which the brokers run.', {
@@ -50,7 +50,7 @@ export const saslOptions = {
     mode: 'per-broker',
     effective: false,
   }),
-  'sasl.kerberos.min.time.before.relogin': long(60_000, 'Shortest time between two logins.', {
+  'sasl.kerberos.min.time.before.relogin': long(60_000, 'Shortest time between two attempts to refresh a Kerberos ticket.', {
     importance: 'MEDIUM',
     mode: 'per-broker',
     effective: false,

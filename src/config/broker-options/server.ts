@@ -37,12 +37,12 @@ export const serverOptions = {
     'Largest time limit for opening a connection after repeated failures.',
     { importance: 'MEDIUM', effective: false },
   ),
-  'config.providers': list('', 'Names of plugins that resolve variables in option values.', {
+  'config.providers': list('', 'Names of plugins that resolve variables in config values.', {
     rule: ANY_LIST,
     importance: 'LOW',
     mode: 'cluster-wide',
     effective: 'partly',
-    note: 'the file, directory and environment providers of Kafka, for options that are set at start',
+    note: 'the file, directory and environment providers of Kafka, for configs that are set at start',
   }),
   'authorizer.class.name': string(
     '',

@@ -98,11 +98,11 @@ export const shareStreamsGroupsOptions = {
     rule: atLeast(1),
     importance: 'MEDIUM',
   }),
-  'group.streams.num.standby.replicas': int(0, 'Standby copies of each stateful task.', {
+  'group.streams.num.standby.replicas': int(0, 'Standby replicas of each stateful task.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
   }),
-  'group.streams.max.standby.replicas': int(2, 'Largest number of standby copies.', {
+  'group.streams.max.standby.replicas': int(2, 'Largest number of standby replicas.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
   }),
@@ -144,19 +144,19 @@ export const shareStreamsGroupsOptions = {
     importance: 'MEDIUM',
     internal: true,
   }),
-  'group.streams.num.warmup.replicas': int(2, 'Warm-up copies beyond the assigned ones.', {
+  'group.streams.num.warmup.replicas': int(2, 'Warm-up replicas beyond the assigned ones.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
     internal: true,
     effective: false,
   }),
-  'group.streams.max.warmup.replicas': int(20, 'Largest number of warm-up copies.', {
+  'group.streams.max.warmup.replicas': int(20, 'Largest number of warm-up replicas.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
     internal: true,
     effective: false,
   }),
-  'group.streams.rack.aware.assignment.tags': list('', 'Client tags over which standby copies are spread.', {
+  'group.streams.rack.aware.assignment.tags': list('', 'Client tags over which standby replicas are spread.', {
     rule: ANY_LIST,
     importance: 'LOW',
   }),

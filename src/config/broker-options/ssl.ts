@@ -1,7 +1,7 @@
 import { ANY_LIST, boolean, className, list, oneOf, password, string } from '../option.js'
 
 export const sslOptions = {
-  'ssl.client.auth': string('none', 'Whether client certificates are required, requested or ignored.', {
+  'ssl.client.auth': string('none', 'mTLS (mutual TLS): whether client certificates are required, requested or ignored.', {
     rule: oneOf(['required', 'requested', 'none']),
     importance: 'MEDIUM',
     mode: 'per-broker',

@@ -163,7 +163,7 @@ export const tieredOptions = {
   }),
   'remote.log.storage.url': string(
     null,
-    'The folder or bucket of tiered storage: a path, file:///PATH or s3://BUCKET/PREFIX. Not in Kafka.',
+    'The directory or bucket of tiered storage: a path, file:///PATH or s3://BUCKET/PREFIX. Not in Kafka.',
     OWN,
   ),
   'remote.log.sweep.interval.ms': long(

@@ -104,7 +104,7 @@ function locationOf(config: BrokerConfig, options: PluginOptions): StoreLocation
   if (plugin !== AIVEN_PLUGIN) {
     const reason = plugin.endsWith('.LocalTieredStorage')
       ? `is LocalTieredStorage, whose files Ottla cannot read. Remove it, and set ${URL_OPTION} to another folder`
-      : `names a Java class that Ottla cannot load. It knows only the objects and options of ${AIVEN_PLUGIN}`
+      : `names a Java class that Ottla cannot load. It knows only the objects and configs of ${AIVEN_PLUGIN}`
     throw new UnusableOption(pluginOption, reason)
   }
   if (url === null && hasBackend) return readAivenLocation(options)
@@ -184,14 +184,14 @@ export function isTieringOption(config: BrokerConfig, name: string): boolean {
 /** Returns a startup warning if this tiered storage option is set but has no effect; otherwise null. */
 export function tieringWarning(config: BrokerConfig, name: string): string | null {
   const { unusable, unused } = readingOf(config)
-  if (!config.get(ENABLE)) return name === ENABLE ? null : `option ${name} has no effect without ${ENABLE}=true`
+  if (!config.get(ENABLE)) return name === ENABLE ? null : `config ${name} has no effect without ${ENABLE}=true`
   if (name === ENABLE && unusable !== null) {
-    return `option ${name} has no effect, and tiered topics are refused: ${whyNoStore(config)}`
+    return `config ${name} has no effect, and tiered topics are refused: ${whyNoStore(config)}`
   }
   if (!unused.includes(name) || /\.compression\.enabled=\s*false/i.test(`${name}=${config.staticConfig.get(name)}`)) {
     return null
   }
   const [storage] = prefixesOf(config)
   const reason = name.startsWith(storage) ? whyUnused(name.slice(storage.length)) : 'Ottla does not use it'
-  return `option ${name} has no effect: ${reason}`
+  return `config ${name} has no effect: ${reason}`
 }

@@ -101,7 +101,7 @@ export class Survey {
   async #explainRefusals(refused: readonly Refused[]): Promise<void> {
     const suspects = refused.filter(one => mayBeHalfRestored(one) && !this.halfRestored.has(one.topic))
     if (suspects.length > 0) {
-      const found = await this.wait(findHalfRestored(this.client, suspects), 'The options of topics are not available.')
+      const found = await this.wait(findHalfRestored(this.client, suspects), 'The topic configs are not available.')
       for (const topic of found ?? []) this.halfRestored.add(topic)
     }
     for (const { topic, leader } of refused) {

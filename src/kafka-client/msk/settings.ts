@@ -102,5 +102,5 @@ function readSource(jaas: ConfigMap, credentials: string | undefined): AwsLocati
 /** Throws unless the Java class is allowed. Ignores a package prefix, since some platforms shade the library. */
 function expectClass(option: string, given: string | undefined, allowed: readonly string[]): void {
   if (given === undefined || allowed.some(name => `.${given}`.endsWith(`.${name}`))) return
-  throw new Error(`${option}: a login with IAM cannot use this Java class; use ${allowed.join(' or ')}`)
+  throw new Error(`${option}: IAM authentication cannot use this Java class; use ${allowed.join(' or ')}`)
 }

@@ -20,7 +20,7 @@ export function saslOptionProblem({ name, value }: NamedValue, listenerNames: re
     if (unknown === undefined) return null
     return `${name}: the mechanism '${unknown}' is not supported. Use ${[...MECHANISM_CLASSES.keys()].join(', ')}`
   }
-  if (base === 'sasl.server.max.receive.size') return `${name}: this option takes effect only at start`
+  if (base === 'sasl.server.max.receive.size') return `${name}: this config takes effect only at start`
   return base.endsWith(JAAS) ? jaasProblem(name, value, listenerNames) : null
 }
 

@@ -53,7 +53,7 @@ export function missingCredentials(settings: SaslSettings): SaslConfigError {
     settings.mechanism === 'OAUTHBEARER'
       ? `unsecuredLoginStringClaim_sub, or ${settings.nameOf(LOGIN_HANDLER)}=${OAuthClass.providerLogin}`
       : 'username and password'
-  return settings.jaasError(`a login with ${settings.mechanism} needs ${needed}`)
+  return settings.jaasError(`authentication with ${settings.mechanism} needs ${needed}`)
 }
 
 function readExtensions(settings: SaslSettings, prefix: string): string[] {

@@ -29,7 +29,7 @@ const CONTROLS = new Map(Object.entries({ a: '\x07', b: '\b', f: '\f', n: '\n', 
 export function parseJaasEntry(text: string, source: string): JaasEntry {
   const scanner = new Scanner(text, source)
   const entry = readEntry(scanner, value => value)
-  if (!scanner.isAtEnd()) throw scanner.error('the end, because this option takes one login module')
+  if (!scanner.isAtEnd()) throw scanner.error('the end, because this config takes one login module')
   return entry
 }
 

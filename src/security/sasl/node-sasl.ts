@@ -134,7 +134,7 @@ export class NodeSasl {
     if (saslOptionsText(config) === this.#optionsText || this.#isClosed) return
     const plan = this.#plan(config, 'use')
     for (const problem of plan.problems) {
-      if (!this.#problems.includes(problem)) this.#parts.ports.logger.error({}, `invalid dynamic option ${problem}`)
+      if (!this.#problems.includes(problem)) this.#parts.ports.logger.error({}, `invalid dynamic config ${problem}`)
     }
     for (const [key, mechanism] of this.#mechanisms) {
       if (plan.recipes.has(key)) continue
@@ -160,11 +160,11 @@ export class NodeSasl {
     if (known !== undefined) return known
     const { clock, logger } = this.#parts.ports
     const isClient = key in MECHANISM_OPTIONS
-    const what = isClient ? `the login at ${key === 'controller' ? 'controllers' : 'other brokers'}` : key
-    const consequence = isClient ? 'the previous ones remain' : 'it refuses all logins'
+    const what = isClient ? `the connections to ${key === 'controller' ? 'controllers' : 'other brokers'}` : key
+    const consequence = isClient ? 'the previous ones remain' : 'it refuses all clients'
     const onOutcome = (problem: string | null): void => {
-      if (problem === null) logger.info({}, `applied the changed SASL options of ${what}`)
-      else logger.error({}, `cannot apply the changed SASL options of ${what}, so ${consequence}: ${problem}`)
+      if (problem === null) logger.info({}, `applied the changed SASL configs of ${what}`)
+      else logger.error({}, `cannot apply the changed SASL configs of ${what}, so ${consequence}: ${problem}`)
     }
     const mechanism = new Replaceable<Opened>({ clock, keepsPrevious: isClient, onOutcome })
     this.#mechanisms.set(key, mechanism)
@@ -276,7 +276,7 @@ function beginLogin(mechanism: Replaceable<Opened>): ServerLogin {
     const kept = Buffer.from(message)
     await mechanism.settled()
     login ??= begin()
-    return login?.step(kept) ?? failure(`its options are not in effect: ${mechanism.problem ?? 'it was disabled'}`)
+    return login?.step(kept) ?? failure(`its configs are not in effect: ${mechanism.problem ?? 'it was disabled'}`)
   }
   return login ?? { step }
 }

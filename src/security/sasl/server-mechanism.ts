@@ -55,7 +55,7 @@ async function openValidator(settings: SaslSettings, ports: SaslPorts, signal: A
   if (handler !== OAuthClass.unsecuredValidator && settings.text('sasl.oauthbearer.jwks.endpoint.url') !== null) {
     throw settings.error(
       HANDLER,
-      `sasl.oauthbearer.jwks.endpoint.url takes effect only if this option is ${OAuthClass.signedValidator}. ` +
+      `sasl.oauthbearer.jwks.endpoint.url takes effect only if this config is ${OAuthClass.signedValidator}. ` +
         `To accept tokens without a signature instead, set it to ${OAuthClass.unsecuredValidator}`,
     )
   }
@@ -65,7 +65,7 @@ async function openValidator(settings: SaslSettings, ports: SaslPorts, signal: A
   settings.requireJaas()
   ports.logger.warn(
     {},
-    `listener ${settings.listenerName} accepts OAuth tokens without a signature, so anyone can log in as any user. ` +
+    `listener ${settings.listenerName} accepts OAuth tokens without a signature, so anyone can authenticate as any user. ` +
       `For production, set ${settings.nameOf(HANDLER)}=${OAuthClass.signedValidator}`,
   )
   return unsecuredValidator(settings, ports.clock)

@@ -89,16 +89,16 @@ export class SaslSettings {
     const isRead = hasFullName || name === 'sasl.client.callback.handler.class'
     if ((isUsed && isRead) || isMisspelled(given, name)) this.oneOf(name, this.#classes[name])
     const why = isRead
-      ? `has no effect on the logins of clients: Ottla cannot load the Java class ${given}`
+      ? `has no effect on the authentication of clients: Ottla cannot load the Java class ${given}`
       : `is ignored, as in Kafka: its name lacks the listener or the mechanism`
-    this.#ports.logger.warn({}, `option ${this.nameOf(name)} ${why}`)
+    this.#ports.logger.warn({}, `config ${this.nameOf(name)} ${why}`)
   }
 
   /** Returns the class that an option names, or null if it is not set. Throws if the class is not in `classes`. */
   oneOf(name: BrokerOptionName, classes: readonly string[]): string | null {
     const given = this.text(name)
     if (given === null || classes.includes(given)) return given
-    throw this.error(name, `cannot use the Java class ${given}. Remove the option, or use ${classes.join(' or ')}`)
+    throw this.error(name, `cannot use the Java class ${given}. Remove the config, or use ${classes.join(' or ')}`)
   }
 
   /**
@@ -108,7 +108,7 @@ export class SaslSettings {
    */
   location(name: BrokerOptionName, kind: 'urls' | 'files'): string {
     const value = this.text(name)
-    if (value === null) throw this.error(name, 'this option is required')
+    if (value === null) throw this.error(name, 'this config is required')
     const property = `org.apache.kafka.sasl.oauthbearer.allowed.${kind}`
     const listed = this.#ports.systemProperties.get(property)
     const isAllowed =
@@ -129,7 +129,7 @@ export class SaslSettings {
     if (this.#hasJaas) return
     const sections = this.#sectionNames.join(' or ')
     throw this.jaasError(
-      `${this.mechanism} needs a login module. Set this option to "${this.#classes.module} required ...;", ` +
+      `${this.mechanism} needs a login module. Set this config to "${this.#classes.module} required ...;", ` +
         `or name a file with the section ${sections} by -D${JAAS_FILE} in KAFKA_OPTS`,
     )
   }
@@ -187,7 +187,7 @@ export class SaslSettings {
     const inline = this.#source.options.get(option)
     if (inline !== undefined) return [parseJaasEntry(inline, option)]
     const other = this.nameOf('sasl.jaas.config')
-    if (other !== option) this.#ports.logger.warn({}, `option ${other} is ignored, as in Kafka: name it ${option}`)
+    if (other !== option) this.#ports.logger.warn({}, `config ${other} is ignored, as in Kafka: name it ${option}`)
     return readJaasFile(this.#sectionNames, this.#ports)
   }
 }
@@ -200,6 +200,6 @@ export function unsupportedMechanism(
   const where = listenerName === null ? '' : ` for listener ${listenerName}`
   return new SaslConfigError(
     `${mechanismOption}${where}: ${what} is not supported. ` +
-      `Use ${[...MECHANISM_CLASSES.keys()].join(', ')}, or TLS with client certificates`,
+      `Use ${[...MECHANISM_CLASSES.keys()].join(', ')}, or mTLS (client certificates)`,
   )
 }

@@ -43,7 +43,7 @@ export function checkRevocationIsOff(properties: SystemProperties): void {
 
 export function jvmWarnings(properties: SystemProperties, disk: StoreDisk): string[] {
   const names = WITHOUT_EFFECT.filter(name => properties.get(name) !== undefined)
-  const warnings = names.map(name => `-D${name} has no effect on TLS; use the ssl.* options`)
+  const warnings = names.map(name => `-D${name} has no effect on TLS; use the ssl.* configs`)
   const path = properties.get(TRUST_STORE)
   if (path && !fileExists(disk, path)) warnings.push(`-D${TRUST_STORE} has no effect, because ${path} does not exist`)
   return warnings

@@ -127,7 +127,7 @@ export class ListenerTls {
       this.#values = this.#valuesOf(config)
       this.#reload(readStoreFiles(this.#values, this.#ports.disk))
     } catch (error) {
-      this.#warn(`keeping the current TLS options: ${(error as Error).message}`)
+      this.#warn(`keeping the current TLS configs: ${(error as Error).message}`)
     }
   }
 
@@ -195,7 +195,7 @@ export class ListenerTls {
       server: this.#ports.engine.createContext(server),
       settings: { server },
     }
-    const text = 'refusing all clients, because the changed options for their certificates cannot be applied'
+    const text = 'refusing all clients, because the changed configs for client certificates cannot be applied'
     this.#ports.logger.error({ listener: this.#use.name }, `${text}: ${cause.message}`)
   }
 

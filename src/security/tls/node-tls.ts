@@ -129,7 +129,7 @@ export class NodeTls {
 
   #listener(name: string): ListenerTls {
     const listener = this.#listeners.get(name.toUpperCase())
-    if (listener === undefined) throw new Error(`listener ${name} has no TLS settings on this node`)
+    if (listener === undefined) throw new Error(`listener ${name} has no TLS configs on this node`)
     return listener
   }
 

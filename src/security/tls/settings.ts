@@ -95,7 +95,7 @@ function checkStandardValues(values: SslValues): void {
   for (const [name, allowed] of Object.entries(STANDARD_VALUES)) {
     const value = values[name as keyof typeof STANDARD_VALUES] ?? ''
     if (value === '' || allowed.some(known => known.toLowerCase() === value.toLowerCase())) continue
-    throw new Error(`${name}=${value} is not supported; remove the option, or set it to ${allowed[0]}`)
+    throw new Error(`${name}=${value} is not supported; remove the config, or set it to ${allowed[0]}`)
   }
 }
 

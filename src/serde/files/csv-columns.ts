@@ -59,7 +59,7 @@ const NUMERIC: readonly unknown[] = ['integer', 'decimal', 'float']
 export function refuseColumnOptions(options: ColumnOptions): void {
   const { keyColumn, timestampColumn, textColumns, decimalMark, columnDots, nullCells } = options
   if ((keyColumn ?? timestampColumn ?? textColumns ?? decimalMark ?? columnDots ?? nullCells) === undefined) return
-  throw new FormatError('the input is an export of whole records, so the options for columns do not apply')
+  throw new FormatError('the input is an export of whole records, so the flags for columns do not apply')
 }
 
 /** Creates a row-to-record converter. An invalid header, or later an invalid row, throws FormatError. */

@@ -36,7 +36,7 @@ export function readHttpSettings(config: BrokerConfig, isImage: boolean): HttpSe
   const needsToken = token === null && isSecured(config)
   if (hasControls && needsToken && !isLoopback(address.host)) {
     throw new Error(
-      'the test controls bypass the logins and ACLs of this node: set http.token, or an http.listener on loopback',
+      'the test controls bypass authentication and ACLs: set http.token, or an http.listener on loopback',
     )
   }
   return { ...address, token, isOptional, showsNames: !needsToken }
@@ -70,7 +70,7 @@ export function readOtlpUrl(config: BrokerConfig): URL | null {
   const url = new URL(text)
   if (url.username !== '' || url.password !== '') {
     throw new Error(
-      'metrics.otlp.endpoint: clients can read this option; put credentials into OTEL_EXPORTER_OTLP_HEADERS',
+      'metrics.otlp.endpoint: clients can read this config; put credentials into OTEL_EXPORTER_OTLP_HEADERS',
     )
   }
   if (url.pathname === '/') url.pathname = '/v1/metrics'

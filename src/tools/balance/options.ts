@@ -78,5 +78,5 @@ function senderFor(client: Client, scope: Scope, [name]: readonly string[]): Cli
 }
 
 function subjectOf(scope: Scope, name: string): string {
-  return `the options of ${{ topic: `topic '${name}'`, node: `node ${name}`, cluster: 'the cluster' }[scope]}`
+  return `the configs of ${{ topic: `topic '${name}'`, node: `node ${name}`, cluster: 'the cluster' }[scope]}`
 }

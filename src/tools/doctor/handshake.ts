@@ -97,13 +97,13 @@ function loginFinding(at: string, { security }: Visit, { isTls, reply }: Probed,
   const offered = (reply.kind === 'kafka' && reply.mechanisms) || [name]
   if (!offered.includes(name)) {
     return newError('sasl-mechanism', {
-      problem: `${at} offers ${offered.join(', ')}, but the client logs in with ${name}.`,
+      problem: `${at} offers ${offered.join(', ')}, but the client authenticates with ${name}.`,
       fix: `Add ${name} to the broker's sasl.enabled.mechanisms, or set in the client:`,
       settings: loginSettings(offered),
     })
   }
   return newError('login-failed', {
-    problem: `The login at ${at} failed: ${failure.error.message}.`,
+    problem: `Authentication at ${at} failed: ${failure.error.message}.`,
     fix: loginAdvice ?? `Check that the user has credentials for ${name}, and set them in the client:`,
     ...(loginAdvice === undefined && { settings: loginSettings([name]) }),
   })

@@ -74,8 +74,8 @@ async function reachSource(job: PromotionJob, origin: MirrorOrigin, isCutOff: bo
     const [reason, loginHint] = error.message.split('. If the listener')
     if (!isCutOff && (!isOutage(error) || loginHint !== undefined)) {
       throw new Failure(
-        `the mirror does not run, and the source may still be there: ${reason}. Start the mirror, or give its login ` +
-          'with --source-config FILE. To promote only what has arrived, add --no-wait',
+        `the mirror does not run, and the source may still be there: ${reason}. Start the mirror, or give the ` +
+          'credentials for the source with --source-config FILE. To promote only what has arrived, add --no-wait',
       )
     }
     job.say('note', `The source does not answer: ${reason}.`)

@@ -84,7 +84,7 @@ function expectFinished(state: MirrorState): void {
   const listed =
     names.length === 0 ? '' : ` of ${names.slice(0, 10).join(', ')}${names.length > 10 ? ' and others' : ''}`
   throw new Failure(
-    `nothing was promoted, because the first copy${listed} is unfinished. Records and the offsets of groups are ` +
+    `nothing was promoted, because the first copy${listed} is unfinished. Records and consumer group offsets are ` +
       'missing, and transactions may be there in part. To promote it anyway, add --accept-unfinished',
     Status.FAILED,
     ErrorCode.POLICY_VIOLATION,

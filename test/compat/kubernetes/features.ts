@@ -63,7 +63,7 @@ export async function checkRefusals(): Promise<void> {
   }
   const attempts = [
     () => refuse([], 'the peer does not use TLS'),
-    () => refuse(onlyTls, 'without logging in'),
+    () => refuse(onlyTls, 'without authenticating'),
     () => refuse(login('PLAIN', 'admin', 'wrong'), 'wrong password'),
   ]
   await Promise.all(attempts.map(attempt => eventually(attempt, 60_000)))

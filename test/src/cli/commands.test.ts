@@ -83,7 +83,7 @@ test('a start and a stop each print one line', async context => {
   assert.equal(lines.length, 2, node.output())
   assert.match(
     lines[0]!,
-    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without a login$/,
+    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without authentication$/,
   )
   assert.match(lines[1]!, /INFO: SIGTERM: stopped$/)
 })
@@ -193,7 +193,7 @@ test('docker-start runs a node from the environment, health checks it, and SIGTE
   const printed = await node.printed(/Kafka Server started/)
   assert.match(printed, /Transitioning from RECOVERY to RUNNING/, 'Testcontainers wait for this')
   assert.match(printed, /KAFKA_HEAP_OPTS is for Java and is ignored/)
-  assert.match(printed, /KAFKA_NO_SUCH_OPTION: option no\.such\.option is not known and is ignored/)
+  assert.match(printed, /KAFKA_NO_SUCH_OPTION: config no\.such\.option is not known and is ignored/)
   assert.match(readFileSync(join(data, 'logs', 'meta.properties'), 'utf8'), /cluster\.id=eS0PFeKVQqyUm5wZqnI2Ug/)
   assert.equal(await ottla(context, ['health'], env).ended, 0)
   const other = ottla(context, ['health'], {

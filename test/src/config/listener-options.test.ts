@@ -60,7 +60,7 @@ test('an option that is not read per listener causes a warning if it has a prefi
   ]) {
     assert.match(
       warningFor(`listener.name.sasl_ssl.${option}`),
-      /no effect: this option cannot be set for one listener/,
+      /no effect: this config cannot be set for one listener/,
     )
   }
   assert.match(warningFor('listener.name.sasl_ssl.plain.sasl.enabled.mechanisms'), /cannot be set for one mechanism/)

@@ -13,7 +13,7 @@ function warningsFor(
 test('an option that is not effective causes one warning, with its origin', () => {
   const properties = { 'num.network.threads': '5', 'num.partitions': '5' }
   assert.deepEqual(warningsFor(properties, [['num.network.threads', 'server.properties:7']]), [
-    'server.properties:7: option num.network.threads has no effect yet',
+    'server.properties:7: config num.network.threads has no effect yet',
   ])
 })
 
@@ -23,8 +23,8 @@ test('the default value of an ineffective option causes no warning', () => {
 
 test('the warning about an unknown option suggests a name, and that about a removed one says why', () => {
   assert.deepEqual(warningsFor({ 'num.partition': '5', 'zookeeper.connect': 'localhost:2181' }), [
-    'option num.partition is not known and is ignored; did you mean num.partitions?',
-    'option zookeeper.connect no longer exists and is ignored: there is no ZooKeeper any more',
+    'config num.partition is not known and is ignored; did you mean num.partitions?',
+    'config zookeeper.connect no longer exists and is ignored: there is no ZooKeeper any more',
   ])
 })
 
@@ -32,20 +32,20 @@ test('a partly effective option causes a warning only if its value is not suppor
   const name = 'group.streams.topology.description.plugin.class'
   const plugin = 'InMemoryTopologyDescriptionPlugin'
   assert.deepEqual(warningsFor({ [name]: 'org.apache.kafka.OtherPlugin' }), [
-    `option ${name} is only partly supported: only Kafka's ${plugin}`,
+    `config ${name} is only partly supported: only Kafka's ${plugin}`,
   ])
   assert.deepEqual(warningsFor({ [name]: `org.apache.kafka.server.streams.${plugin}` }), [])
 })
 
 test('an ineffective option of a listener causes a warning even with the default of the broker', () => {
   assert.deepEqual(warningsFor({ 'listener.name.plaintext.num.network.threads': '3' }), [
-    'option listener.name.plaintext.num.network.threads has no effect yet',
+    'config listener.name.plaintext.num.network.threads has no effect yet',
   ])
 })
 
 test('an option that can only be set dynamically is ignored in properties', () => {
   assert.deepEqual(warningsFor({ 'leader.replication.throttled.rate': '5' }), [
-    'option leader.replication.throttled.rate can only be set dynamically and is ignored here',
+    'config leader.replication.throttled.rate can only be set dynamically and is ignored here',
   ])
 })
 
@@ -55,5 +55,5 @@ test('a dynamic change of an ineffective option causes a warning, its deletion d
     { name: 'delete.retention.ms', value: null },
     { name: 'retention.ms', value: '5' },
   ]
-  assert.deepEqual(changeWarnings('topic', changes, nodeConfig().node), ['option preallocate has no effect yet'])
+  assert.deepEqual(changeWarnings('topic', changes, nodeConfig().node), ['config preallocate has no effect yet'])
 })

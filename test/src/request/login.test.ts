@@ -58,7 +58,7 @@ test('before the login, every API but ApiVersions and SaslHandshake closes the c
       client.send(api, api.versions.from, {})
       await node.clock.advance(1000)
       assert.ok(client.transport.isDestroyed && client.receiveFrame() === null, api.name)
-      assert.match(node.warnings().at(-1)!, new RegExp(`sent ${api.name} without logging in`))
+      assert.match(node.warnings().at(-1)!, new RegExp(`sent ${api.name} without authenticating`))
     }
   }
 })

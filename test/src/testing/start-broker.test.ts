@@ -89,7 +89,7 @@ test('unknown options and arguments are printed as warnings of the process, with
   assert.deepEqual(printed, [
     'startBroker: argument dataDir is not known and is ignored; did you mean dataDirectory?',
     "startBroker: argument num.partitions is not known and is ignored; did you mean options: { 'num.partitions': … }?",
-    'options: option num.partition is not known and is ignored; did you mean num.partitions?',
+    'options: config num.partition is not known and is ignored; did you mean num.partitions?',
     'startCluster: argument option is not known and is ignored; did you mean options?',
   ])
 })

@@ -50,7 +50,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* The options that follow from values, overridden by `options`, as JSON. */}}
+{{/* The broker configs that follow from values, overridden by `options`, as JSON. */}}
 {{- define "ottla.options" -}}
 {{- $factor := int .Values.replicationFactor | default (min 3 (int .Values.replicas)) -}}
 {{- $options := dict "min.insync.replicas" 2 "connections.max.reauth.ms" 3600000 -}}
@@ -101,7 +101,7 @@
 
 {{/*
 The other settings of `ottla pod`, as JSON. PodSettings in src/cli/container/pod/settings.ts describes the fields. They are an
-annotation of the pod, so a pod that restarts during an upgrade keeps its old options until its turn has come.
+annotation of the pod, so a pod that restarts during an upgrade keeps its old configs until its turn has come.
 */}}
 {{- define "ottla.settings" -}}
 {{- $values := .Values -}}

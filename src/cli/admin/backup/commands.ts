@@ -4,8 +4,8 @@ import { duration, listed, nonEmpty, once, parseKeep } from '../../flag-values.j
 import { lazy, type RunTask, refuseParentFlags, registryOption, withConfirmationFlags } from '../definition.js'
 
 const PARTS = ['groups', 'acls', 'quotas', 'users', 'hidden']
-const PLACE = 'a folder, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
-const KEEP = 'delete the backups that are older, such as 30d, but not the last copy of anything'
+const PLACE = 'a directory, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
+const KEEP = 'delete backups older than this, such as 30d, unless they hold data that newer ones lack'
 const INTERVAL_MS_MAX = 7 * 86_400_000
 
 /** Defines `ottla backup` and its subcommands. `runAlone` runs the subcommands that need no cluster. */
@@ -13,18 +13,18 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
   backup
     .usage('[options] <destination> | <command> <destination>')
     .argument('<destination>', PLACE, nonEmpty)
-    .option('--topics <topics>', 'only these, separated by commas; * stands for any text', listed(nonEmpty))
-    .option('--exclude <topics>', 'not these', listed(nonEmpty))
-    .option('--without <parts>', `leave out some of ${PARTS.join(', ')}`, listed(parsePart))
-    .option('--allow-gaps <topics>', 'accept that the logs of these topics lack records', listed(nonEmpty))
+    .option('--topics <topics>', 'only these topics, separated by commas; * is a wildcard', listed(nonEmpty))
+    .option('--exclude <topics>', 'leave out these topics', listed(nonEmpty))
+    .option('--without <parts>', 'leave out groups, acls, quotas or users; hidden accepts that ACLs may hide topics or groups', listed(parsePart))
+    .option('--allow-gaps <topics>', 'accept missing offsets in these topics', listed(nonEmpty))
     .addOption(
-      new Option('--follow [interval]', 'make a backup after each interval').argParser(parseInterval).preset('1m'),
+      new Option('--follow [interval]', 'keep running, and make a backup at this interval').argParser(parseInterval).preset('1m'),
     )
     .option('--keep <duration>', KEEP, once(parseKeep))
-    .option('--full', 'copy all records again, instead of continuing the newest backup')
-    .option('--take-over', 'continue the backups of another cluster, which this one replaces')
-    .option('--name <name>', 'of the group ottla-backup.NAME (default: the last part of the destination)', nonEmpty)
-    .addOption(new Option('--no-group', 'do not commit the saved offsets to that group').conflicts('name'))
+    .option('--full', 'make a full backup instead of an incremental one')
+    .option('--take-over', 'continue the backups of another cluster that this cluster replaces')
+    .option('--name <name>', "commit progress as group ottla-backup.NAME (default: the destination's last part)", nonEmpty)
+    .addOption(new Option('--no-group', 'do not commit the progress to a consumer group').conflicts('name'))
     .addOption(registryOption())
     .action(run(lazy(async () => (await import('./run.js')).run)))
     .hook('preSubcommand', refuseParentFlags('making a backup'))
@@ -35,15 +35,15 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
       .argument('<destination>', PLACE, nonEmpty)
       .option('--json', 'print JSON instead of text')
       .action(runAlone(lazy(async () => (await import('./stored.js'))[name])))
-  subcommand('list', 'list the backups of a destination, the newest first').option('--all', 'not only the newest 20')
+  subcommand('list', 'list the backups of a destination, the newest first').option('--all', 'list all backups, not only the newest 20')
   const verify = subcommand('verify', 'read the newest backup, and name each missing or damaged object')
-    .option('--backup <id>', 'this backup instead', once(nonEmpty))
-    .addOption(new Option('--all', 'all backups').conflicts('backup'))
+    .option('--backup <id>', 'verify this backup instead of the newest', once(nonEmpty))
+    .addOption(new Option('--all', 'verify all backups').conflicts('backup'))
   addAgainst(verify, run, runAlone)
   // Commander stores the value of --keep on the parent command, which has the same flag and parses it.
-  withConfirmationFlags(subcommand('prune', 'delete old backups, and what no other backup needs'))
+  withConfirmationFlags(subcommand('prune', 'delete old backups, and the objects that no remaining backup needs'))
     .option('--keep <duration>', KEEP)
-    .option('--drop-last-copies', 'also delete old backups that have something that the newer ones lack')
+    .option('--drop-last-copies', 'also delete old backups that hold data that newer ones lack')
 }
 
 function parsePart(text: string): string {
@@ -62,11 +62,11 @@ const CONNECTION_FLAGS = ['--bootstrap-server', '--command-config', '--profile',
 /** Adds --against to `ottla backup verify`. Without that flag, the command ignores profiles and OTTLA_* variables. */
 function addAgainst(verify: Command, run: RunTask, runAlone: RunTask): Command {
   const backup = verify.parent!
-  const about = 'also compare it with its source or a restored cluster (default: as for other commands)'
+  const about = 'also compare the backup with its source or a restored cluster (default: as for `ottla topics`)'
   verify
     .addOption(new Option('--against [host:port]', about).argParser(once(nonEmpty)).conflicts('all'))
-    .option('--strict', 'with --against: fail also for what may have changed since the backup')
-    .option('--allow-gaps <topics>', 'with --against: accept that the logs of these topics lack records')
+    .option('--strict', 'with --against: also fail on differences that may have arisen after the backup')
+    .option('--allow-gaps <topics>', 'with --against: accept missing offsets in these topics')
   // Repeat the connection flags here for the help. Commander stores their values on the parent command.
   const connection = backup.options.filter(({ long }) => CONNECTION_FLAGS.includes(long!))
   for (const { flags, description } of connection) verify.option(flags, description)

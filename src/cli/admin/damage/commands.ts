@@ -11,7 +11,7 @@ export function addDamageCommands(add: (syntax: string) => Command, run: RunTask
     .description('check all replicas for corruption, and wait for their repair; exit status 0 if all are intact')
     .option('--topic <topic>', 'only this topic', once(nonEmpty))
     .addOption(
-      new Option('--dir <path>', "instead, check a stopped node's log directory, or those in its properties file")
+      new Option('--dir <path>', "check a stopped node instead: give a log directory or its properties file")
         .argParser(once(nonEmpty))
         .conflicts(['bootstrapServer', 'commandConfig', 'mskIam', 'profile']),
     )
@@ -19,9 +19,9 @@ export function addDamageCommands(add: (syntax: string) => Command, run: RunTask
       return (this.opts().dir === undefined ? inCluster : inDirectory).call(this)
     })
   withConfirmationFlags(add('give-up-damaged'))
-    .description('drop the records of a partition that no replica has intact, so that consumers can go on')
+    .description('drop records that are corrupt on all replicas, so that consumers can continue')
     .requiredOption('--topic <topic>', 'the topic', once(nonEmpty))
     .requiredOption('-p, --partition <number>', 'the partition', once(integer(0)))
-    .option('--ignore-unreachable', 'also if a replica that does not respond may have the records')
+    .option('--ignore-unreachable', 'drop the records even if an unreachable replica may still have them')
     .action(run(lazy(async () => (await import('./give-up.js')).giveUpDamaged)))
 }

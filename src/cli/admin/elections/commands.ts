@@ -13,8 +13,8 @@ export function addElections(add: (syntax: string) => Command, run: RunTask): vo
   const unclean = lazy(async () => (await import('./unclean.js')).electUncleanLeaders)
   const noteBlockedWrites = lazy(async () => (await import('./unclean.js')).noteBlockedWrites)
   withConfirmationFlags(add('elect-leaders [topics...]'))
-    .description('return partitions to their preferred leaders')
-    .option('--unclean', 'instead, give partitions without a leader one that is out of sync, which loses records')
+    .description('run a preferred leader election')
+    .option('--unclean', 'run an unclean leader election for partitions without a leader; this loses records')
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
     .action(
       run(async (session, options, ...args) => {

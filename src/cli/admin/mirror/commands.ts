@@ -15,22 +15,22 @@ export function addMirror(mirror: Command, run: RunTask): void {
   const connection = mirror.options.filter(({ long }) => long !== '--json')
   mirror
     .usage('[options] <source> | <command> [options]')
-    .argument('[source]', 'brokers of the cluster to copy, separated by commas; -b names the target', nonEmpty)
-    .option('--name <mirror>', 'tells several mirrors of one target apart (default: default)', once(nonEmpty))
-    .option('--topics <names>', 'only these, separated by commas; * stands for any text', listed(nonEmpty))
-    .option('--exclude <names>', 'not these', listed(nonEmpty))
-    .option('--without <parts>', `leave out some of ${PARTS.join(', ')}`, listed(parsePart))
-    .option('--allow-gaps <topics>', 'accept that the source lacks or has deleted records of these', listed(nonEmpty))
-    .option('--acls', 'also follow the ACLs of the topics, groups and transactional ids')
+    .argument('[source]', 'bootstrap servers of the source, separated by commas; -b names the target', nonEmpty)
+    .option('--name <mirror>', 'name of the mirror, if the target has several (default: default)', once(nonEmpty))
+    .option('--topics <names>', 'only these topics, separated by commas; * is a wildcard', listed(nonEmpty))
+    .option('--exclude <names>', 'leave out these topics', listed(nonEmpty))
+    .option('--without <parts>', 'leave out groups or schemas; hidden accepts that ACLs may hide topics or groups', listed(parsePart))
+    .option('--allow-gaps <topics>', 'accept missing or already deleted records in these source topics', listed(nonEmpty))
+    .option('--acls', 'also mirror the ACLs of the topics, groups and transactional ids')
     .option(
       '--replication-factor <count>',
-      "of new topics (default: the source's, adapted to the target)",
+      "for new topics (default: the source's, adapted to the target)",
       integer(1, REPLICAS_MAX),
     )
-    .option('--throttle <rate>', 'the most bytes to fetch per second, such as 50MiB (default: none)', throttle)
+    .option('--throttle <rate>', 'limit the bytes fetched per second, such as 50MiB (default: none)', throttle)
     .option(
       '--staging-limit <size>',
-      'the most that may wait in the target for a checkpoint (default: 20GiB)',
+      'limit the transactional data staged in the target until the next checkpoint (default: 20GiB)',
       parseSize,
     )
     .action(run(lazy(async () => (await import('./run.js')).run)))
@@ -44,46 +44,46 @@ export function addMirror(mirror: Command, run: RunTask): void {
   }
   subcommand('status', 'show the lag and the problems of the mirrors that write to a cluster')
     .option('--name <mirror>', 'only this mirror')
-    .option('--verbose', 'a row for each partition, instead of each topic')
+    .option('--verbose', 'print a row for each partition, instead of each topic')
     .action(run(lazy(async () => (await import('./status.js')).status)))
-  addVerify(subcommand('verify', 'read both clusters, and name the first difference of each partition'), run)
-  const promote = subcommand('promote', 'end a mirror, and make its topics writable for good')
-    .option('--name <mirror>', 'needed if the cluster has several mirrors')
+  addVerify(subcommand('verify', 'compare source and target, and report the first difference in each partition'), run)
+  const promote = subcommand('promote', 'fail over: end a mirror permanently, and make its topics writable')
+    .option('--name <mirror>', 'name of the mirror, if the target has several')
     .addOption(new Option('--wait <duration>', 'how long to wait for a lag of 0 (default: 1m)').argParser(parseWait))
-    .option('--no-wait', 'promote what has arrived, even if the source answers')
-    .option('--strict', 'promote nothing, and exit with 4, if anything is or may be missing')
+    .option('--no-wait', 'promote at once with what has arrived, even if the source is still up')
+    .option('--strict', 'do not promote if any data may be missing; exit status 4 then')
     .addOption(
-      new Option('--group-offsets <side>', 'whose offsets a group keeps if it is ahead in the target').choices([
+      new Option('--group-offsets <side>', 'which committed offsets to keep for a group that is ahead in the target').choices([
         'source',
         'target',
       ]),
     )
-    .option('--accept-unfinished', 'promote even during the first copy, when transactions may be there in part')
-    .option('--source <host:port>', 'brokers of the source (default: those that the mirror has used)', once(nonEmpty))
+    .option('--accept-unfinished', 'promote even during the initial copy; transactions may then be incomplete')
+    .option('--source <host:port>', 'bootstrap servers of the source (default: those that the mirror used)', once(nonEmpty))
     .action(run(lazy(async () => (await import('./promote.js')).promote)))
   withConfirmationFlags(withSourceFlags(promote))
 }
 
 function addVerify(verify: Command, run: RunTask): void {
   withSourceFlags(verify)
-    .argument('[source]', 'brokers of the source (default: those that the mirror has used)', nonEmpty)
-    .option('--name <mirror>', 'needed if the cluster has several mirrors')
-    .option('--topics <names>', "only these, separated by commas; * stands for any text (default: the mirror's)")
-    .option('--exclude <names>', 'not these')
-    .option('--without <parts>', `do not compare some of ${PARTS.join(', ')}`)
+    .argument('[source]', 'bootstrap servers of the source (default: those that the mirror used)', nonEmpty)
+    .option('--name <mirror>', 'name of the mirror, if the target has several')
+    .option('--topics <names>', "only these topics, separated by commas; * is a wildcard (default: the mirror's)")
+    .option('--exclude <names>', 'leave out these topics')
+    .option('--without <parts>', 'do not compare groups or schemas; hidden accepts that ACLs may hide topics or groups')
     .option('--no-configs', 'do not compare the configs of topics and groups')
-    .option('--allow-gaps <topics>', 'accept that the source lacks or has deleted records of these')
-    .option('--throttle <rate>', 'the most bytes to fetch per second from each cluster (default: none)')
+    .option('--allow-gaps <topics>', 'accept missing or already deleted records in these source topics')
+    .option('--throttle <rate>', 'limit the bytes fetched per second from each cluster (default: none)')
     .option('--wait <duration>', 'how long the target may take to catch up (default: 1m)', duration)
-    .option('--max-keys <count>', 'of compacted topics to hold in memory (default: 1000000)', integer(1, 16_000_000))
+    .option('--max-keys <count>', 'limit the keys of compacted topics held in memory (default: 1000000)', integer(1, 16_000_000))
     .action(run(lazy(async () => (await import('./verify.js')).verify)))
 }
 
 function withSourceFlags(command: Command): Command {
   return command
-    .option('--source-config <file>', 'TLS and SASL settings for the source', once(nonEmpty))
-    .option('--source-msk-iam <region>', 'log in at the source with IAM; auto finds the region', once(nonEmpty))
-    .option('--source-profile <profile>', 'the source is this cluster of `ottla profiles`', once(nonEmpty))
+    .option('--source-config <file>', 'client configs for TLS and SASL, for the source', once(nonEmpty))
+    .option('--source-msk-iam <region>', 'authenticate to an Amazon MSK source with IAM; auto detects the region', once(nonEmpty))
+    .option('--source-profile <profile>', 'use a cluster saved with `ottla profiles` as the source', once(nonEmpty))
     .option('--source-registry <url>', "the source's schema registry, if _schemas cannot be read", once(nonEmpty))
 }
 

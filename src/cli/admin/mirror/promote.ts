@@ -87,7 +87,7 @@ function describePlan(plan: PromotionPlan): string[] {
     )
   }
   if (!hasExactOffsets && checkpointMs !== null) {
-    warnings.push('The offsets of groups may not match the records exactly, so a pipeline may repeat some input.')
+    warnings.push('The consumer group offsets may not match the records exactly, so a pipeline may repeat some input.')
   }
   return [
     `Topics: ${listSome(topics) || 'none'}`,

@@ -77,7 +77,7 @@ export async function uncordon(session: AdminSession, flags: PlaceFlags, nodes: 
   const cordoned = []
   for (const place of knownPlaces(layout, placesOf(nodes, flags))) {
     const node = layout.nodes.find(({ id }) => id === place.node)!
-    if (!node.isUp) throw new Failure(`node ${node.id} is down. Only a running node can change its options.`)
+    if (!node.isUp) throw new Failure(`node ${node.id} is down. Only a running node can change its configs.`)
     if (await uncordonPlace(client, node, place, true)) cordoned.push({ node, place })
   }
   const places = cordoned.map(({ place }) => place)

@@ -15,22 +15,22 @@ export function addBalancing(add: (syntax: string) => Command, run: RunTask): vo
       .argument('<nodes...>', 'ids of brokers', repeated(integer(0)))
       .option('--dir <path>', 'only this log directory', once(nonEmpty))
   withMoveFlags(add('balance [topics...]'))
-    .description('even out replicas, leaders and bytes over nodes and disks')
-    .option('--leaders', 'only the leaders, which copies nothing')
+    .description('balance replicas, leaders and bytes across brokers and log directories')
+    .option('--leaders', 'balance only the leaders, which moves no data')
     .addOption(
-      new Option('--full-percent <percent>', `the use from which a disk is full (default: ${FULL_PERCENT})`)
+      new Option('--full-percent <percent>', `the disk usage at which a disk counts as full (default: ${FULL_PERCENT})`)
         .argParser(integer(HEADROOM_PERCENT + 1, 100))
         .conflicts('leaders'),
     )
     .action(task('balance'))
   withMoveFlags(ofNodes('drain'))
-    .description('cordon nodes or disks, and move all their replicas away')
+    .description('cordon brokers or log directories, and move all their replicas away')
     .action(task('drain'))
   withConfirmationFlags(ofNodes('uncordon'))
-    .description('let drained nodes or disks get replicas again')
+    .description('let drained brokers or log directories receive replicas again')
     .action(task('uncordon'))
   withConfirmationFlags(add('cancel'))
-    .description('cancel the moves in progress, and remove their throttles')
+    .description('cancel the reassignments in progress, and remove their throttles')
     .action(task('cancel'))
 }
 
@@ -40,16 +40,16 @@ const assignTask = (name: keyof typeof import('./assign.js')) => lazy(async () =
 
 export function addAssigning(add: (syntax: string) => Command, run: RunTask): void {
   add('assignment [topics...]')
-    .description("print where the replicas are, as Kafka's JSON for `cluster reassign`")
+    .description("print the replica assignment as Kafka's reassignment JSON")
     .action(run(assignTask('assignment')))
   withMoveFlags(add('reassign <file>'))
-    .description("place replicas as a file with Kafka's JSON says; - is standard input")
+    .description("reassign partitions from Kafka's reassignment JSON; - reads standard input")
     .action(run(assignTask('reassign')))
   withMoveFlags(
     add('move <topics...>')
-      .description('move replicas between the disks of a node')
+      .description('move replicas between the log directories of a broker (JBOD)')
       .addOption(new Option('--node <id>', 'the broker').argParser(once(integer(0))).makeOptionMandatory())
-      .requiredOption('--to-dir <path>', 'one of its log directories', once(nonEmpty))
+      .requiredOption('--to-dir <path>', 'the log directory to move to', once(nonEmpty))
       .option('--from-dir <path>', 'only the replicas in this directory', once(nonEmpty))
       .option('-p, --partition <numbers>', 'only these partitions', numbers),
   ).action(run(assignTask('move')))
@@ -58,14 +58,14 @@ export function addAssigning(add: (syntax: string) => Command, run: RunTask): vo
 /** Defines `ottla topics alter`. One run changes either the partitions, the replication factor or the tiering. */
 export function addAlter(command: Command, run: RunTask): Command {
   const ofMoves = ['replicationFactor', 'throttle', 'parallel', 'savePlan']
-  const partitions = new Option('-p, --partitions <count>', 'the new total').argParser(integer(1)).conflicts(ofMoves)
+  const partitions = new Option('-p, --partitions <count>', 'the new total number of partitions').argParser(integer(1)).conflicts(ofMoves)
   command
     .description('add partitions, change the replication factor, or turn tiered storage on or off')
     .addOption(partitions)
-    .option('-r, --replication-factor <count>', 'copy or delete replicas to reach this', integer(1, FACTOR_MAX))
+    .option('-r, --replication-factor <count>', 'add or remove replicas to reach this factor', integer(1, FACTOR_MAX))
   withTieringFlags(command).option(
     '--no-tiered',
-    'delete the records that only the object store has, and stop using it',
+    'turn tiered storage off, and delete the records that are only in the object store',
   )
   for (const option of command.options.filter(({ long }) => /tiered|local-retention/.test(long!))) {
     option.conflicts(['partitions', ...ofMoves])

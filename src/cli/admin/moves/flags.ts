@@ -1,4 +1,4 @@
-/** The options of all commands that move replicas. */
+/** The flags of all commands that move replicas. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { withoutUnit } from '../../../config/units.js'
 import { PARALLEL_MAX } from '../../../planner/goal.js'
@@ -18,12 +18,12 @@ export interface MoveFlags {
 
 /** Adds --dry-run, --yes, --throttle, --parallel and --save-plan to a command that calls `runPlan`. */
 export function withMoveFlags(command: Command): Command {
-  const rate = `bytes per second for each node, such as 200MiB, or none (default: ${sizeText(DEFAULT_THROTTLE)})`
-  const count = `partitions that copy at the same time (default: ${DEFAULT_PARALLEL})`
+  const rate = `bytes per second for each broker, such as 200MiB, or none (default: ${sizeText(DEFAULT_THROTTLE)})`
+  const count = `number of partitions that move at the same time (default: ${DEFAULT_PARALLEL})`
   return withConfirmationFlags(command)
     .option('--throttle <rate>', rate, throttle)
     .option('--parallel <count>', count, integer(1, PARALLEL_MAX))
-    .option('--save-plan <file>', "write the plan as Kafka's JSON for `cluster reassign`", once(nonEmpty))
+    .option('--save-plan <file>', "save the plan as reassignment JSON for `cluster reassign`", once(nonEmpty))
 }
 
 export function throttle(text: string): number | 'none' {

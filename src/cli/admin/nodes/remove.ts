@@ -34,7 +34,7 @@ interface LeavingNode {
   readonly isBroker: boolean
   readonly isVoter: boolean
   readonly isRunning: boolean
-  /** Whether the node is neither a broker nor a voter, but still has dynamic options or a controller registration. */
+  /** Whether the node is neither a broker nor a voter, but still has dynamic configs or a controller registration. */
   readonly hasTraces: boolean
   /** The node's address, if it is a running, unfenced broker. */
   readonly address: Address | undefined
@@ -127,7 +127,7 @@ function stepsOf(quorum: WatchedQuorum, leavers: readonly LeavingNode[]): string
   const removals = voters.map(id => removalLine(quorum, id))
   return [
     ...(voters.length > 0 ? [...upgradeLines(quorum), ...removals, ...countWarnings(left)] : []),
-    ...(known.length > 0 ? [`Unregister ${nodesText(known)}, and delete the dynamic options.`] : []),
+    ...(known.length > 0 ? [`Unregister ${nodesText(known)}, and delete the dynamic configs.`] : []),
   ]
 }
 
@@ -145,7 +145,7 @@ async function removeVoters(client: Client, quorum: WatchedQuorum, ids: readonly
 }
 
 /**
- * Unregisters a broker and deletes its dynamic options. Returns advice for the user.
+ * Unregisters a broker and deletes its dynamic configs. Returns advice for the user.
  *
  * Deleting the options lifts the cordon, so the broker could get new replicas. They are therefore deleted last if
  * possible. But Kafka changes only a registered node's options, so they may have to be deleted first.
@@ -157,7 +157,7 @@ async function unregister(client: Client, { id, address, options }: LeavingNode)
   const isListed = async () => (await registeredBrokers(client)).some(({ brokerId }) => brokerId === id)
   await poll(client.timeoutMs, POLL_MS, async () => !(await isListed()))
   if (isCleared || (clearsLast && (await clearOptions(client, id, address)))) return []
-  return [`If node ${id} had dynamic options, they remain. A new node ${id} may need \`ottla cluster uncordon ${id}\`.`]
+  return [`If node ${id} had dynamic configs, they remain. A new node ${id} may need \`ottla cluster uncordon ${id}\`.`]
 }
 
 /**

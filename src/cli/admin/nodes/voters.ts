@@ -153,7 +153,7 @@ export function removalLine({ leader }: WatchedQuorum, node: number): string {
 export function rejoinText(node: number): string {
   return (
     `node ${node} has controller.quorum.auto.join.enable=true, and would make itself a voter again. ` +
-    'Stop it, or restart it without that option, and run this command again'
+    'Stop it, or restart it without that config, and run this command again'
   )
 }
 

@@ -1,4 +1,4 @@
-/** The options with which `consume` and `produce` choose the formats and schemas of keys and values. */
+/** The flags with which `consume` and `produce` choose the formats and schemas of keys and values. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type Decoding, PLAIN_FORMATS } from '../../../serde/types.js'
 import { nonEmpty, once } from '../../flag-values.js'

@@ -28,7 +28,7 @@ export function addConsume(add: AddCommand, run: RunTask): void {
     )
     .option(
       '-g, --group <group>',
-      'continue at the offsets of a group without members, and commit them',
+      "start at this group's committed offsets, and commit progress; the group must have no members",
       once(nonEmpty),
     )
     .option('--uncommitted', 'include records of open and aborted transactions')
@@ -41,7 +41,7 @@ export function addConsume(add: AddCommand, run: RunTask): void {
         'keySeparator',
       ]),
     )
-    .addOption(new Option('--raw', 'print values without line ends').conflicts('json'))
+    .addOption(new Option('--raw', 'print values without a newline after each').conflicts('json'))
     .addOption(new Option('--csv', 'print each record as a row of CSV').conflicts(OTHER_OUTPUTS))
     .addOption(
       new Option('--columns <paths>', 'print CSV with these fields, such as key,value.amount')

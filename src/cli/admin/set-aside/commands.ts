@@ -17,7 +17,7 @@ export function addSetAside(parent: Command, host: Host): void {
       .argument('<paths...>', 'log directories, or the server.properties file of a node')
       .option('--topic <name>', 'only entries of this topic', once(nonEmpty))
       .option('-p, --partition <numbers>', 'only these partitions', numbers)
-      .option('--id <id>', 'only this entry of the list (repeatable)', repeated(nonEmpty))
+      .option('--id <id>', 'only this entry of `set-aside list` (repeatable)', repeated(nonEmpty))
       .addOption(new Option('--kind <kind>', 'only entries of this kind').choices(setAsideKinds))
       .action(async function (this: Command, paths: string[]) {
         const terminal = new Terminal(host)
@@ -32,7 +32,7 @@ export function addSetAside(parent: Command, host: Host): void {
   parent.configureHelp({ showGlobalOptions: true })
   add('list', 'list', 'list the records that were set aside, and stray logs')
   add('export', 'exportRecords', 'print the records of one topic as `ottla consume --json` does')
-    .addOption(new Option('--open', 'include records of transactions whose end is not known').conflicts('uncommitted'))
+    .addOption(new Option('--open', 'include records of transactions whose outcome is unknown').conflicts('uncommitted'))
     .option('--uncommitted', 'include records of open and aborted transactions')
   withConfirmationFlags(add('delete', 'remove', 'delete records that were set aside, and stray logs'))
 }

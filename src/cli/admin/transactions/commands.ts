@@ -9,8 +9,8 @@ export function addTransactions(parent: Command, run: RunTask): void {
   parent
     .command('list')
     .description('list transactional ids with the state of their transactions')
-    .option('--state <states>', `open, or some of ${TRANSACTION_STATES.join(', ')}`, listed(statesOf))
-    .option('--longer-than <duration>', 'only transactions that have been open for longer', once(duration))
+    .option('--state <states>', `only these states: open, or any of ${TRANSACTION_STATES.join(', ')}`, listed(statesOf))
+    .option('--longer-than <duration>', 'only transactions that have been open for longer than this', once(duration))
     .action(run(listTransactions))
   parent
     .command('describe <ids...>')
@@ -18,15 +18,15 @@ export function addTransactions(parent: Command, run: RunTask): void {
     .action(run(lazy(async () => (await import('./inspect.js')).describe)))
   parent
     .command('hanging [topics...]')
-    .description('find open transactions that no coordinator will end; exits with 4 if there are any')
+    .description('find open transactions that no coordinator will end; exit status 4 if there are any')
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
     .action(run(lazy(async () => (await import('./inspect.js')).hanging)))
   withConfirmationFlags(parent.command('abort [id]'))
     .description('abort the transaction of a transactional id, or one that hangs in a partition')
     .option('--fence', 'fence the producer of the id even if it has no open transaction')
     .option('--topic <topic>', 'the topic of a hanging transaction', once(nonEmpty))
-    .option('-p, --partition <number>', 'its partition', once(integer(0)))
-    .option('--start-offset <offset>', 'the offset of its first record', once(integer(0, Number.MAX_SAFE_INTEGER)))
+    .option('-p, --partition <number>', 'the partition of the hanging transaction', once(integer(0)))
+    .option('--start-offset <offset>', 'the first offset of the hanging transaction', once(integer(0, Number.MAX_SAFE_INTEGER)))
     .action(run(lazy(async () => (await import('./abort.js')).abort)))
 }
 

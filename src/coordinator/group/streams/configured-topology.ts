@@ -79,7 +79,7 @@ function withCounts(topics: readonly InternalTopic[], counts: ReadonlyMap<string
   return inJavaOrder(topics).map(topic => {
     const partitions = topic.partitions === 0 ? counts.get(topic.name)! : topic.partitions
     if (partitions < 1) throw malformed('an internal topic has a negative number of partitions')
-    requireDistinct(topic.topicConfigs, ({ key }) => key, 'an option of an internal topic')
+    requireDistinct(topic.topicConfigs, ({ key }) => key, 'a config of an internal topic')
     return { ...topic, partitions, topicConfigs: hashMapOrder(topic.topicConfigs, ({ key }) => javaHash(key)) }
   })
 }

@@ -175,7 +175,7 @@ function updateGroupEpoch(
     start(`member ${member.memberId} has ${known === undefined ? 'joined' : 'changed'}`)
   } else if (metadataHash !== last.metadataHash || validatedTopologyEpoch !== last.validatedTopologyEpoch) {
     start('topics of the topology have changed')
-  } else if (!samePairs(lastAssignmentConfigs, last.lastAssignmentConfigs)) start('options of the group have changed')
+  } else if (!samePairs(lastAssignmentConfigs, last.lastAssignmentConfigs)) start('configs of the group have changed')
   else if (group.state === 'Stable' && !hasReachedTarget(group, member)) {
     // The group is stable, yet the member's tasks differ from its target: a previous coordinator may have left it with
     // a warm-up task. Bump the epoch without changing the target, so that the member is reconciled again.

@@ -64,7 +64,7 @@ async function tokenRequest(settings: SaslSettings, ports: SaslPorts, isJwtBeare
     if (clientId === null || secret === null) {
       throw settings.error(
         `sasl.oauthbearer.client.credentials.client.${clientId === null ? 'id' : 'secret'}`,
-        'this option is required',
+        'this config is required',
       )
     }
     const isEncoded = settings.text('sasl.oauthbearer.header.urlencode')?.toLowerCase() === 'true'

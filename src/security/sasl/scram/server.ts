@@ -26,7 +26,7 @@ export class ScramLogin implements ServerLogin {
   step(message: Buffer): LoginStep | Promise<LoginStep> {
     const state = this.#state
     this.#state = 'over'
-    if (state === 'over') return failure('message after the end of the login')
+    if (state === 'over') return failure('message after the end of authentication')
     return state === 'new' ? this.#onFirst(message) : this.#onFinal(state, message)
   }
 

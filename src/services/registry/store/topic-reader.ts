@@ -126,7 +126,7 @@ export class TopicReader<S extends ReplayedState> {
     this.#expectOpen()
     if (log.offset > before) return
     if (!slicing.isOver()) throw new Error(`its leader returns no records at offset ${before}`)
-    throw new StoreError('full', `The topic ${topic.name} holds more than twice registry.max.bytes. Raise that option.`)
+    throw new StoreError('full', `The topic ${topic.name} holds more than twice registry.max.bytes. Raise that config.`)
   }
 
   #emptyLog(topicId: string | null): ReplayedLog<S> {

@@ -63,7 +63,7 @@ export function parseConfig(scope: 'topic' | 'broker' | 'group', given: unknown,
   for (const [name, value] of place.entries(given, example)) {
     const at = place.at(name)
     const option = scope === 'broker' ? brokerOptionOf(name) : findOption(scope, name)
-    if (option === null) throw at.error(`unknown ${scope} option${suggestion(name, Object.keys(optionsOf(scope)))}`)
+    if (option === null) throw at.error(`unknown ${scope} config${suggestion(name, Object.keys(optionsOf(scope)))}`)
     if (!['string', 'number', 'boolean'].includes(typeof value))
       throw at.error('expected text, a number, true or false')
     if (Number.isInteger(value) && !Number.isSafeInteger(value)) throw at.error('put such a large number in quotes')

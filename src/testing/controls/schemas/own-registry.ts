@@ -4,7 +4,7 @@ import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup
 import type { SchemaSupport } from '../data/encoding-input.js'
 import { NotYet, type Operation } from '../data/operation.js'
 
-export const TURN_ON = 'start with registry: true, --registry PORT or the option registry.listener'
+export const TURN_ON = 'start with registry: true, --registry PORT or the config registry.listener'
 
 /** Parsed schemas, keyed by their text. All brokers of the process share this cache, even across resets. */
 let parsed: SchemaCache | undefined

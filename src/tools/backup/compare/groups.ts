@@ -70,7 +70,7 @@ async function configuredGroups({ client, findings }: Context): Promise<string[]
     return response.configResources.filter(one => one.resourceType === resourceType).map(one => one.resourceName)
   } catch (error) {
     if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION))
-      findings.unreadable('Groups that have only options', error, false)
+      findings.unreadable('Groups that have only configs', error, false)
     return []
   }
 }

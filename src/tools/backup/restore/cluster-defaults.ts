@@ -38,11 +38,11 @@ export function restoreDefaults(manifest: BackupManifest, node: BrokerConfig): [
         'To change them, use `ottla configs set --cluster`',
     )
   }
-  if (lost.size > 0) notes.push(`the new nodes lack these options of the old brokers: ${listed(lost)}`)
+  if (lost.size > 0) notes.push(`the new nodes lack these configs of the old brokers: ${listed(lost)}`)
   if (manifest.brokerOptions === undefined) {
     const ofTopics = inheritedMinIsr === undefined ? `${MIN_ISR}, log.flush.interval.messages, ` : ''
     notes.push(
-      `the backup lacks the options of the old brokers, such as ${ofTopics}default.replication.factor and ` +
+      `the backup lacks the configs of the old brokers, such as ${ofTopics}default.replication.factor and ` +
         'offsets.retention.minutes. Give them to the new nodes before their first start',
     )
   }

@@ -149,7 +149,8 @@ function accessNotes({ acls, scramUsers }: BackupManifest, secrets: readonly Met
     // Show the user name only if it is safe to paste into a shell.
     const name = /^[\w.@-]+$/.test(user) ? user : 'NAME'
     notes.push(
-      `a backup has no SCRAM secrets, so these users cannot log in: ${unique(lockedOut.map(one => one.user)).join(', ')}. ` +
+      `a backup has no SCRAM secrets, so these users cannot authenticate: ` +
+        `${unique(lockedOut.map(one => one.user)).join(', ')}. ` +
         `Add --add-scram '${mechanism}=[name=${name},password=...]', or run \`ottla users set\` later`,
     )
   }

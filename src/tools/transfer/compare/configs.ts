@@ -33,7 +33,7 @@ export async function readLiveConfigs(
       Object.fromEntries(list.flatMap(one => (one.value === null ? [] : [[one.name, one.value]])))
     if (errorCode === ErrorCode.NONE) {
       found.set(name, { own: values(configs.filter(one => one.configSource === ownSource)), all: values(configs) })
-    } else findings.unreadable('Options', refusal(result, `${kind} '${name}'`), isNeeded(name))
+    } else findings.unreadable('Configs', refusal(result, `${kind} '${name}'`), isNeeded(name))
   }
   return found
 }

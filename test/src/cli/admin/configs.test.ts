@@ -45,7 +45,7 @@ test('only changes that may delete records need consent', async () => {
 
 test('an option that the brokers know but do not list gets no warning', async () => {
   assert.equal((await run('configs set --cluster auto.balance.enable=true --dry-run')).stderr, '')
-  assert.match((await run('configs set --cluster auto.balance.enabled=true --dry-run')).stderr, /know no option/)
+  assert.match((await run('configs set --cluster auto.balance.enabled=true --dry-run')).stderr, /know no config/)
 })
 
 test('an option gets only one warning', async () => {
@@ -64,7 +64,7 @@ test('an option without effect is stored, and each form of the commands says so'
     const set = `configs set ${resource} ${name}=${value}`
     assert.match((await run(`${set} --dry-run`)).stderr, warning)
     assert.match((await json(`${set} --dry-run`))[0].warning, warning)
-    assert.match(await ok(set), new RegExp(`Changed 1 option of .*, but ${name} has no effect`))
+    assert.match(await ok(set), new RegExp(`Changed 1 config of .*, but ${name} has no effect`))
     assert.match((await json(set))[0].warning, warning)
     assert.match(await ok(`configs list ${resource}`), new RegExp(`^${name} .* no effect$`, 'm'))
     assert.match((await json(`configs list ${resource} ${name}`))[0].warning, warning)

@@ -12,12 +12,12 @@ function configOf(choices: Partial<ConfigChoices> = {}) {
 
 test('the line at the start says who can connect', () => {
   const of = (listeners: string, more = {}) => whoCanConnect(configOf({ override: { listeners, ...more } }))
-  assert.equal(whoCanConnect(configOf()), 'open to the network without a login')
+  assert.equal(whoCanConnect(configOf()), 'open to the network without authentication')
   assert.equal(whoCanConnect(configOf({ host: 'localhost' })), 'open to this machine only')
-  assert.equal(of('SSL://:1'), 'open to the network without a login')
-  assert.equal(of('SSL://:1', { 'ssl.client.auth': 'required' }), 'open to the network with a login')
-  assert.equal(of('SASL_SSL://:1,PLAINTEXT://[::1]:2'), 'open to the network with a login')
-  assert.equal(of('SASL_SSL://:1,CONTROLLER://:2'), 'open to the network without a login')
+  assert.equal(of('SSL://:1'), 'open to the network without authentication')
+  assert.equal(of('SSL://:1', { 'ssl.client.auth': 'required' }), 'open to the network with authentication')
+  assert.equal(of('SASL_SSL://:1,PLAINTEXT://[::1]:2'), 'open to the network with authentication')
+  assert.equal(of('SASL_SSL://:1,CONTROLLER://:2'), 'open to the network without authentication')
 })
 
 test('only plaintext listeners on a public address without an authorizer cause a warning', async () => {

@@ -101,13 +101,13 @@ test('each option of the plugins that has no effect causes a warning', () => {
     'rlmm.config.remote.log.metadata.producer.linger.ms': '9',
   })
   assert.deepEqual(warnings, [
-    'option rsm.config.compression.enabled has no effect: Ottla reads compressed segments, but writes them as they are',
-    'option rsm.config.fetch.chunk.cache.size has no effect: Ottla has its own cache and read-ahead',
-    'option rlmm.config.remote.log.metadata.producer.linger.ms has no effect: Ottla does not use it',
+    'config rsm.config.compression.enabled has no effect: Ottla reads compressed segments, but writes them as they are',
+    'config rsm.config.fetch.chunk.cache.size has no effect: Ottla has its own cache and read-ahead',
+    'config rlmm.config.remote.log.metadata.producer.linger.ms has no effect: Ottla does not use it',
   ])
   assert.deepEqual(started({ ...AIVEN, 'rsm.config.compression.enabled': 'false' }).warnings, [])
   assert.deepEqual(started({ 'remote.log.storage.url': '/store' }).warnings, [
-    'option remote.log.storage.url has no effect without remote.log.storage.system.enable=true',
+    'config remote.log.storage.url has no effect without remote.log.storage.system.enable=true',
   ])
 })
 

@@ -90,8 +90,8 @@ test('dynamic options apply to later logins, and invalid ones let nobody in', as
   const change = (jaas: string) =>
     sasl.onOptions(saslConfig(plain).withDynamic(new Map(), mapOf({ [JAAS]: `${PLAIN_MODULE} ${jaas}` })).config)
   await change('user_alice="hunter3')
-  assert.match(await logIn(sasl, alice), /its options are not in effect/)
-  assert.match(rig.log, /PLAIN on listener A, so it refuses all logins/)
+  assert.match(await logIn(sasl, alice), /its configs are not in effect/)
+  assert.match(rig.log, /PLAIN on listener A, so it refuses all clients/)
   await Promise.all([change('user_alice=hunter4;'), change('user_alice=hunter5;')])
   assert.equal(await logIn(sasl, alice), 'wrong password for user "alice"')
   assert.equal(await logIn(sasl, plainClient('alice', 'hunter5')), 'alice')

@@ -19,7 +19,7 @@ test('a class that the logins at a listener do not use causes only a warning', a
     const rig = new SaslRig()
     const sasl = await rig.open({ ...plain, [option]: 'com.example.Handler' })
     assert.equal(await logIn(sasl, plainClient('alice', 'secret')), 'alice')
-    assert.ok(rig.log.includes(`option ${option} `), rig.log)
+    assert.ok(rig.log.includes(`config ${option} `), rig.log)
   }
 })
 

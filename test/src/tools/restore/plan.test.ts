@@ -55,7 +55,7 @@ test('the identity of a restore has exactly the choices that shape its topics', 
   }
   await assert.rejects(planTopicRestore(job(['a'], { replicationFactor: 2 })), /1 broker/)
   await save({ a: TOPIC }, { selection: { topics: [], exclude: [], without: ['groups'] } })
-  assert.deepEqual((await planTopicRestore(job(['a']))).warnings, ['this backup has no offsets of groups'])
+  assert.deepEqual((await planTopicRestore(job(['a']))).warnings, ['this backup has no consumer group offsets'])
   const bare = await planTopicRestore(job(['a'], { restoresGroups: false, restoresSchemas: false }))
   assert.deepEqual([bare.warnings, bare.schemas], [[], null])
   assert.deepEqual((await planTopicRestore(job(['a'], { restoresGroups: false, backup: '1' }))).groups, [])

@@ -27,7 +27,7 @@ test('remove takes the active controller out of a static quorum, through that no
   const { status, stderr } = await run(`cluster remove ${id} --yes`)
   assert.equal(status, 0, stderr)
   assert.match(stderr, new RegExp(`Stop node ${id} now`))
-  assert.doesNotMatch(stderr, /Cannot cordon|registers as a controller|options, they remain/)
+  assert.doesNotMatch(stderr, /Cannot cordon|registers as a controller|configs, they remain/)
   assert.ok(!idsIn(await json('cluster describe')).includes(id))
   assert.match(await ok(`cluster remove ${id}`), /Nothing to do/)
   assert.equal((await ok('consume orders')).length, numbered(50).length)

@@ -91,7 +91,7 @@ test('an assertion is signed with an encrypted key, or comes from a file', async
   )
   await assert.rejects(formOf({ 'sasl.oauthbearer.assertion.private.key.passphrase': 'x' }), /passphrase is wrong/)
   await assert.rejects(formOf({ 'sasl.oauthbearer.assertion.algorithm': 'RS256' }), /cannot sign with RS256/)
-  await assert.rejects(open({}), /client.id: this option is required/)
+  await assert.rejects(open({}), /client.id: this config is required/)
 })
 
 test("the provider's description of an error is kept, short, on one line and without the secret", async () => {

@@ -128,7 +128,7 @@ test('options that change while the provider fails are applied when it is back',
   const { rig, sasl, check } = await open()
   rig.respond = () => 404
   await sasl.onOptions(saslConfig({ ...OPTIONS, 'sasl.oauthbearer.expected.issuer': 'other' }))
-  assert.match(await check(first.sign(claims)), /its options are not in effect: .*HTTP status 404/)
+  assert.match(await check(first.sign(claims)), /its configs are not in effect: .*HTTP status 404/)
   rig.respond = () => ({ keys: [first.jwk] })
   const applied = new Promise<void>(resolve => {
     rig.logger.info = (_, message) => (message.startsWith('applied') ? resolve() : undefined)

@@ -16,7 +16,7 @@ const client = (jaas: string) =>
 
 test('an unsecured token needs a user and valid times, and the listener warns', async () => {
   const sasl = await open()
-  assert.match(rig.log, /anyone can log in as any user/)
+  assert.match(rig.log, /anyone can authenticate as any user/)
   for (const [claims, expected] of [
     [{}, /^alice$/],
     [{ sub: ' ' }, /no user name/],

@@ -22,7 +22,7 @@ test('one invalid definition creates no topic', async t => {
   const cases: [object, RegExp][] = [
     [{ a: 0 }, /^topics.a: expected an integer from 1 to 10000$/],
     [{ a: { partition: 2 } }, /^topics.a.partition: unknown name; did you mean partitions\?$/],
-    [{ a: { config: { 'retention.msec': 1 } } }, /unknown topic option; did you mean retention.ms\?$/],
+    [{ a: { config: { 'retention.msec': 1 } } }, /unknown topic config; did you mean retention.ms\?$/],
     [{ a: { config: { 'cleanup.policy': 'x' } } }, /^topics.a.config.cleanup.policy: Invalid value x/],
     [{ a: { replicationFactor: 2 } }, /^topics.a: Unable to replicate the partition 2 time/],
     [{ 'a\u001b': 1 }, /^topics.a\\u001b: Topic name is invalid: 'a\\u001b'/],

@@ -24,7 +24,7 @@ test('configureGroup adds to the configs of the start, to which a reset returns'
 
 test('a start refuses invalid groups', async () => {
   const start = (workers: object) => startBroker({ groups: { workers } })
-  await assert.rejects(start({ config: { 'share.auto.ofset.reset': 'earliest' } }), /unknown group option; did you/)
+  await assert.rejects(start({ config: { 'share.auto.ofset.reset': 'earliest' } }), /unknown group config; did you/)
   await assert.rejects(start({ [RESET]: 'earliest' }), /groups.workers.share.*: unknown name; allowed: config/)
   await assert.rejects(start({ config: { [LOCK]: '1h' } }), /groups.workers.config: .*must be in the range/)
 })

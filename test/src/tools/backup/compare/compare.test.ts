@@ -373,9 +373,9 @@ test('moved offsets and other options of groups are changes, unless an old backu
     [/changed: Group 'g': a is not set in the backup/, configured()],
     [/wrong: Group 'g': a is not set in the backup/, configured(), suspect],
     [/changed: Group 'g': a is 2 in the backup/, configured(), suspect, saved(1, { a: '2' }), live(1)],
-    [/unchecked: Options cannot be read/, configured(DENIED)],
-    [/incomplete, unchecked: Options cannot be read/, configured(DENIED), saved(1, { a: '2' }), live(1)],
-    [/unchecked: Groups that have only options cannot be read/, failing('ListConfigResources', DENIED)],
+    [/unchecked: Configs cannot be read/, configured(DENIED)],
+    [/incomplete, unchecked: Configs cannot be read/, configured(DENIED), saved(1, { a: '2' }), live(1)],
+    [/unchecked: Groups that have only configs cannot be read/, failing('ListConfigResources', DENIED)],
   ])
 })
 

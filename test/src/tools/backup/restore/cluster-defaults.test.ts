@@ -45,7 +45,7 @@ test('a default of the old cluster is restored unless a new node has another val
 test('without the options of the old brokers, min.insync.replicas comes from a topic', () => {
   const restore = (inherited: object) =>
     restoreDefaults({ topics: [{ inherited }] } as unknown as BackupManifest, configWith())
-  assert.match(String(restore({})[1]), /^the backup lacks the options of the old brokers, such as min.insync/)
+  assert.match(String(restore({})[1]), /^the backup lacks the configs of the old brokers, such as min.insync/)
   const [config, notes] = restore({ [ISR]: '2' })
   assert.equal(config.get(ISR), 2)
   assert.match(notes[1]!, /such as default.replication.factor/)

@@ -138,7 +138,7 @@ test('ACLs and quotas are restored, and users without secrets are named', async 
   for (const text of [
     "ACL that denies User:b 't': left out",
     'quota vendor_rate=1',
-    'cannot log in: b.',
+    'cannot authenticate: b.',
     'authorizer',
   ]) {
     assert.ok(notes.includes(text), text)
@@ -174,7 +174,7 @@ test('a manifest with impossible topics is damaged', async () => {
 
 test("the name of a user does not become part of the example's shell syntax", async () => {
   const scramUsers = [{ user: "o'neil", mechanism: 'SCRAM-SHA-256' }]
-  assert.match((await planned({ t: ONE }, {}, { scramUsers })).notes, /log in: o'neil\. .*\[name=NAME,/)
+  assert.match((await planned({ t: ONE }, {}, { scramUsers })).notes, /authenticate: o'neil\. .*\[name=NAME,/)
 })
 
 test('topics can be left out, and the schemas only by their name', async () => {

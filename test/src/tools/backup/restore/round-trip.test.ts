@@ -107,7 +107,7 @@ test('a user without rights on the cluster saves the options of the visible grou
   const { text } = await restoreWith(folder, { data: dataDirectory })
   await using restored = await startBroker({ dataDirectory })
   assert.equal((await optionsOf(restored, GROUP, 'plain'))['consumer.session.timeout.ms'], '50000')
-  assert.match(text, /lacks the options of the old brokers/)
+  assert.match(text, /lacks the configs of the old brokers/)
 })
 
 const SHARE_CASES = [
