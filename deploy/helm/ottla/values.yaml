@@ -185,7 +185,7 @@ shutdown:
 # The ids of nodes that may be down while an upgrade restarts the others. That can cause an outage.
 upgradeWhileDown: []
 
-# A Job before each upgrade or rollback. It refuses restarts while a pod is down, and decommissions pods that are removed.
+# A Job before each upgrade or rollback. It refuses restarts while a pod is down, and decommissions removed pods.
 scaleDown:
   # Without it, check the pods yourself before an upgrade, and run `ottla cluster remove` before you lower replicas.
   enabled: true

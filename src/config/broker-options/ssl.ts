@@ -1,11 +1,15 @@
 import { ANY_LIST, boolean, className, list, oneOf, password, string } from '../option.js'
 
 export const sslOptions = {
-  'ssl.client.auth': string('none', 'mTLS (mutual TLS): whether client certificates are required, requested or ignored.', {
-    rule: oneOf(['required', 'requested', 'none']),
-    importance: 'MEDIUM',
-    mode: 'per-broker',
-  }),
+  'ssl.client.auth': string(
+    'none',
+    'Whether client certificates (mTLS, mutual TLS) are required, requested or ignored.',
+    {
+      rule: oneOf(['required', 'requested', 'none']),
+      importance: 'MEDIUM',
+      mode: 'per-broker',
+    },
+  ),
   'ssl.principal.mapping.rules': string('DEFAULT', 'Rules that shorten the distinguished name of a certificate.', {
     importance: 'LOW',
   }),
