@@ -1,8 +1,8 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 
-/** The linker's id of a program is within its first bytes: a build id on Linux, a UUID on macOS, a time on Windows. */
+/** The first bytes of an executable identify its build: a build id on Linux, a UUID on macOS, a time on Windows. */
 const HEADER_BYTES = 4096
-/** A smaller executable only starts a shared library that contains V8, as in the packages of Debian and Homebrew. */
+/** An executable up to this size is only a launcher for a shared library with V8, as in Debian and Homebrew. */
 const LAUNCHER_BYTES_MAX = 16 * 1024 * 1024
 
 /**
@@ -19,7 +19,8 @@ export function identifyNodeBuild(executable = process.execPath): string | null 
     try {
       readSync(descriptor, header, 0, HEADER_BYTES, 0)
       const { size, mtimeMs } = fstatSync(descriptor)
-      // A launcher may stay the same when its library changes, but a package manager then gives it a new time.
+      // An upgrade of the shared library may leave the launcher's bytes unchanged, so we also hash its modification
+      // time.
       hash = size > LAUNCHER_BYTES_MAX ? size : size ^ (mtimeMs / 1000)
     } finally {
       closeSync(descriptor)

@@ -82,7 +82,8 @@ function fail(message: string): never {
 const logLevel = () =>
   new Option('--log-level <level>', 'lowest log level that is printed').choices(LOG_LEVELS).default('info')
 
-const profile = () => new Option('--profile <profile>', 'use a cluster saved with `ottla profiles` (env: OTTLA_PROFILE)')
+const profile = () =>
+  new Option('--profile <profile>', 'use a cluster saved with `ottla profiles` (env: OTTLA_PROFILE)')
 
 const service = (flag: string, description: string, port: number) =>
   new Option(`--${flag} [address]`, description).preset(String(port)).argParser(httpAddress(`--${flag}`))
@@ -151,9 +152,7 @@ function addStart(program: Command, around: ProgramContext): void {
     .option('--port <number>', 'port for clients (0: any free port)', portNumber)
     .option('--data <directory>', 'data directory (log.dirs)')
     .addOption(
-      new Option('--ephemeral', 'store the data in a temporary directory, which is deleted on exit').conflicts(
-        'data',
-      ),
+      new Option('--ephemeral', 'store the data in a temporary directory, which is deleted on exit').conflicts('data'),
     )
     .option('--cluster-id <id>', 'cluster id for a new data directory (22 characters of base64)')
     .option('--tiered-storage <url>', TIERED_STORAGE)
@@ -169,7 +168,10 @@ function addStart(program: Command, around: ProgramContext): void {
     .addOption(service('console', 'serve the web console at [host:]port (docs/use/console.md)', 8080))
     .option('--controls', 'serve the test controls over HTTP; needs --http')
     .addOption(
-      new Option('--clock <kind>', 'a virtual clock can be advanced with the test controls').choices(['real', 'virtual']),
+      new Option('--clock <kind>', 'a virtual clock can be advanced with the test controls').choices([
+        'real',
+        'virtual',
+      ]),
     )
     .addOption(logLevel())
     .addOption(
@@ -199,13 +201,10 @@ function addCluster(program: Command, around: ProgramContext): Command {
     .option('--host <address>', 'with --nodes: address to listen on and to advertise; default: localhost')
     .option('--port <number>', "with --nodes: the first node's port for clients; default: 9092")
     .option('--http <[host:]port>', "with --nodes: the first node's port for /livez, /readyz and /metrics")
-    .addOption(service('registry', "serve a schema registry at this port, plus 10 for each further node", 8081))
-    .addOption(service('console', "serve the web console at this port, plus 10 for each further node", 8080))
+    .addOption(service('registry', 'serve a schema registry at this port, plus 10 for each further node', 8081))
+    .addOption(service('console', 'serve the web console at this port, plus 10 for each further node', 8080))
     .option('--machines <hosts>', 'with --nodes: the --host of each machine of the cluster, separated by commas')
-    .option(
-      '--cluster-id <id>',
-      'with --nodes: cluster id for a new data directory, needed to join a restored cluster',
-    )
+    .option('--cluster-id <id>', 'with --nodes: cluster id for a new data directory, needed to join a restored cluster')
     .addOption(logLevel())
     .action(async (files: string[], options: ClusterOptions) => {
       const { cluster } = await import('./local-cluster/cluster.js')
@@ -217,9 +216,7 @@ function addCluster(program: Command, around: ProgramContext): Command {
 function addContainer(program: Command): void {
   program
     .command('docker-start')
-    .description(
-      'start a node configured by KAFKA_* variables, like the apache/kafka image (docs/operate/docker.md)',
-    )
+    .description('start a node configured by KAFKA_* variables, like the apache/kafka image (docs/operate/docker.md)')
     .argument('[assignments...]', 'VARIABLE=value, overrides the environment')
     .action(async (assignments: string[]) => {
       const { dockerStart } = await import('./container/docker-start.js')

@@ -3,13 +3,13 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 
 export const COPY_WRITER_OPTION = 'ottla.copy.writer'
 
-/** The state of a mirror is in the topic that has this prefix and the mirror's name. */
+/** A mirror stores its state in a topic whose name is this prefix followed by the mirror's name. */
 export const MIRROR_TOPIC_PREFIX = '__ottla_mirror.'
 export const STAGING_PARTITION = 1
 
 /**
- * Whether a mirror stages batches of its topics in this partition. The ACLs of those topics do not apply there. So a
- * reader also needs ALTER on the cluster, with which it could change those ACLs anyway.
+ * Whether this is the partition in which a mirror stages batches of the mirrored topics. Reading it would bypass the
+ * ACLs of those topics. So a reader also needs ALTER on the cluster, which would let it change those ACLs anyway.
  */
 export function isStagingPartition(topic: string, index: number): boolean {
   return index === STAGING_PARTITION && topic.startsWith(MIRROR_TOPIC_PREFIX)

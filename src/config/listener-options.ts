@@ -1,4 +1,4 @@
-/** Decides whether a node reads an option that has the prefix `listener.name.<listener>.`. */
+/** Decides whether a node reads a config that has the prefix `listener.name.<listener>.`. */
 
 import type { NodeConfig } from './broker-config.js'
 import { usesSasl, usesTls } from './listeners.js'
@@ -13,11 +13,11 @@ const OF_MECHANISM = /^(sasl\.(?!enabled\.mechanisms$|mechanism\.|server\.max\.)
 const OF_ALL_MECHANISMS = ['sasl.enabled.mechanisms', 'sasl.server.max.receive.size']
 const MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer']
 
-/** Explains why `node` does not read an option with a listener prefix. Returns null if it does, or without a prefix. */
+/** Explains why `node` ignores a config with a listener prefix. Returns null if it is read, or has no such prefix. */
 export function whyPrefixIsIgnored(name: string, node: NodeConfig): string | null {
   if (!name.startsWith(LISTENER_PREFIX)) return null
   const rest = name.slice(LISTENER_PREFIX.length)
-  // A node also reads the options of the listeners that it connects to.
+  // A node also reads the configs of the listeners that it connects to as a client.
   const names = [...node.listeners.map(one => one.name), ...node.controllerListenerNames, node.interBrokerListenerName]
   const listeners = [...new Set(names.map(one => one.toLowerCase()))]
   const listener = listeners.find(one => rest.startsWith(`${one}.`))
@@ -42,7 +42,7 @@ function whyNoListener(rest: string, listeners: readonly string[], nodeId: numbe
   if (listeners.some(one => rest.toLowerCase().startsWith(`${one}.`))) {
     return 'write the name of the listener in lower case'
   }
-  // The image turns a single underscore in the name of a variable into a dot.
+  // The container image turns each single underscore in a variable's name into a dot, even inside a listener name.
   const meant = listeners.find(one => rest.startsWith(`${one.replace(/[_-]/g, '.')}.`))
   if (meant === undefined) return `node ${nodeId} has no such listener, only ${listeners.join(', ')}`
   const inVariable = meant.toUpperCase().replaceAll('_', '__').replaceAll('-', '___')

@@ -64,7 +64,7 @@ function prefixWarning(name: string, node: NodeConfig): string | null {
   return reason === null ? null : `config ${name} has no effect: ${reason}`
 }
 
-/** Like `whyPrefixIsIgnored`, but null for an option that would have no effect without its prefix either. */
+/** Like `whyPrefixIsIgnored`, but returns null if the config would have no effect even without its prefix. */
 function whyMisplaced(name: string, node: NodeConfig): string | null {
   return brokerOptionOf(name)?.effective === false ? null : whyPrefixIsIgnored(name, node)
 }
@@ -87,16 +87,16 @@ export function changeWarnings(
 
 export interface NoEffect {
   readonly reason: string | null
-  /** Whether only a dynamic value is sure to have no effect. */
+  /** True if the config may take effect when it is set at startup, although a dynamic value has no effect. */
   readonly mayApplyAtStart: boolean
 }
 
-/** Explains that an option has no effect, whatever its value. Returns null if it has one. */
+/** Returns the reason why a config has no effect, whatever its value. Returns null if the config is effective. */
 export function findNoEffect(scope: OptionScope, name: string, node: NodeConfig): NoEffect | null {
   const ofPrefix = scope === 'broker' ? whyMisplaced(name, node) : null
   if (ofPrefix !== null) return { reason: ofPrefix, mayApplyAtStart: false }
   const option = scope === 'broker' ? brokerOptionOf(name) : findOption(scope, name)
-  // The options of config providers and of tiered storage plugins are in no table, and are read at the start.
+  // An unknown broker config may belong to a config provider or a tiered storage plugin, which read it at startup.
   if (option === null) return scope === 'broker' ? { reason: 'the config is not known', mayApplyAtStart: true } : null
   if (AUTHORIZER_OPTIONS.includes(name)) return { reason: 'only its value at the start applies', mayApplyAtStart: true }
   if (option.effective !== false) return null

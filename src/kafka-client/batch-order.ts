@@ -23,9 +23,11 @@ import { type FetchPosition, fetchFromLeader, type LeaderFetch, type LeaderTrans
 import { nameOf } from './partitions.js'
 
 const OFFSET_BYTES = 8
-/** A probe asks for the batch and for this much of its successor. */
+/** A confirming fetch asks for the batch plus this many bytes, so that it also gets the header of the next batch. */
 const SUCCESSOR_BYTES = 1024
-/** A broker may need this time to read from a cold disk or an object store. It does not wait if it has the batch. */
+/**
+ * The wait of a confirming fetch. A broker may need it for a cold disk or object store, but otherwise answers at once.
+ */
 const PROBE_WAIT_MS = 500
 const LOG_CHANGES: readonly number[] = [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
 const WRONG_OFFSET = 'has a wrong base offset'
@@ -33,7 +35,7 @@ const WRONG_OFFSET = 'has a wrong base offset'
 export interface TrustedBatches {
   /** The whole batches at the start of the response that are intact and in order. */
   readonly records: Uint8Array
-  /** What is wrong with the batch after them, or null. Asking the same replica again does not help. */
+  /** The damage in the batch that follows `records`, or null. Fetching from the same replica again does not help. */
   readonly damage: Failure | null
 }
 
@@ -48,8 +50,9 @@ interface PlacedBatch {
 }
 
 /**
- * Checks the response to a fetch at `position`. Rejects only if a further fetch cannot reach the log. The result can
- * lack batches without naming a damage, if the source could not confirm them: fetch those again.
+ * Returns the batches of a fetch response that are intact and in order. It may send further fetches to confirm offsets,
+ * and rejects only if those cannot reach the log. Unconfirmed batches are left out without reporting damage, and the
+ * caller must fetch them again.
  */
 export async function trustBatches(
   transport: LeaderTransport,
@@ -63,7 +66,8 @@ export async function trustBatches(
   const { first, last, rest, fault } = scan(records, position.offset)
   if (first === null || last === null) return cutAt(rest, fault)
 
-  // The first batch may begin before the fetched offset. If its offset was lowered instead, a gap follows it.
+  // It is normal for the first batch to begin before the fetched offset. But if a gap follows that batch, corruption
+  // may have lowered its base offset, so we confirm it.
   if (first.baseOffset < position.offset && offsetAfter(records, first.at + first.bytes.length) !== first.endOffset) {
     const verdict = await probe(transport, position, first, first.baseOffset)
     if (verdict !== 'right') return cutAt(first, verdict === 'wrong' ? WRONG_OFFSET : null)
@@ -77,7 +81,7 @@ export async function trustBatches(
   return cutAt(verdict === 'right' ? rest : last, verdict === 'wrong' ? WRONG_OFFSET : null)
 }
 
-/** Walks over the intact batches whose offsets rise. `first` and `last` are among those that reach `offset`. */
+/** Scans batches while they are intact and their offsets rise. `first` and `last` skip batches before `offset`. */
 function scan(records: Uint8Array, offset: number) {
   let first = null as PlacedBatch | null
   let last = null as PlacedBatch | null
@@ -109,12 +113,12 @@ function sizeAt(records: Uint8Array, at: number): number | null {
   }
 }
 
-/** The base offset of the batch at `at`, if any. It is known even if the broker has cut that batch short. */
+/** Returns the base offset of the batch at `at`, or null. This works even if the broker has truncated the batch. */
 function offsetAfter(records: Uint8Array, at: number): number | null {
   return records.length >= at + OFFSET_BYTES ? claimedOffset(records, at) : null
 }
 
-/** The first offset of a batch. The header of a compressed message of an old format has only the last one. */
+/** Returns the first offset of a batch. A compressed legacy message must be decoded, as its header has the last one. */
 function claimedOffset(records: Uint8Array, at: number): number {
   const offset = batch.baseOffset(records, at)
   if (!sizeAt(records, at) || batch.magic(records, at) >= batch.CURRENT_MAGIC) return offset
@@ -122,12 +126,14 @@ function claimedOffset(records: Uint8Array, at: number): number {
     const offsets = Array.from(readLegacyRecords(records, at, INFLATED_BYTES_MAX), record => record.offset)
     return offset - (offsets.at(-1)! - offsets[0]!)
   } catch {
-    // Whoever reads the records reports what is wrong with them.
+    // Ignore the decoding error here. The caller reports it when it reads the records.
     return offset
   }
 }
 
-/** Asks the source whether it has the `claimed` batch at `offset`, which is one of the offsets that it claims. */
+/**
+ * Confirms the offsets of the `claimed` batch: a fetch at `offset`, which lies within it, must return the same batch.
+ */
 async function probe(
   transport: LeaderTransport,
   position: FetchPosition,
@@ -137,7 +143,7 @@ async function probe(
   const fetch = async (offset: number) => {
     const limits = { isCommitted: false, waitMs: PROBE_WAIT_MS, partitionBytes: claimed.bytes.length + SUCCESSOR_BYTES }
     const [fetched] = await fetchFromLeader(transport, [{ ...position, offset, lastFetchedEpoch: -1 }], limits)
-    // Without leader epochs, only such an error tells the reader that another log may answer next.
+    // Pass these errors on. Without leader epochs, they are the reader's only sign that the leader may have changed.
     if (LOG_CHANGES.includes(fetched!.errorCode)) throw refusal(fetched!, nameOf(position))
     const { first } = scan(fetched!.records, offset)
     return { ...fetched!, first, isSame: first !== null && Buffer.compare(first.bytes, claimed.bytes) === 0 }
@@ -153,8 +159,8 @@ async function probe(
   const isBeyondEnd = isOutOfRange || (errorCode === ErrorCode.NONE && offset >= highWatermark)
   if (first === null && !isBeyondEnd) return 'unknown'
 
-  // Compaction, retention or a truncation may have changed the log between the fetches. Then the batch is gone from
-  // its first place too. If it is still there, the source contradicts itself.
+  // The two fetches disagree. Compaction, retention or truncation may have removed the batch meanwhile, so we repeat
+  // the first fetch. If it still returns the batch, the batch's offset is wrong.
   const again = await fetch(claimed.expectedOffset)
   return again.isSame && (first !== null || offset >= again.highWatermark) ? 'wrong' : 'unknown'
 }

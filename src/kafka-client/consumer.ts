@@ -33,9 +33,9 @@ export interface ConsumerOptions {
   readonly takesNewPartitions: boolean
   readonly signal: AbortSignal
   warn(message: string): void
-  /** Called when a cursor passes offsets without records, unless the batches show that this is no loss. */
+  /** Called when a cursor skips offsets that have no records, unless compaction or transactions explain the gap. */
   onGap?(cursor: PartitionCursor, gap: OffsetRange): Promise<void>
-  /** Called when records were deleted after the cursor had read earlier ones. `warn` gets their offsets. */
+  /** Called when the log start offset overtakes a cursor that has already read records. `warn` names the offsets. */
   onOvertaken?(): void
 }
 
@@ -88,8 +88,8 @@ export class Consumer {
         if (!this.#requests.has(leader)) this.#requests.set(leader, this.#fetch(leader, cursors))
       }
       if (this.#requests.size === 0) return
-      // A pending promise keeps the result of each race that it has lost. So the race is for a leader and not for its
-      // reply, or a silent leader would keep all records of the other leaders in memory.
+      // The race resolves with a leader id, and not with the reply. A pending promise retains the result of every race
+      // that it has lost, so one unresponsive leader would otherwise keep the records of all other leaders in memory.
       const first = await Promise.race([...this.#requests].map(([leader, request]) => request.then(() => leader)))
       const reply = await this.#requests.get(first)!
       this.#requests.delete(reply.leader)
@@ -143,8 +143,8 @@ export class Consumer {
   }
 
   /**
-   * A read_committed fetch stays empty in a gap that ends at an open transaction. The first batch of that transaction
-   * proves the gap. It lies beyond `end`, so its records are never yielded.
+   * Fetches the batch after a gap that ends at an open transaction, because a read_committed fetch returns nothing
+   * there. That batch proves that the gap is real. It lies beyond `end`, so its records are never yielded.
    */
   async #fetchAfterGap(position: FetchPosition, end: number, fetched: LeaderFetch): Promise<Uint8Array | null> {
     const { records, lastStableOffset, highWatermark } = fetched

@@ -8,7 +8,7 @@ import * as batch from '#protocol/records/batch.js'
 import { isFiller } from '#protocol/records/foreign-producers.js'
 import { readLegacyRecords } from '#protocol/records/legacy.js'
 
-/** The most producers to remember, and so the longest gap that transactions can explain. */
+/** The most transactional producers that we track. This is also the longest gap that transactions can explain. */
 const PRODUCERS_MAX = 64
 export const INFLATED_BYTES_MAX = 256 * 1024 * 1024
 
@@ -18,7 +18,7 @@ export interface OffsetRange {
 }
 
 export interface Gap extends OffsetRange {
-  /** An 'unknown' gap is a loss, unless the topic is compacted. */
+  /** 'unknown' means that records were lost, unless the topic is compacted. */
   readonly cause: 'compaction' | 'transactions' | 'unknown'
 }
 
@@ -27,14 +27,16 @@ export function isThinned(bytes: Uint8Array, at: number): boolean {
   return batch.recordsCount(bytes, at) <= batch.lastOffsetDelta(bytes, at)
 }
 
-/** Follows the responses for one partition. */
+/** Finds the gaps in the successive fetch responses of one partition. */
 export class GapFinder {
   /** Whether a batch has shown that the log was compacted at some time, whatever the topic's configs say now. */
   #wasCompacted = false
   #endsWithTransaction = false
   #producers: Set<number> | null = null
 
-  /** Lists the gaps in intact batches that were fetched from `offset`. A thinned batch counts as a gap. */
+  /**
+   * Lists the gaps in intact batches fetched from `offset`. A batch that compaction has thinned also counts as a gap.
+   */
   find(bytes: Uint8Array, offset: number): Gap[] {
     const found: (OffsetRange & { readonly isThinned?: true; readonly isBesideTransaction?: boolean })[] = []
     let next = offset
@@ -63,8 +65,9 @@ export class GapFinder {
   }
 
   /**
-   * Each transactional producer may have begun one transaction in a gap. Between two plain batches, that explains only
-   * one offset. By default, the gap is the one after the last batch.
+   * Determines the cause of a gap. Each transactional producer can account for one missing offset, by beginning a
+   * transaction. Between two non-transactional batches, we accept only one such offset in total. By default, the gap is
+   * assumed to follow the last batch seen.
    */
   explain(range: OffsetRange, isBesideTransaction = this.#endsWithTransaction): Gap {
     const offsetsMax = Math.min(this.#producers?.size ?? 0, isBesideTransaction ? Infinity : 1)

@@ -78,7 +78,8 @@ export class Login {
     }
     if (state === 'failed') return 'authentication has failed'
     if (++this.#requests > REQUESTS_MAX) return `the client did not authenticate within ${REQUESTS_MAX} requests`
-    if (state === 'exchange') return key === SASL_AUTHENTICATE_KEY ? null : `the client sent ${name} during authentication`
+    if (state === 'exchange')
+      return key === SASL_AUTHENTICATE_KEY ? null : `the client sent ${name} during authentication`
     if (key === SASL_HANDSHAKE_KEY || (key === API_VERSIONS_KEY && state === 'versions')) return null
     return `the client sent ${name} without authenticating; this listener requires SASL`
   }
@@ -125,7 +126,8 @@ export class Login {
 
   #step(message: Buffer): LoginStep | Promise<LoginStep> {
     if (message.length > this.#host.messageBytesMax) return failure('a message exceeds sasl.server.max.receive.size')
-    if (this.#isBare && ++this.#requests > REQUESTS_MAX) return failure('the authentication exchange has too many messages')
+    if (this.#isBare && ++this.#requests > REQUESTS_MAX)
+      return failure('the authentication exchange has too many messages')
     const onError = (error: unknown): LoginStep => failure(`unexpected error: ${(error as Error).message}`)
     try {
       const step = this.#exchange!.step(message)

@@ -43,7 +43,10 @@ export class PendingLogins<C> {
     this.#pending.set(connection, { bytes: 0, timer: this.#clock.at(this.#clock.now() + LOGIN_MS_MAX, onTimeout) })
     if (this.#pending.size <= PENDING_LOGINS_MAX) return
     const [oldest] = this.#pending.keys()
-    this.#drop(oldest!, `more than ${PENDING_LOGINS_MAX} connections have not authenticated, and this one is the oldest`)
+    this.#drop(
+      oldest!,
+      `more than ${PENDING_LOGINS_MAX} connections have not authenticated, and this one is the oldest`,
+    )
   }
 
   /** Counts memory that a connection is about to take. */

@@ -1,4 +1,4 @@
-/** The names, arguments and flags of the commands for any Kafka cluster. docs/reference/commands.md lists them. */
+/** The names, arguments and flags of the commands for any Kafka cluster. `--help` prints them. */
 
 import { type Command, Option } from 'commander'
 import type { Environment } from '../../config/sources.js'
@@ -104,7 +104,9 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   const mirror = 'replicate a cluster into Ottla continuously, keeping its offsets (docs/reference/mirror.md)'
   addMirror(add('mirror', mirror, 'print the status as lines of JSON'), run)
   addProfiles(withOutputFlags(bare('profiles', 'save connection configs under a name'), host), host)
-  const setAside = program.command('set-aside').description('list, export and delete records that a broker removed from a log but kept on disk')
+  const setAside = program
+    .command('set-aside')
+    .description('list, export and delete records that a broker removed from a log but kept on disk')
   addSetAside(withOutputFlags(setAside, host), host)
   addCluster(syntax => withConnectionFlags(cluster.command(syntax), host), run, runLocally)
   cluster.hook('preSubcommand', refuseNodeOptions)
@@ -128,7 +130,7 @@ function refuseNodeOptions(cluster: Command, subcommand: Command): void {
 function withConnectionFlags(command: Command, host: Host, json?: string, place = bootstrapOption()): Command {
   command
     .addOption(place)
-    .option('--command-config <file>', "client configs for TLS and SASL, as in Kafka (env: OTTLA_COMMAND_CONFIG)")
+    .option('--command-config <file>', 'client configs for TLS and SASL, as in Kafka (env: OTTLA_COMMAND_CONFIG)')
     .option('--msk-iam <region>', MSK_IAM, once(nonEmpty))
     .option('--profile <profile>', 'use a cluster saved with `ottla profiles` (env: OTTLA_PROFILE)', once(nonEmpty))
     .addOption(
@@ -194,11 +196,7 @@ function addTopics(parent: Command, run: RunTask): void {
       "default: the broker's default.replication.factor",
       integer(1, INT16_MAX),
     )
-    .option(
-      '-c, --config <name=value>',
-      'a topic config, such as retention.ms=7d (repeatable)',
-      repeated(pair),
-    )
+    .option('-c, --config <name=value>', 'a topic config, such as retention.ms=7d (repeatable)', repeated(pair))
     .option('--if-not-exists', 'leave existing topics as they are')
     .action(run(topics.create))
   forceable(addAlter(parent.command('alter <topic>'), run))

@@ -1,4 +1,4 @@
-/** What `backup verify --against` and `mirror verify` print. */
+/** Formats the output of `backup verify --against` and `mirror verify`. */
 import type { Comparison } from '../../tools/transfer/compare/findings.js'
 import { counted } from './table.js'
 import type { Terminal } from './terminal.js'
@@ -7,7 +7,7 @@ export const DIFFERENT_STATUS = 4
 const SHOWN_CHANGES_MAX = 20
 const LOG_INTERVAL_MS = 60_000
 
-/** Returns a function that updates the progress line of a terminal. A log gets a line once a minute. */
+/** Returns a function that shows progress. If the output is not a terminal, it prints a line once a minute. */
 export function showProgress(terminal: Terminal, now: () => number): (records: number, share?: number) => void {
   let loggedAt = now()
   return (records, share) => {

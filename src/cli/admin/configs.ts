@@ -41,7 +41,7 @@ export async function list(session: AdminSession, options: ResourceOptions, name
     names.length > 0 ? names.includes(name) : options.all || source !== 'default',
   )
   const warnings = await findWarnings(session, resource, rows)
-  // With --all, the table marks the many built-in values without effect, and that is enough.
+  // Do not warn about defaults. With --all, many of them have no effect, and the table already marks those.
   for (const { name, source } of rows) {
     if (source !== 'default' && warnings.has(name)) session.terminal.note(`Warning: ${warnings.get(name)!.text}`)
   }
@@ -95,7 +95,8 @@ async function change(
   changes: readonly ConfigChange[],
 ): Promise<void> {
   const resource = await findResource(session.client, options)
-  // Validate before reading. If the user may do neither, the audit log then has the change that was refused.
+  // Validate the change before reading the current values. If the user may neither alter nor describe configs, the
+  // audit log then records the refused change, and not just a refused read.
   await resource.change(changes, true).catch(error => {
     throw options.topic === undefined ? error : withOptionHint(error, changes)
   })

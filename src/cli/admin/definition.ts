@@ -19,7 +19,9 @@ export function lazy(load: () => Promise<CommandTask>): CommandTask {
 
 /** Adds --dry-run and --yes to a command that calls `AdminSession.confirm`. */
 export function withConfirmationFlags(command: Command): Command {
-  return command.option('--dry-run', 'show the change, but do not make it').option('-y, --yes', 'do not ask for confirmation')
+  return command
+    .option('--dry-run', 'show the change, but do not make it')
+    .option('-y, --yes', 'do not ask for confirmation')
 }
 
 /**
@@ -40,7 +42,7 @@ export function refuseParentFlags(purpose: string): (parent: Command, subcommand
 export function withTieringFlags(command: Command): Command {
   const about = 'local retention per partition, such as 1h or 10GiB; implies --tiered (repeatable)'
   return command
-    .option('--tiered', "use tiered storage: upload closed segments to the object store")
+    .option('--tiered', 'use tiered storage: upload closed segments to the object store')
     .option('--local-retention <limit>', about, repeated(nonEmpty))
 }
 

@@ -23,7 +23,11 @@ export function addCheck(program: Command): void {
         .argParser(text)
         .conflicts('done'),
     )
-    .option('--dead-letter <topics>', 'retry and dead letter topics; a record sent there counts as finished', listed(nonEmpty))
+    .option(
+      '--dead-letter <topics>',
+      'retry and dead letter topics; a record sent there counts as finished',
+      listed(nonEmpty),
+    )
     .option('--exactly-once', 'fail if a record is finished twice')
     .option('--scenario <names>', scenarios, listed(nonEmpty))
     .option('--random-seed <number>', 'repeat the order and timing of an earlier check', once(integer(0)))
@@ -34,7 +38,11 @@ export function addCheck(program: Command): void {
     .option('--json', 'print the report as JSON')
     .option('--stop-with-parent', 'stop when the parent process ends')
     .optionsGroup('The temporary broker:')
-    .option('--port <number>', 'broker port, for a consumer with a fixed address; default: any', once(integer(0, PORT_MAX)))
+    .option(
+      '--port <number>',
+      'broker port, for a consumer with a fixed address; default: any',
+      once(integer(0, PORT_MAX)),
+    )
     .option('--seed <file>', 'create the topics, schemas and records of a seed file (docs/testing/seed.md)', text)
     .addOption(new Option('--registry [port]', registry).preset('8081').argParser(integer(0, PORT_MAX)))
     .optionsGroup('Input:')

@@ -23,7 +23,7 @@ export async function readInput(kafka: EmbeddedBroker, flags: CheckFlags): Promi
   const connection = { bootstrapServer, timeout: TIMEOUT_MS, ...(registryUrl !== null && { registry: registryUrl }) }
   const target = await resolveTarget(connection, { OTTLA_PROFILE: '' }, TIMEOUT_MS)
   const session = new AdminSession(target, new Terminal(process), connection)
-  // The summary of the import would mislead, and standard output is for the report.
+  // Suppress the summary of the import. It would mislead, and standard output is reserved for the check's report.
   session.show = async () => {}
   try {
     await produce(session, { ...rest, file: file!, partition: 0, newTimestamps: true, compression: 'none' }, topic)
@@ -32,7 +32,8 @@ export async function readInput(kafka: EmbeddedBroker, flags: CheckFlags): Promi
     session.close()
   }
 
-  // A value with a schema is decoded, so that its id can change when the record is reused.
+  // Keep the decoded form of keys and values that have a schema, because the schema id may differ when we produce the
+  // record again.
   const range = { partition: 0, fromOffset, timeout: TIMEOUT_MS }
   const [raw, decoded] = [await kafka.records(topic, { ...range, format: 'bytes' }), await kafka.records(topic, range)]
   await kafka.reset()

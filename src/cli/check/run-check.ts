@@ -33,7 +33,7 @@ export interface CheckFlags extends ImportFlags {
 const STATUSES: Readonly<Record<CheckReport['verdict'], number>> = { pass: 0, fail: 1, 'not shown': 3 }
 const INPUT_FLAGS = /^(format|encoding|startLine|keySeparator|delimiter|decimalMark|headerLine|\w+Columns?)$/
 
-/** Runs `ottla check`, and returns its exit status. If the check cannot run, that is 2, because 1 is a verdict. */
+/** Runs `ottla check`, and returns its exit status. Status 1 is a verdict, so a check that cannot run returns 2. */
 export async function runCheck(command: readonly string[], flags: CheckFlags): Promise<number> {
   const terminal = new Terminal(process)
   let status = 0
@@ -82,7 +82,8 @@ async function start(flags: CheckFlags): Promise<EmbeddedBroker> {
   if (seed !== undefined && /^\d+$/.test(seed) && !existsSync(seed)) {
     throw usage(`--seed names a file. To repeat a check, use --random-seed ${seed}`)
   }
-  // The check evicts dead members itself. A live one that loses its connection keeps its session, as with Kafka.
+  // Do not evict members on disconnect: as in Kafka, a live consumer keeps its session when it loses its connection.
+  // The check itself evicts the consumers that it has killed.
   const options = { 'group.disconnect.timeout.ms': -1 }
   return await startBroker({
     port,

@@ -35,7 +35,7 @@ export async function createLogger(
   // Track the child loggers: pino copies the level when it creates a child, so a change must be applied to each.
   const children = new Set<pino.Logger>([root])
   const wrap = (logger: pino.Logger, isAudit = false): Logger => {
-    // The audit log keeps the level of the start, so that a client cannot silence it.
+    // The audit logger keeps its startup level, so that a client cannot silence it by changing the log level.
     if (isAudit) logger.level = level
     else children.add(logger)
     return {

@@ -79,7 +79,7 @@ export function writeNewQuorum(
     writer.discard()
     throw error
   }
-  // The operator has chosen this metadata, so the node may lead even if damage has taken records from it.
+  // Let the node become leader even if corruption has removed metadata records: the operator has chosen this log.
   disk.remove(`${folder}/${ABSTAINS_NAME}`)
   disk.syncDirectory(folder)
   return copy.path

@@ -37,13 +37,13 @@ export function findLacks(manifest: BackupManifest, scope: RestoreScope): Proble
   // The problems of older backups have no kind and no topic, so each of them may concern this restore.
   const problems = manifest.problemDetails ?? manifest.problems.map((text): Problem => ({ kind: 'other', text }))
   return problems.filter(({ kind, topic }) => {
-    // The old cluster had deleted these records too by the time of the backup.
+    // The source cluster had already deleted these records when the backup was made, so the restore lacks nothing.
     if (kind === 'records-deleted') return false
     return topic === undefined ? (concerns[kind] ?? true) : restored.has(topic) || isSelected(selection, topic)
   })
 }
 
-/** Words the failure with which an incomplete restore ends. `lacks` is not empty. */
+/** Returns the error message for an incomplete restore. `lacks` must not be empty. */
 export function describeLacks(lacks: readonly Problem[]): string {
   const topics = unique(lacks.flatMap(({ topic }) => topic ?? []))
   const place = topics.length === 0 ? '' : ` (${abridged(topics)})`

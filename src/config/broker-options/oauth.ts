@@ -20,10 +20,14 @@ export const oauthOptions = {
     importance: 'MEDIUM',
     mode: 'per-broker',
   }),
-  'sasl.login.refresh.window.jitter': double(0.05, 'Largest random jitter that is added to the refresh time of a token, as a fraction.', {
-    importance: 'MEDIUM',
-    mode: 'per-broker',
-  }),
+  'sasl.login.refresh.window.jitter': double(
+    0.05,
+    'Largest random jitter that is added to the refresh time of a token, as a fraction.',
+    {
+      importance: 'MEDIUM',
+      mode: 'per-broker',
+    },
+  ),
   'sasl.login.refresh.min.period.seconds': short(60, 'Shortest time between two refreshes of a token.', {
     importance: 'MEDIUM',
     mode: 'per-broker',
@@ -38,7 +42,9 @@ export const oauthOptions = {
   'sasl.login.read.timeout.ms': int(null, 'Time limit for reading from the authentication provider.', {
     importance: 'LOW',
   }),
-  'sasl.login.retry.backoff.max.ms': long(10_000, 'Largest pause before a token request is retried.', { importance: 'LOW' }),
+  'sasl.login.retry.backoff.max.ms': long(10_000, 'Largest pause before a token request is retried.', {
+    importance: 'LOW',
+  }),
   'sasl.login.retry.backoff.ms': long(100, 'First pause before a token request is retried.', { importance: 'LOW' }),
   'sasl.oauthbearer.jwt.retriever.class': className(
     'org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever',

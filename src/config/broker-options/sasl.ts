@@ -26,7 +26,9 @@ export const saslOptions = {
   'sasl.client.callback.handler.class': className(null, 'Class that supplies SASL credentials.', {
     importance: 'MEDIUM',
   }),
-  'sasl.login.class': className(null, "Class that implements Kafka's Login interface for SASL.", { importance: 'MEDIUM' }),
+  'sasl.login.class': className(null, "Class that implements Kafka's Login interface for SASL.", {
+    importance: 'MEDIUM',
+  }),
   'sasl.login.callback.handler.class': className(null, 'Class that supplies the credentials for SASL authentication.', {
     importance: 'MEDIUM',
   }),
@@ -50,11 +52,15 @@ export const saslOptions = {
     mode: 'per-broker',
     effective: false,
   }),
-  'sasl.kerberos.min.time.before.relogin': long(60_000, 'Shortest time between two attempts to refresh a Kerberos ticket.', {
-    importance: 'MEDIUM',
-    mode: 'per-broker',
-    effective: false,
-  }),
+  'sasl.kerberos.min.time.before.relogin': long(
+    60_000,
+    'Shortest time between two attempts to refresh a Kerberos ticket.',
+    {
+      importance: 'MEDIUM',
+      mode: 'per-broker',
+      effective: false,
+    },
+  ),
 }
 
 /** Broker options of logins and principals. */

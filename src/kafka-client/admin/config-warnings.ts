@@ -49,7 +49,7 @@ export async function readConfigWarnings(
 
   const reports = answers.flatMap(one => NO_EFFECT_TAG.read(one) ?? [])
   for (const { name, reason, mayApplyAtStart } of reports[0]?.options ?? []) {
-    // A cluster default may be meant for a listener that only some brokers have.
+    // Warn only if all brokers ignore the config. A cluster-wide default may be for a listener that only some have.
     if (!reports.every(({ options }) => options.some(one => one.name === name))) continue
     const source = byName.get(name)?.source
     if (mayApplyAtStart && source !== 'broker' && source !== 'cluster') continue
@@ -59,7 +59,10 @@ export async function readConfigWarnings(
   return warnings
 }
 
-/** For the cluster, asks every broker about itself, because only some may run Ottla or have a value of their own. */
+/**
+ * Sends DescribeConfigs for a resource. For cluster-wide defaults, it asks each broker for its own configs, because
+ * only some brokers may run Ottla or override the default.
+ */
 async function describeAtBrokers(survey: Survey, type: ConfigTargetType, resourceName: string, keys: string[]) {
   const { client } = survey
   const requestFor = (name: string) => ({

@@ -98,7 +98,7 @@ export function buildOffsetFetch(names: readonly string[]) {
   return { groupId: names[0]!, topics: null, groups: names.map(groupId => ({ groupId, topics: null })) }
 }
 
-/** Builds an OffsetCommit request of a client that is not a member. It has no leader epochs. */
+/** Builds an OffsetCommit request for a client that is not a group member. The offsets carry no leader epochs. */
 export function buildOffsetCommit<T extends Committed>(
   groupId: string,
   offsets: readonly T[],

@@ -65,7 +65,8 @@ async function openValidator(settings: SaslSettings, ports: SaslPorts, signal: A
   settings.requireJaas()
   ports.logger.warn(
     {},
-    `listener ${settings.listenerName} accepts OAuth tokens without a signature, so anyone can authenticate as any user. ` +
+    `listener ${settings.listenerName} accepts OAuth tokens without a signature, ` +
+      'so anyone can authenticate as any user. ' +
       `For production, set ${settings.nameOf(HANDLER)}=${OAuthClass.signedValidator}`,
   )
   return unsecuredValidator(settings, ports.clock)

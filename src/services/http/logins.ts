@@ -80,7 +80,8 @@ export class Logins {
       if (known.get(key) !== earlier) return this.logIn(credentials, clientAddress)
     }
     const checks = this.#checksByAddress.get(clientAddress) ?? 0
-    if (checks >= CHECKS_MAX) throw new HttpError(429, 'too many authentication attempts from this address are in progress')
+    if (checks >= CHECKS_MAX)
+      throw new HttpError(429, 'too many authentication attempts from this address are in progress')
     this.#checksByAddress.set(clientAddress, checks + 1)
     if (known.size >= ACCEPTED_MAX) known.delete(known.keys().next().value!)
     const check = this.#check(parts, credentials, clientAddress)

@@ -35,9 +35,7 @@ export function readHttpSettings(config: BrokerConfig, isImage: boolean): HttpSe
   if (token !== null && !/^[!-~]+$/.test(token)) throw new Error('http.token: expected ASCII characters without blanks')
   const needsToken = token === null && isSecured(config)
   if (hasControls && needsToken && !isLoopback(address.host)) {
-    throw new Error(
-      'the test controls bypass authentication and ACLs: set http.token, or an http.listener on loopback',
-    )
+    throw new Error('the test controls bypass authentication and ACLs: set http.token, or an http.listener on loopback')
   }
   return { ...address, token, isOptional, showsNames: !needsToken }
 }

@@ -24,7 +24,7 @@ export function selectionOf({ selection }: Pick<BackupManifest, 'selection'>): S
   return selection ?? EVERYTHING
 }
 
-/** Whether a backup would have a topic of this name, if the cluster had had one. */
+/** Whether the backup would contain this topic if it had existed: it is selected, and no problem may have hidden it. */
 export function wouldHaveTopic(manifest: BackupManifest, name: string): boolean {
   const mayLack = manifest.problemDetails?.some(
     ({ kind, topic = name }) => topic === name && TOPIC_OMISSIONS.includes(kind),
@@ -101,8 +101,9 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
 }
 
 /**
- * Returns a test whether the problems of `newer` may concern a topic or a group. A problem without a name counts only
- * if it is new. Otherwise each topic or group that a restricted user's cluster deletes would keep a backup for ever.
+ * Returns a function that tests whether `newer` may have failed to read a topic or group. A problem that names no topic
+ * or group could concern any, but counts only if `older` lacks it. Otherwise a user with restricted ACLs, whose backups
+ * always have such a problem, could never prune a backup that has a deleted topic or group.
  */
 function findUnread(newer: BackupManifest, older: BackupManifest, kinds: readonly string[], field: 'topic' | 'group') {
   const listNames = ({ problemDetails = [] }: BackupManifest) =>
@@ -116,7 +117,10 @@ export function omissionsText(omissions: readonly string[]): string {
   return abridged(omissions, NAMES_SHOWN_MAX)
 }
 
-/** A group that cannot be read may still have the offsets that were committed during the backup. */
+/**
+ * Whether `newer` lacks offsets that `older` has. An unreadable group may be partly saved, from commits seen during the
+ * backup.
+ */
 function lacksOffsets(newer: SavedGroup | undefined, older: SavedGroup): boolean {
   const partitions = new Set(newer?.offsets.map(nameOf))
   return newer === undefined || older.offsets.some(one => !partitions.has(nameOf(one)))
@@ -124,7 +128,7 @@ function lacksOffsets(newer: SavedGroup | undefined, older: SavedGroup): boolean
 
 function lacksRecords(newer: SavedPartition | undefined, older: SavedPartition): boolean {
   if (newer === undefined || older.startOffset === older.endOffset) return false
-  // The source has lost records in the middle of its log, which the older backup may have saved before.
+  // If the source has lost records in the middle of its log, the older backup may still have them.
   const { missing } = newer
   if (missing !== undefined && newer.log !== older.log && missing.startOffset < older.endOffset) {
     if (older.missing?.endOffset !== missing.endOffset || older.missing.startOffset > missing.startOffset) return true

@@ -64,7 +64,7 @@ export function* brokerOptionFindings(
   }
 }
 
-/** Reports each durability setting of the brokers' static configuration that a stored value overrides. */
+/** Reports each durability config in a broker's static configuration that a dynamic config overrides. */
 export function* overriddenSettingFindings(brokers: readonly ConfigLayers[]): Generator<Finding> {
   const all = brokers.flatMap(layers => findOverriddenSettings(layers).map(one => ({ ...one, nodeId: layers.nodeId })))
   for (const same of groupBy(all, ({ setting, winner }) => `${setting} ${winner}`).values()) {
@@ -78,7 +78,10 @@ export function* overriddenSettingFindings(brokers: readonly ConfigLayers[]): Ge
   }
 }
 
-/** Reports each option with a listener prefix that no broker reads. In a shared file, it may be meant for only some. */
+/**
+ * Reports each config with a listener prefix that all brokers ignore. If only some ignore it, it may come from a shared
+ * file and be meant for the others.
+ */
 export function* ignoredSettingFindings(options: readonly ListenerOption[]): Generator<Finding> {
   for (const [name, same] of groupBy(options, ({ name }) => name)) {
     if (same.some(({ reason }) => reason === null)) continue

@@ -48,7 +48,7 @@ export async function configLayers(
 export interface ListenerOption {
   readonly nodeId: number
   readonly name: string
-  /** Why the broker ignores the option. Null if it gives no reason, as Apache Kafka never does. */
+  /** Why the broker ignores the config. Null if the broker gives no reason; Apache Kafka never gives one. */
   readonly reason: string | null
 }
 

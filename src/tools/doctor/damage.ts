@@ -11,12 +11,12 @@ import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newError,
 export type Damage = ScrubStatus['damaged'][number] & { readonly node: number }
 export type Repair = ScrubStatus['repairs'][number] & { readonly node: number }
 
-/** A repair remains a finding for this long, as a hint at a failing disk. */
+/** The doctor reports a finished repair for this long, because it may point to a failing disk. */
 const RECENT_MS = 24 * 3_600_000
 /** The default of `clock.skew.max.ms`. */
 const SKEW_MS_MAX = 60_000
 
-/** `all` maps the id of each broker to its status, or to null if it runs Kafka or an older Ottla. */
+/** Reports damage, repairs and clock skew. `all` has each broker's status, or null for Kafka and older Ottla. */
 export function examineIntegrity(all: ReadonlyMap<number, ScrubStatus | null>, nowMs: number): Examined {
   const statuses = [...all].flatMap(([node, status]) => (status === null ? [] : { node, ...status }))
   if (statuses.length === 0) throw new CheckSkipped('needs Ottla 0.13.0 or newer')
@@ -42,7 +42,7 @@ function isLost({ missing }: Pick<Damage, 'missing'>): boolean {
   return missing.length > 0
 }
 
-/** `replicas` belong to one partition. */
+/** Reports the lost records of one partition, given its damaged `replicas`. */
 function lossFinding(replicas: readonly Damage[]): Finding {
   const first = replicas[0]!
   const offsets = offsetsText(mergeRanges(replicas.flatMap(({ missing }) => missing)), 5)

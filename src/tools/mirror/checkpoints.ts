@@ -3,8 +3,8 @@
  *
  *   1. start offsets   before the groups, because a pipeline deletes records only after it has committed their offsets
  *   2. groups          before the samples, so that no group points beyond the records
- *   3. samples, cut    the pumps store all batches up to the last sample
- *   4. topics          a partition that has appeared meanwhile may have a part of a transaction, so the attempt ends
+ *   3. samples, cut    sample the high watermarks, and wait until all batches before them are stored
+ *   4. topics          give up if a partition has appeared meanwhile, because it may hold part of a transaction
  *   5. schemas         after the samples, so that each record has its schema
  */
 
@@ -32,11 +32,11 @@ const IDLE_PAUSE_MS = 800
 const PAUSE_MS_PER_ROW = 0.1
 /** The shortest time without a new record after which the source counts as quiet. */
 const QUIET_MS = 750
-/** The status names what a checkpoint waits for only when the last one is this old. */
+/** If the last checkpoint is older than this, the status lists what the next one is waiting for. */
 const OVERDUE_MS = 2000
-/** After this many attempts in a row, gaps that transactions explain no longer abandon a checkpoint. */
+/** A gap in a compacted log that transactions could explain abandons at most this many checkpoint attempts in a row. */
 const GAP_ATTEMPTS_MAX = 3
-/** The most producers with an open transaction that a checkpoint names. One is enough to refuse a strict promotion. */
+/** A checkpoint lists at most this many producers with open transactions. A strict promotion fails with even one. */
 const OPEN_PRODUCERS_MAX = 10
 /** How long the offset of a deleted group is remembered. By then it has expired in the target too. */
 const GONE_OFFSET_MS = 8 * 86_400_000
@@ -69,7 +69,7 @@ export class Checkpointer {
     this.#changedAt = session.job.clock.now()
   }
 
-  /** Lists what holds up the next checkpoint, or the quiet one that a promotion waits for. */
+  /** Lists what delays the next checkpoint, or the checkpoint without new records that a promotion waits for. */
   listWaits(): Problem[] {
     const { logs, job, target } = this.#session
     const running = logs.filter(log => log.stopped === null)
@@ -159,7 +159,7 @@ export class Checkpointer {
     if (hasNewOffsets || session.logs.length > logs.length + leftOut.length)
       throw checkpointAbandoned('partitions were added')
     const unprovenTables = this.#judgeGaps(logs.filter((log, at) => log.gapCounts.ofTransactions > gapCounts[at]!))
-    // Batches that follow an empty tail may have been taken, but not stored yet.
+    // Batches may have arrived after a gap at the end of a log. The checkpoint is invalid until they are stored.
     const unstored = logs.find((log, at) => log.withEmptyTail(log.storedOffset) < search.samples[at]!.at(-1)!)
     if (unstored !== undefined) throw checkpointAbandoned(`${unstored.name} has new records after a gap`)
     const late = groupBy(cut.late, ({ partition }) => partition)
@@ -190,7 +190,7 @@ export class Checkpointer {
       absentTopics,
     }
     const offsets = offsetRows(state, groups.groups(cut.late), id => groups.isUnread(id), new Map(cuts), timeMs)
-    // A promotion may act on a checkpoint at once, so the problems are stored with it.
+    // Store the problems together with the checkpoint, because a promotion may use the checkpoint immediately.
     const change = () => ({
       checkpoint,
       cuts: [...cuts, ...otherCuts],
@@ -203,8 +203,9 @@ export class Checkpointer {
   }
 
   /**
-   * In a compacted log, a gap that looks like the start of a transaction may be a removed value. Its successor may lie
-   * beyond the cut, so we try again. If such gaps keep coming, we go on, and return the partitions for the report.
+   * Abandons the checkpoint if a compacted log has a new gap that transactions could explain. The gap could also be a
+   * value that compaction removed, and its replacement may lie beyond the checkpoint. After GAP_ATTEMPTS_MAX attempts
+   * we accept the gaps, and return their partitions for the report.
    */
   #judgeGaps(withGaps: readonly SourceLog[]): TopicPartition[] {
     const tables = withGaps.filter(log => log.compaction.isOn)
@@ -242,7 +243,10 @@ function listKnownGroups({ offsets }: MirrorState): GroupName[] {
   return [...types].map(([id, type]) => ({ id, type }))
 }
 
-/** The offsets of groups in the covered partitions. Those of other partitions and of unread groups stay unchanged. */
+/**
+ * Builds the checkpoint's rows of committed offsets. Rows stay unchanged for partitions outside the checkpoint, and for
+ * groups that could not be read.
+ */
 function offsetRows(
   state: MirrorState,
   groups: readonly SavedGroup[],

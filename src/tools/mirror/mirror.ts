@@ -184,12 +184,12 @@ class Mirror {
     const origin = { clusterId, settings: job.settings, startedMs, readsRegistry: job.source.registry !== null }
     await target.update(() => ({ origin }))
     await release(target, 'wait')
-    // The released batches may have begun or ended transactions.
+    // Read the open transactions again, because the staged batches just appended may have begun or ended some.
     await target.confirm([...target.copies.values()])
     const syncAcls = sharedRuns(() => followAcls(session))
     const topics = new TopicFollower(session, syncAcls)
     await topics.resume()
-    // The source may die before this session has looked again at what it hides.
+    // Keep the stored problems about hidden topics and groups. The source may fail before we can check them again.
     const stored = (...kinds: string[]) => target.state.problems.filter(({ kind }) => kinds.includes(kind))
     session.problems.set('hidden', stored('source-hides-topics', 'source-hides-groups'))
     session.problems.set('groups', stored('group-not-copied'))

@@ -1,11 +1,11 @@
 /*
- * A promotion makes the copies of a mirror ordinary topics. Each step can be repeated, so a second command completes
- * an interrupted one.
+ * A promotion turns the mirrored topics into ordinary topics. Each step can be repeated, so running the command again
+ * completes an interrupted promotion.
  *
- *   1. Claim the state topic and the copies. No mirror can write or start after that.
+ *   1. Claim the state topic and the mirrored topics. No mirror can write or start after that.
  *   2. Append the staged batches. COMMIT markers outside the last checkpoint become ABORT markers. Pad empty tails.
- *   3. Abort the open transactions, and apply the start offsets and the groups' offsets of the checkpoint.
- *   4. Release the copies, and the state topic last. Producers can write from here on, so step 3 is never repeated.
+ *   3. Abort the open transactions, and apply the start offsets and the committed offsets of the checkpoint.
+ *   4. Release the mirrored topics, then the state topic. Producers can now write, so step 3 is never repeated.
  */
 
 import { strict as assert } from 'node:assert'
@@ -48,7 +48,7 @@ export async function promoteMirror(job: PromotionJob): Promise<Promotion> {
   const quietEnds = listEnds(state)
   const groups = isBegun ? { ahead: [], active: [] } : await compareGroups(target, () => reader.catchUp())
   const undecided = describeGroups(groups, job.groupOffsets)
-  // The state was read again, so the source may have got records since the quiet checkpoint.
+  // Start over if the source has received new records since we saw it idle. `compareGroups` has reread the state.
   if (isQuiet && !isDeepStrictEqual(listEnds(state), quietEnds)) return promoteMirror(job)
   const plan = withProblems({ ...describePlan(name, state, isQuiet), groupsAhead: groups.ahead }, undecided)
   if (job.isDryRun) return { ...plan, wasPromoted: false, abortedTransactions: 0, ends: [] }

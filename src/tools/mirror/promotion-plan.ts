@@ -1,4 +1,4 @@
-/** Tells what a promotion lacks, from the state of its mirror. */
+/** Works out from a mirror's state which data a promotion would be missing. */
 
 import { nameOf } from '../../kafka-client/partitions.js'
 import { dateOf } from '../../runtime/node/real-time.js'
@@ -11,8 +11,8 @@ import type { PromotionJob, PromotionPlan } from './types.js'
 const SPLIT = 'Transactions that wrote to it may be there in part.'
 
 /**
- * `isQuiet` says that the source has answered, and got nothing new. `ends` has the real ends of the copies. Without it,
- * the plan assumes those that the mirror has last reported.
+ * Describes what a promotion would be missing. `isQuiet` means that the source has responded and has no new records.
+ * `ends` has the actual end offsets of the mirrored partitions, and defaults to those that the mirror last reported.
  */
 export function describePlan(
   name: string,
@@ -69,7 +69,7 @@ function reportPartitions(state: MirrorState, ends: ReadonlyMap<string, number> 
     const text = `${key}: the target has lost offsets ${end} to ${cut.endOffset - 1}, which it had.`
     if (end < cut.endOffset) report.problem('records-lost-in-target', text, partitionOf(cut))
   }
-  // Leave out the remedies. They may advise to delete a copy, which may be the last one now.
+  // Omit the remedies. They may advise deleting a mirrored topic, which may now hold the only copy of its records.
   for (const [key, history] of state.histories) {
     const { stopped, mayLackTombstones } = history
     if (stopped !== null) report.problem('partition-stopped', `${key} was stopped: ${stopped}.`, partitionOf(history))
@@ -96,7 +96,7 @@ export function withProblems<T extends PromotionPlan>(plan: T, problems: readonl
   return { ...plan, groupsAhead: plan.groupsAhead ?? [], missing: report.problems, missingDetails: report.details }
 }
 
-/** Lists the groups that would keep other offsets than the source's, unless the user has chosen that. */
+/** Lists the groups whose offsets would differ from the source's after a promotion, unless the user has chosen that. */
 export function describeGroups({ ahead, active }: GroupDifferences, choice: PromotionJob['groupOffsets']): Problem[] {
   const keep = 'To keep its offsets in the target, add --group-offsets target.'
   const ofAhead = ahead.map(({ offset, sourceOffset, ...subject }): Problem => {

@@ -54,7 +54,7 @@ export class Pumps {
   /** The leaders whose loops are running. */
   readonly #pumping = new Set<number>()
   readonly #checking = new Set<number>()
-  /** The monotonic time at which each partition last got batches, or had the first place in a fetch. */
+  /** When each partition last received batches, or had room in a response but got none. The time is monotonic. */
   readonly #servedAt = new Map<SourceLog, number>()
   /** For each partition, a promise that resolves when its chunks so far are stored. */
   readonly #stored = new Map<SourceLog, Promise<void>>()
@@ -104,7 +104,8 @@ export class Pumps {
       return log.stop(`the source has diverged: it lacks copied records before offset ${endOffset}`)
     }
     if (verdict === 'skipped') log.remember({ skippedBefore: endOffset })
-    // Without topic ids, a compacted topic that was created again looks like one whose last batch was compacted away.
+    // Without topic ids, we cannot tell whether compaction removed our last batch or the topic was recreated. So we
+    // compare the keys of both logs.
     if (verdict === 'plausible' && log.topicId === ZERO_UUID && log.compaction.isOn) log.suspectTombstones()
     log.passCheck(verdict === 'same')
   }
@@ -175,7 +176,10 @@ export class Pumps {
     return logs.filter(log => isBehind(log) || (this.#servedAt.get(log) ?? since) > since)
   }
 
-  /** The first partitions fill a response, and Kafka reads only the first from tiered storage. So they take turns. */
+  /**
+   * Orders the partitions of a fetch so that lagging ones take turns at the front. The first partitions can fill the
+   * whole response, and Kafka reads only one partition per fetch from tiered storage.
+   */
   #inTurn(logs: readonly SourceLog[]): SourceLog[] {
     const behind = sortedBy(logs.filter(isBehind), log => this.#servedAt.get(log) ?? -1)
     return behind.concat(logs.filter(log => !isBehind(log)))
@@ -189,7 +193,7 @@ export class Pumps {
     return stagingFill >= 0.5 && !isNeeded
   }
 
-  /** Does the checks of a response that may need further requests, and sets `asked.arrival` if it is usable. */
+  /** Runs the checks of a response that may need further requests. Sets `asked.arrival` if the response is usable. */
   async #inspect(asked: Asked, fetched: LeaderFetch): Promise<void> {
     const { source, clock } = this.#session.job
     const { log, position, generation } = asked
@@ -199,11 +203,12 @@ export class Pumps {
     log.sourceEndOffset = Math.max(log.sourceEndOffset, fetched.highWatermark)
     const records = upgradeLegacyBatches(trusted.records)
     const gaps = log.gaps.find(records, position.offset)
-    // Compaction may have been turned on a moment ago.
+    // Before we report a gap as a loss, reread the topic config: compaction may have been turned on a moment ago.
     if (gaps.some(gap => log.isLoss(gap)) && !log.history.missing) await this.#topics.readCompaction(log.topic)
 
-    // Compaction removes a marker only after all records of its transaction. If a lost segment had both, the next
-    // marker of that producer would decide the copied records.
+    // A gap may hide the marker of an open transaction. Compaction removes a marker only after all records of its
+    // transaction, and a lost segment may have held both. The producer's next marker would then wrongly commit or abort
+    // the records that we have mirrored. So we check that the source still has the transaction's last batch.
     for (const { batches } of log.findTransactionsAtRisk({ records, gaps }, clock.wallTime())) {
       const { offset } = batches.at(-1)!
       const probe = await fetchOne(source.client, log, offset)
@@ -226,7 +231,9 @@ export class Pumps {
     return true
   }
 
-  /** `hadRoom` says that no other partition can have crowded this one out of the response. */
+  /**
+   * Applies one partition's response to its log. `hadRoom` is true if other partitions cannot have filled the response.
+   */
   #take({ log, generation, arrival }: Asked, { highWatermark }: LeaderFetch, sentMs: number, hadRoom: boolean) {
     const { job, silences } = this.#session
     if (arrival === null || log.generation !== generation) return null
@@ -275,7 +282,7 @@ export class Pumps {
     if (!isDamage && !(error instanceof Failure)) throw error
     const isCurrent = log.generation === generation
     if (isDamage && isCurrent) stopAtDamage(log)
-    // Even a late error may mean that the leader has restarted, and lost records.
+    // Handle an error even from an outdated fetch, because the leader may have restarted and lost records.
     if (!isDamage && (isCurrent || log.stage.name === 'copying')) log.fail(error, this.#session.job.clock.now())
     this.#session.wake()
   }

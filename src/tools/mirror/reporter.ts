@@ -81,7 +81,7 @@ function isSourceReachable({ job, sourceSeenAt }: MirrorSession): boolean {
   return job.clock.now() - sourceSeenAt < SOURCE_SILENCE_MS
 }
 
-/** The current problems, as the state stores them. */
+/** Returns the current problems in the form in which the state topic stores them. */
 export function describeProblems(session: MirrorSession) {
   const { settings } = session.job
   const report = new Report(settings)
@@ -94,7 +94,7 @@ export function describeProblems(session: MirrorSession) {
       { remedy: 'Bring all partitions of the source online, or raise the limit if the mirror is far behind.' },
     )
   }
-  // These come first, so that the problems of many partitions cannot push them out of the list.
+  // Add the session's problems first, so that the problems of many partitions cannot push them out of the list.
   for (const problems of session.problems.values()) report.add(problems)
   for (const [topic, logs] of session.topics) {
     for (const [stopped, some] of groupBy(logs, log => log.stopped)) {
@@ -134,7 +134,7 @@ function reportPartition(session: MirrorSession, log: SourceLog, report: Report)
   report.problem('partition-unreadable', `${name} cannot be read: ${message}`, partitionOf(log))
 }
 
-/** Lists the records that a copy lacks for good. Gaps before `startOffset` no longer matter. */
+/** Lists the records that a mirrored partition lacks permanently. It ignores gaps before `startOffset`. */
 export function describeLosses(history: HistoryRow, startOffset: number): Problem[] {
   const { topic, deleted, skippedBefore = 0 } = history
   const missing = trim(history.missing ?? null, startOffset)

@@ -1,7 +1,7 @@
 /*
  * Finds the records that the target has deleted, although the source has them and no retention limit explains that.
  *
- * Each cluster applies retention by itself, and has its own segments. So the target's log may rightly start later. But
+ * Each cluster applies retention by itself, and has its own segments. So the target's log may well start later. But
  * if retention.ms is lowered and raised again, only one cluster may have acted on it.
  */
 import { unique } from '../../base/lists.js'

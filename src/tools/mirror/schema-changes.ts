@@ -27,14 +27,17 @@ const [ID_STEP, LAST_ID_STEP] = [1_000_000, 1000]
 interface SchemaChanges {
   readonly records: RegistryRecord[]
   readonly problems: string[]
-  /** One sentence for each config in `records` that also gets settings of the target. */
+  /** One note for each config in `records` to which we added settings that it inherits in the target. */
   readonly notes: string[]
 }
 
 /** Whether the mirror has written the target's entry with the key of this record. */
 type IsMirrored = (record: RegistryRecord) => boolean
 
-/** `isFromTopic` is false if `source` comes from a REST API, which does not show the records of unknown types. */
+/**
+ * Plans the records that sync the target's registry with the source's. `isFromTopic` is false if `source` was read
+ * through a REST API, which does not show records of unknown types.
+ */
 export function planSchemaChanges(
   source: RegistryState,
   target: RegistryState,
@@ -42,7 +45,8 @@ export function planSchemaChanges(
   isFromTopic = true,
 ): SchemaChanges {
   const mirrored = listVersionsIn(target, null).filter(version => isMirrored(toSchemaRecord(version)))
-  // Complete these copies first, because they would count as other schemas. The writer then asks for another plan.
+  // First repair schemas that were mirrored with missing fields, because they would look like different schemas. The
+  // writer asks for another plan afterwards.
   const completions = mirrored.flatMap(present => planCompletion(source, present))
   if (completions.length > 0) return { records: completions, problems: [], notes: [] }
   // A source that has lost its schemas counts ids from the start again. What it lacks then was not deleted by a user.
@@ -77,9 +81,11 @@ export function planSchemaChanges(
 }
 
 /**
- * Moves the target's new ids far above the source's. Both registries are in use during a move in stages, and the same
- * id must not mean two schemas. A target whose range is already far below the source's keeps it. Otherwise two clusters
- * that mirror each other would outbid each other until no ids are left.
+ * Reserves a range for the target's new schema ids, far above the source's. During a staged migration both registries
+ * assign ids, and one id must not mean two schemas.
+ *
+ * If the target's range is already far below the source's, it stays there. Otherwise two clusters that mirror each
+ * other would keep raising their ranges until no ids are left.
  */
 function planIdRange(source: RegistryState, target: RegistryState): RegistryRecord[] {
   const targetIdMax = Math.max(target.reservedId, target.usedIdMax, source.usedIdMax)
@@ -102,7 +108,10 @@ function planCompletion(source: RegistryState, present: SchemaVersion): Registry
   return formerText !== textOf(original) && formerText === textOf(present) ? [toSchemaRecord(original)] : []
 }
 
-/** Follows the records of unknown types. One about a subject is copied only if the target shares its history. */
+/**
+ * Plans the changes to records of unknown types. A record about a subject is mirrored only if all versions of that
+ * subject in the target came from the source.
+ */
 function planUnknownRecords(source: RegistryState, target: RegistryState, isMirrored: IsMirrored): RegistryRecord[] {
   const isSourceLost = source.subjectNames().length === 0 && source.unknownRecords.size === 0
   return unique([...source.unknownRecords.keys(), ...target.unknownRecords.keys()]).flatMap(key => {

@@ -27,7 +27,7 @@ export class MirrorSession {
   /** The current problems, by the task that has found them. */
   readonly problems = new Map<string, readonly Problem[]>()
   readonly silences = new Silences()
-  /** The partitions whose copies have keys that the source lacks. See tombstone-check.ts. */
+  /** The mirrored partitions that still have keys which the source has deleted. See tombstone-check.ts. */
   readonly withDeletedKeys = new Set<SourceLog>()
   /** Lists what the next checkpoint or a promotion waits for. */
   listWaits = (): Problem[] => []
@@ -63,7 +63,7 @@ export class MirrorSession {
     return this.target.stagedBytes / (this.job.settings.stagedBytesMax ?? STAGED_BYTES_MAX)
   }
 
-  /** Replaces the problems of a task by sentences of one kind. */
+  /** Replaces the problems that `task` has reported with one problem of this `kind` for each text. */
   report(task: string, kind: ProblemKind, texts: readonly string[]): void {
     this.problems.set(
       task,

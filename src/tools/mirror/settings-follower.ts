@@ -55,7 +55,7 @@ export class SettingsFollower {
   }
 }
 
-/** Calls must not overlap. */
+/** Syncs the target's ACLs with the source's. Calls must not overlap. */
 export async function followAcls(session: MirrorSession): Promise<void> {
   const { job, target } = session
   if (!job.settings.copiesAcls) return

@@ -1,10 +1,12 @@
 /*
- * Checks whether a copy has missed tombstones.
+ * Checks whether a mirrored partition has missed tombstones.
  *
- * Compaction removes a value only for a later record of its key. So if the copy has a value that the source lacks, and
- * neither log has a later record of that key, that record was a tombstone which the source has removed too.
+ * Compaction removes a value only if its key has a later record. Suppose that the target has a value that the source
+ * lacks, and neither log has a later record for that key. Then the later record was a tombstone, and the source removed
+ * it before we could mirror it.
  *
- * Without topic ids, the source's topic may also be a new one. Then it can have last values that the copy lacks.
+ * Without topic ids, the source's topic may also have been recreated. Then it can have latest values that the target
+ * lacks.
  */
 
 import { createHash } from 'node:crypto'
@@ -18,9 +20,9 @@ import { EARLIEST, LATEST, listOffsets } from '../../kafka-client/offsets.js'
 import type { MirrorSession } from './session.js'
 import type { SourceLog } from './source/source-log.js'
 
-/** The most keys without a later record to remember. With more, the check assumes the worst. */
+/** The most keys without a later record that the check tracks. Beyond that, it assumes that tombstones were missed. */
 const KEYS_MAX = 500_000
-/** A check that has found deleted keys is repeated ever more rarely, because new records may repair them. */
+/** A check that found deleted keys is repeated with a growing back-off, because new records may repair those keys. */
 const REPETITIONS = { firstMs: 2000, factor: 8, maxMs: Infinity }
 
 interface Plan {

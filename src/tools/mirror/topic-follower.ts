@@ -31,7 +31,7 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 const REFUSAL_MS = 2000
 /** How long checkpoints wait for a topic that cannot be copied during an outage, such as a restart of the target. */
 const OUTAGE_WAIT_MS = 5 * 60_000
-/** How often the mirror asks whether the source hides something, and how often while it does. */
+/** The intervals of the check for topics and groups that ACLs hide: normally, and while something is hidden. */
 const HIDDEN_CHECK_MS = 60_000
 const HIDDEN_RECHECK_MS = 10_000
 const DELETED = 'the topic was deleted at the source, or this user may not see it'
@@ -41,7 +41,7 @@ interface Refusal {
   /** The monotonic times of the first refusal and of the last one. */
   readonly since: number
   readonly at: number
-  /** Whether the cause is an outage, so that the topic may soon be there. */
+  /** Whether the cause is an outage, so that the topic can probably be mirrored soon. */
   readonly mayEndSoon: boolean
 }
 
@@ -78,7 +78,7 @@ export class TopicFollower {
     this.#addLogs([...target.copies.values()])
     for await (const chunks of readStaged(target)) {
       for (const chunk of chunks) {
-        // Earlier versions have staged batches in old formats.
+        // Earlier versions may have staged batches in legacy record formats.
         const records = upgradeLegacyBatches(chunk.records)
         topics.get(chunk.copy.topic)![chunk.copy.partition]!.replay({ ...chunk, records })
       }
@@ -88,7 +88,8 @@ export class TopicFollower {
       if (allowsGaps(job.settings, log.topic)) log.remember({ missing: null, deleted: null })
     }
 
-    // If the target has lost records of the last checkpoint, compaction may have removed them from the source since.
+    // Find compacted partitions in which the target has lost records of the last checkpoint. Fetching those again may
+    // not restore them, because the source may have compacted them away since.
     const { cuts, values } = target.state
     const shortened = this.#session.logs.filter(
       log => log.history.wasCompacted && log.endOffset < (cuts.get(log.name)?.endOffset ?? 0),
@@ -113,7 +114,7 @@ export class TopicFollower {
     return [...this.#refused.keys()]
   }
 
-  /** Reads again whether a topic is compacted. */
+  /** Rereads the topic config to see whether the topic is compacted. */
   async readCompaction(name: string): Promise<void> {
     await this.#readOptions([name])
     this.#setCompaction(name)
@@ -232,7 +233,10 @@ export class TopicFollower {
     }
   }
 
-  /** Without an id, only the last copied batch can show that a topic which was missing is still the same one. */
+  /**
+   * Stops the partitions of topics that have no topic id and are no longer listed. If such a topic reappears, only its
+   * last mirrored batch can show that it is the same topic.
+   */
   async #stopDeleted(): Promise<void> {
     const logs = this.#session.logs.filter(log => log.topicId === ZERO_UUID && !this.listed.has(log.topic))
     for (const log of logs) log.remember({ stopped: log.history.stopped ?? DELETED })
@@ -269,7 +273,8 @@ export class TopicFollower {
     const compaction = { isOn: mayBeCompacted(options), tombstoneMs: tombstoneMsOf(options) }
     const isKnown = 'cleanup.policy' in options.options || 'cleanup.policy' in options.inherited
     for (const log of this.#session.topics.get(name)!) {
-      // A topic that was compacted once may have gaps for ever. A longer retention does not save older tombstones.
+      // Keep the strictest config seen. Gaps remain after compaction is turned off, and raising delete.retention.ms
+      // does not bring back removed tombstones.
       const { isOn, tombstoneMs } = log.compaction
       const isShorter = compaction.isOn && compaction.tombstoneMs < (tombstoneMs || Infinity)
       if (!isOn || isShorter) log.compaction = compaction
@@ -304,7 +309,7 @@ export class TopicFollower {
   async #create(names: readonly string[]): Promise<void> {
     const session = this.#session
     const fresh = names.filter(name => !session.topics.has(name))
-    // A DENY for a new topic must be in the target before its records are.
+    // Sync the ACLs first, so that a DENY for a new topic reaches the target before the topic's records do.
     if (fresh.length > 0) await this.#syncAcls()
     const { found, refusals, writers } = await this.#readOptions(fresh)
     for (const [name, { kind }] of writers) {

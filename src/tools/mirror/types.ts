@@ -71,7 +71,7 @@ export interface MirrorStatus {
   readonly partitions: readonly PartitionStatus[]
   readonly problems: readonly string[]
   readonly problemDetails: readonly Problem[]
-  /** What holds up the next checkpoint, or a promotion. These are no problems. */
+  /** What delays the next checkpoint or a promotion. The status does not count these entries as problems. */
   readonly waitsFor: readonly Problem[]
 }
 
@@ -84,9 +84,9 @@ export interface PromotionJob {
   readonly waitMs: number | null
   /** Whether to promote although the first copy of a topic is unfinished, which may show transactions in part. */
   readonly acceptsUnfinished: boolean
-  /** Whether to promote nothing if anything is or may be missing. */
+  /** Whether to refuse the promotion if any data is or may be missing. */
   readonly isStrict?: boolean | undefined
-  /** Whose offsets a group keeps if it is ahead in the target. Without a choice, the target's stay, with a warning. */
+  /** Which offsets a group keeps if it is ahead in the target. By default it keeps the target's, with a warning. */
   readonly groupOffsets?: 'source' | 'target' | undefined
   readonly isDryRun: boolean
   readonly clock: JobClock

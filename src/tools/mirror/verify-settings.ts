@@ -24,7 +24,9 @@ const LOCAL_CONFIGS = /^(min\.insync\.replicas$|remote\.|local\.retention\.)|\.t
 
 export type ClusterView = Awaited<ReturnType<typeof readCluster>>
 
-/** Reads the selected part of a cluster. A broker hides topics from its list, so it is also asked for `expected`. */
+/**
+ * Reads the selected topics and groups. It asks for the `expected` topics by name, as ACLs may hide them from a list.
+ */
 export async function readCluster(job: VerifyJob, side: 'the source' | 'the target', expected: readonly string[]) {
   const [client, findings] = [side === 'the source' ? job.source.client : job.target, new Findings()]
   const throttle = new ByteThrottle(job.clock, job.bytesPerSecond)
@@ -89,12 +91,12 @@ function compareConfigs(findings: Findings, subject: string, source: LiveConfigs
   }
 }
 
-/** Brokers before Kafka 4.0 take segments of less than 1 MiB, which the target refuses. */
+/** Whether this is a segment size below 1 MiB. Brokers before Kafka 4.0 accept that, but the target refuses it. */
 function isTooSmall(name: string, value: string): boolean {
   return name === 'segment.bytes' && Number(value) < 1024 * 1024
 }
 
-/** Offsets move under load, so that of the target must lie between the two of the source. */
+/** Compares a group's offsets. They move under load, so the target's must lie between two readings of the source. */
 function compareGroup(job: VerifyJob, findings: Findings, id: string, views: readonly ClusterView[]): void {
   const [first, own, last] = views.map(({ groups }) => new Map(groups.get(id)?.map(one => [nameOf(one), one])))
   const target = views[1]!
@@ -107,7 +109,8 @@ function compareGroup(job: VerifyJob, findings: Findings, id: string, views: rea
     const [range, offset, after] = [target.ranges.get(name), own!.get(name)?.offset, last!.get(name)]
     if (range === undefined || after === undefined) continue
     const lowest = Math.min(before, after.offset, views[0]!.ranges.get(name)?.end ?? Infinity)
-    // The start offset of a share group trails its acknowledgements, but its lag counts the unfinished records.
+    // A share group's start offset trails its acknowledgements. So we derive an upper bound from its lag, which counts
+    // only the unfinished records.
     const sourceEnd = views[2]!.ranges.get(name)?.end ?? range.end
     const highest = Math.max(before, after.offset, sourceEnd - (after.lag ?? Infinity))
     const text = `Group '${id}' has offset ${after.offset} in ${name} in the source, and ${offset ?? 'none'} in the target.`
@@ -124,7 +127,7 @@ function compareGroup(job: VerifyJob, findings: Findings, id: string, views: rea
   }
 }
 
-/** Reports what the source may not show, and reads its schemas. Returns a function that compares those. */
+/** Reports what the source may hide, and reads its schemas. Returns a function that compares them with the target's. */
 export async function noteSource(job: VerifyJob, { reading: { client, findings }, topics }: ClusterView) {
   const unmatched = job.selection.topics.filter(pattern => ![...topics.keys()].some(name => matches(pattern, name)))
   for (const pattern of unmatched) findings.add('incomplete', `No selected topic matches '${pattern}'.`)
@@ -148,7 +151,7 @@ export async function noteSource(job: VerifyJob, { reading: { client, findings }
         one.schemaOfId(version.id, contextOf(version.subject)),
       )
       if (isSameSchema(version, own) && isSameSchema(wanted!, served) && (version.deleted || !own!.deleted)) continue
-      // In a move in stages, the clients of later stages go on registering schemas in the source.
+      // In a staged migration, clients that have not migrated yet still register new schemas in the source.
       const isLater = job.promotedEnds !== null && isStage && (own ?? served) === undefined && version.id > copiedIdMax
       differences.add(
         isLater ? 'changed' : 'wrong',

@@ -1,6 +1,6 @@
 /**
- * Compares the target of a mirror with its source, by reading both as a consumer would. It changes nothing, and shares
- * none of the mirror's rules about gaps. docs/reference/mirror.md lists what it compares.
+ * Compares the target of a mirror with its source, by reading both as a consumer would. It changes nothing. It does not
+ * reuse the mirror's logic for gaps, so it checks that logic too. docs/reference/mirror.md lists what it compares.
  */
 import { allFinished } from '../../base/concurrency.js'
 import type { Client } from '../../kafka-client/client.js'
@@ -26,14 +26,14 @@ export interface VerifyJob {
   allowsGaps(topic: string): boolean
   /** After a promotion: for each partition, the first offset that is not from the source. */
   readonly promotedEnds: ReadonlyMap<string, number> | null
-  /** How long the target may take to reach what the source has at the start. */
+  /** How long to wait for the target to reach the state that the source had when the comparison began. */
   readonly waitMs: number
   /** The most bytes to fetch per second from each cluster, or Infinity. */
   readonly bytesPerSecond: number
   readonly keysMax: number
   readonly clock: JobClock
   readonly signal: AbortSignal
-  /** Gets the number of equal records, and the compared share of all offsets. */
+  /** Called with the number of equal records so far, and the fraction of all offsets that has been compared. */
   onProgress(records: number, share: number): void
 }
 
@@ -54,7 +54,7 @@ export async function verifyMirror(job: VerifyJob) {
   return { ...findings.comparison, partitions: names.length }
 }
 
-/** Notes what the source has. Then reads the target and the source in turn, until the target has it or time is up. */
+/** Takes a snapshot of the source, and rereads both clusters until the target has caught up with it or time is up. */
 async function waitForTarget(job: VerifyJob) {
   const { clock, signal } = job
   const deadline = clock.now() + job.waitMs
@@ -91,7 +91,8 @@ function openLogs({ clock, promotedEnds, ...job }: VerifyJob, name: string, targ
     isCompacted: theirs['cleanup.policy']?.includes('compact') ?? true,
     mayLoseTombstones: () => isOlder(startMs, tombstoneMs),
     isExpired: (ms: number) => policy !== 'compact' && isOlder(ms, retentionMs),
-    // Retention by size leaves at least retention.bytes. Compaction or later records may hide that.
+    // Retention by size leaves at least retention.bytes. With compaction, or with records after the compared range,
+    // `bytes` is not the size that retention saw, so we assume that the log was full.
     isFull: (bytes: number) =>
       policy !== 'compact' && retentionBytes >= 0 && (policy !== 'delete' || copy.end > end || bytes >= retentionBytes),
   }

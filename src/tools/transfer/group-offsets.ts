@@ -1,4 +1,4 @@
-/** Reads and writes the offsets of groups in a running cluster. */
+/** Reads and writes consumer group offsets in a running cluster. */
 import { ErrorCode } from '#protocol/errors.js'
 import { batches } from '../../base/lists.js'
 import { commitOffsets, fetchOffsets, groupOffsets } from '../../kafka-client/admin/group-offsets.js'

@@ -7,13 +7,14 @@ import type { ConfigValue } from '../../serde/registry/stored/records.js'
 interface Registries {
   readonly source: RegistryState
   readonly target: RegistryState
-  /** Whether the target's config of a scope was written there, and not by the mirror that asks. */
+  /** Whether the target's config for this scope was set in the target itself, and not written by this mirror. */
   isOwn(scope: string | null): boolean
 }
 
 /**
- * Completes a config of the source with the settings that its scope inherits in the target, which the config would hide
- * otherwise. A setting that the source has at the same place is left out, because the scope was exempt from it there.
+ * Adds to a registry config from the source the settings that its scope inherits in the target. Configs are not merged,
+ * so writing it unchanged would hide those settings. We skip a setting if the source's parent scope has the same value,
+ * because the config already hid that setting in the source.
  */
 export function withInherited(
   { source, target, isOwn }: Registries,

@@ -16,7 +16,7 @@ export type ProblemKind =
   | 'task-failing'
   | 'other'
 
-/** What a problem is about. The offsets are those of the affected records, without `endOffset` itself. */
+/** The topic, partition, group or offsets that a problem concerns. `endOffset` is exclusive. */
 export interface ProblemSubject {
   readonly topic?: string
   readonly partition?: number
@@ -30,7 +30,7 @@ export interface ProblemSubject {
 export interface Problem extends ProblemSubject {
   readonly kind: ProblemKind
   readonly text: string
-  /** What the user can do while the source is in use. A promotion leaves it out. */
+  /** What the user can do about the problem while the source still exists. A promotion does not print it. */
   readonly remedy?: string
 }
 

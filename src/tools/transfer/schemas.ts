@@ -28,7 +28,7 @@ export interface SchemaPlan {
   readonly additions: string[]
   /** One sentence for each version that cannot be added. */
   readonly conflicts: string[]
-  /** One sentence for each restored config that also gets settings of the target. */
+  /** One note for each restored config to which we added settings that it inherits in the target. */
   readonly notes: string[]
   /** Adds the versions. It can be repeated. Rejects if a further conflict has arisen since the plan was made. */
   apply(): Promise<void>
@@ -63,7 +63,7 @@ export async function planSchemas(
       if (note !== null) notes.push(note)
       return [{ type: 'CONFIG', subject, value } as const]
     })
-    // A record of an unknown type cannot be adapted to another name, so only a subject that keeps its name gets it.
+    // We cannot rename the subject inside a record of an unknown type, so we restore it only if the name is unchanged.
     const unknown = [...source.unknownRecords.values()].filter(({ key, subject }) => {
       if (subject === null || !restored.has(subject) || state.unknownRecords.has(key)) return false
       return (subjects.get(subject) ?? subject) === subject

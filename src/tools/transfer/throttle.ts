@@ -1,13 +1,13 @@
 import type { JobClock } from './clock.js'
 
-/** A job that was slower than its limit may make up for this much time. */
+/** A job that ran below its rate limit may catch up in a burst, using at most this much of the unused time. */
 const BURST_MS = 500
 
 /** Limits the bytes per second of one job, which may have several loops. */
 export class ByteThrottle {
   readonly #clock: JobClock
   readonly #bytesPerSecond: number
-  /** The time until which the counted bytes have used up the limit. */
+  /** The time at which the bytes counted so far would have been sent at the rate limit. */
   #usedUntil: number
 
   constructor(clock: JobClock, bytesPerSecond: number) {

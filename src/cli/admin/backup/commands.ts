@@ -15,15 +15,25 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
     .argument('<destination>', PLACE, nonEmpty)
     .option('--topics <topics>', 'only these topics, separated by commas; * is a wildcard', listed(nonEmpty))
     .option('--exclude <topics>', 'leave out these topics', listed(nonEmpty))
-    .option('--without <parts>', 'leave out groups, acls, quotas or users; hidden accepts that ACLs may hide topics or groups', listed(parsePart))
+    .option(
+      '--without <parts>',
+      'leave out groups, acls, quotas or users; hidden accepts that ACLs may hide topics or groups',
+      listed(parsePart),
+    )
     .option('--allow-gaps <topics>', 'accept missing offsets in these topics', listed(nonEmpty))
     .addOption(
-      new Option('--follow [interval]', 'keep running, and make a backup at this interval').argParser(parseInterval).preset('1m'),
+      new Option('--follow [interval]', 'keep running, and make a backup at this interval')
+        .argParser(parseInterval)
+        .preset('1m'),
     )
     .option('--keep <duration>', KEEP, once(parseKeep))
     .option('--full', 'make a full backup instead of an incremental one')
     .option('--take-over', 'continue the backups of another cluster that this cluster replaces')
-    .option('--name <name>', "commit progress as group ottla-backup.NAME (default: the destination's last part)", nonEmpty)
+    .option(
+      '--name <name>',
+      "commit progress as group ottla-backup.NAME (default: the destination's last part)",
+      nonEmpty,
+    )
     .addOption(new Option('--no-group', 'do not commit the progress to a consumer group').conflicts('name'))
     .addOption(registryOption())
     .action(run(lazy(async () => (await import('./run.js')).run)))
@@ -35,7 +45,10 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
       .argument('<destination>', PLACE, nonEmpty)
       .option('--json', 'print JSON instead of text')
       .action(runAlone(lazy(async () => (await import('./stored.js'))[name])))
-  subcommand('list', 'list the backups of a destination, the newest first').option('--all', 'list all backups, not only the newest 20')
+  subcommand('list', 'list the backups of a destination, the newest first').option(
+    '--all',
+    'list all backups, not only the newest 20',
+  )
   const verify = subcommand('verify', 'read the newest backup, and name each missing or damaged object')
     .option('--backup <id>', 'verify this backup instead of the newest', once(nonEmpty))
     .addOption(new Option('--all', 'verify all backups').conflicts('backup'))

@@ -129,7 +129,7 @@ class BackupRunner {
     if (typeof registry !== 'string') return []
     const unused = '--registry is not used, because'
     if (exclude?.includes(SCHEMAS_TOPIC)) return [`${unused} --exclude ${SCHEMAS_TOPIC} leaves out all schemas.`]
-    // The topic that is made from a registry's responses has no id.
+    // If the schemas came from the registry's REST API, the backup has a synthetic `_schemas` topic without an id.
     const isRead = topics.some(({ name, id }) => name === SCHEMAS_TOPIC && id !== null)
     return isRead ? [`${unused} the schemas are read from ${SCHEMAS_TOPIC}.`] : []
   }

@@ -27,7 +27,7 @@ export class BrokerWatch {
   readonly node: number
   /** The repairs that the broker has finished since its first response. */
   readonly repairs: Repair[] = []
-  /** The number of further repairs, of any topic. A response lists only the latest ones. */
+  /** The number of finished repairs that `repairs` lacks, of any topic, because a response lists only the latest. */
   unlistedRepairs = 0
   /** Null before the first response. */
   status: ScrubStatus | null = null
@@ -110,14 +110,14 @@ export class BrokerWatch {
   }
 }
 
-/** A new process has forgotten the requested scrub, so its status looks like that of a finished one. */
+/** Detects a broker restart. A restarted broker forgets the requested scrub, which would otherwise look finished. */
 function hasRestarted(previous: ScrubStatus, next: ScrubStatus): boolean {
   const hasForgotten = previous.requested.isRunning && previous.requested.totalBytes > 0
   if (hasForgotten && next.requested.totalBytes === 0) return true
   return next.checkedBytes < previous.checkedBytes || next.repairCount < previous.repairCount
 }
 
-/** Reads the first status of each broker. Those that the cluster has fenced count as down. */
+/** Reads the initial scrub status of each broker. Fenced brokers count as down. */
 export async function watchBrokers(
   client: Client,
   nodes: readonly number[],

@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander'
 import { integer, nonEmpty, once } from '../../flag-values.js'
 import { lazy, type RunTask, withConfirmationFlags } from '../definition.js'
 
-/** `runLocally` runs a task that uses no cluster. */
+/** Adds `scrub` and `give-up-damaged`. `runLocally` runs a task that needs no cluster. */
 export function addDamageCommands(add: (syntax: string) => Command, run: RunTask, runLocally: RunTask): void {
   const inCluster = run(lazy(async () => (await import('./scrub.js')).scrub))
   const inDirectory = runLocally(lazy(async () => (await import('./scrub-directory.js')).scrubDirectory))
@@ -11,7 +11,7 @@ export function addDamageCommands(add: (syntax: string) => Command, run: RunTask
     .description('check all replicas for corruption, and wait for their repair; exit status 0 if all are intact')
     .option('--topic <topic>', 'only this topic', once(nonEmpty))
     .addOption(
-      new Option('--dir <path>', "check a stopped node instead: give a log directory or its properties file")
+      new Option('--dir <path>', 'check a stopped node instead: give a log directory or its properties file')
         .argParser(once(nonEmpty))
         .conflicts(['bootstrapServer', 'commandConfig', 'mskIam', 'profile']),
     )

@@ -40,7 +40,8 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
     throw new Failure(`nothing was changed: bring ${nodesText(unreachable)} back, or add --ignore-unreachable`)
   }
   if (!(await session.confirm(`give up ${offsetsText(ranges)} of ${name} for good`, plan, lines))) return
-  // The question may have been open for long. A replica that has stopped meanwhile cannot be asked for the records.
+  // The user may have taken long to confirm. Check that no further replica has become unreachable meanwhile, because it
+  // may have the records.
   if ((await readLoss(session, watches)).unreachable.some(node => !unreachable.includes(node))) {
     throw new Failure(`nothing was changed: a replica of ${name} has stopped responding meanwhile`)
   }
@@ -62,18 +63,22 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
   throw new Failure(`${name} may still be damaged. ${cause} Run this command again`)
 }
 
-/** Waits until each damaged replica has asked the others for its records, and returns what they did not get. */
+/** Waits until each damaged replica has tried to repair itself, and returns the offsets that are still missing. */
 async function readLoss({ terminal }: AdminSession, watches: readonly BrokerWatch[]) {
   terminal.progress('Waiting for repairs')
   await pollBrokers(watches, () => watches.every(watch => watch.hasTriedRepairs))
   const damaged = watches.flatMap(watch => (watch.failure === null ? watch.damaged : []))
-  // A broker that cannot scrub still serves its records to the damaged replicas, which know whether it did.
+  // A broker that does not support scrubbing is not unreachable: it can still serve records for a repair. If it did
+  // not, the damaged replicas report it as unreachable themselves.
   const silent = watches.filter(({ failure }) => failure !== null && failure.reason !== 'unsupported')
   const unreachable = ascending(unique([...damaged.flatMap(one => one.unreachable), ...silent.map(({ node }) => node)]))
   return { ranges: mergeRanges(damaged.flatMap(({ missing }) => missing)), unreachable, damaged }
 }
 
-/** Whether the replica is repaired, has failed, or lacks records or replicas that were not given up. */
+/**
+ * Whether we can stop waiting for a broker: its replica is repaired, the broker has failed, or it reports missing
+ * offsets or unreachable replicas beyond those that the user agreed to give up.
+ */
 function hasEnded({ failure, damaged: [damage] }: BrokerWatch, givenUp: Pick<ScrubRequest, 'ranges' | 'unreachable'>) {
   if (failure !== null || damage === undefined) return true
   const isOtherSilent = damage.unreachable.some(node => !givenUp.unreachable.includes(node))

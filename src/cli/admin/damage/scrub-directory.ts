@@ -38,10 +38,10 @@ export async function scrubDirectory(session: AdminSession, { dir, topic }: Opti
   }
 }
 
-/** Keeps a node from using the directory. A running node changes files, which would look like damage. */
+/** Locks the log directory, so that no broker uses it during the check. Its writes would look like damage. */
 function lockDirectory(disk: Disk, directory: string, terminal: Terminal): Lock | null {
   const path = `${directory}/${lockName}`
-  // A running node has this file, and taking the lock would create it.
+  // Without a lock file, no broker is running. Skip the lock then, because taking it would create the file.
   if (!disk.exists(path)) return null
   try {
     const lock = disk.lock(path)

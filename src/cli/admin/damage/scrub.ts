@@ -20,7 +20,7 @@ export async function scrub(session: AdminSession, { topic }: { readonly topic?:
   await pollBrokers(watches, () => {
     terminal.progress(progressText(responding()))
     if (responding().some(({ status }) => status!.requested.isRunning)) return false
-    // A repair may take long, and a progress line would not appear in a script's log.
+    // Repairs can take long. Print a note too, because progress lines appear only on a terminal.
     const repairing = watches.filter(watch => !watch.hasTriedRepairs).map(({ node }) => node)
     if (repairing.length > 0 && !hasNoted) terminal.note(`Waiting for repairs on ${nodesText(repairing)}.`)
     hasNoted ||= repairing.length > 0
@@ -48,7 +48,7 @@ export async function scrub(session: AdminSession, { topic }: { readonly topic?:
   if (!intact) throw new Failure(`the scrub is incomplete on ${nodesText(unique(unchecked.map(({ node }) => node)))}`)
 }
 
-/** The brokers that may have replicas to check, whether they run or not. Rejects if the topic does not exist. */
+/** Lists the brokers that may have replicas to check, even if they are down. Rejects if the topic does not exist. */
 async function findNodes(client: Client, topic: string | undefined): Promise<number[]> {
   const nodes = (await choosePartitions(client, topic === undefined ? [] : [topic])).flatMap(one => one.replicas)
   if (topic === undefined) {

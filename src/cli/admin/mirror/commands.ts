@@ -19,8 +19,16 @@ export function addMirror(mirror: Command, run: RunTask): void {
     .option('--name <mirror>', 'name of the mirror, if the target has several (default: default)', once(nonEmpty))
     .option('--topics <names>', 'only these topics, separated by commas; * is a wildcard', listed(nonEmpty))
     .option('--exclude <names>', 'leave out these topics', listed(nonEmpty))
-    .option('--without <parts>', 'leave out groups or schemas; hidden accepts that ACLs may hide topics or groups', listed(parsePart))
-    .option('--allow-gaps <topics>', 'accept missing or already deleted records in these source topics', listed(nonEmpty))
+    .option(
+      '--without <parts>',
+      'leave out groups or schemas; hidden accepts that ACLs may hide topics or groups',
+      listed(parsePart),
+    )
+    .option(
+      '--allow-gaps <topics>',
+      'accept missing or already deleted records in these source topics',
+      listed(nonEmpty),
+    )
     .option('--acls', 'also mirror the ACLs of the topics, groups and transactional ids')
     .option(
       '--replication-factor <count>',
@@ -53,13 +61,17 @@ export function addMirror(mirror: Command, run: RunTask): void {
     .option('--no-wait', 'promote at once with what has arrived, even if the source is still up')
     .option('--strict', 'do not promote if any data may be missing; exit status 4 then')
     .addOption(
-      new Option('--group-offsets <side>', 'which committed offsets to keep for a group that is ahead in the target').choices([
-        'source',
-        'target',
-      ]),
+      new Option(
+        '--group-offsets <side>',
+        'which committed offsets to keep for a group that is ahead in the target',
+      ).choices(['source', 'target']),
     )
     .option('--accept-unfinished', 'promote even during the initial copy; transactions may then be incomplete')
-    .option('--source <host:port>', 'bootstrap servers of the source (default: those that the mirror used)', once(nonEmpty))
+    .option(
+      '--source <host:port>',
+      'bootstrap servers of the source (default: those that the mirror used)',
+      once(nonEmpty),
+    )
     .action(run(lazy(async () => (await import('./promote.js')).promote)))
   withConfirmationFlags(withSourceFlags(promote))
 }
@@ -75,14 +87,22 @@ function addVerify(verify: Command, run: RunTask): void {
     .option('--allow-gaps <topics>', 'accept missing or already deleted records in these source topics')
     .option('--throttle <rate>', 'limit the bytes fetched per second from each cluster (default: none)')
     .option('--wait <duration>', 'how long the target may take to catch up (default: 1m)', duration)
-    .option('--max-keys <count>', 'limit the keys of compacted topics held in memory (default: 1000000)', integer(1, 16_000_000))
+    .option(
+      '--max-keys <count>',
+      'limit the keys of compacted topics held in memory (default: 1000000)',
+      integer(1, 16_000_000),
+    )
     .action(run(lazy(async () => (await import('./verify.js')).verify)))
 }
 
 function withSourceFlags(command: Command): Command {
   return command
     .option('--source-config <file>', 'client configs for TLS and SASL, for the source', once(nonEmpty))
-    .option('--source-msk-iam <region>', 'authenticate to an Amazon MSK source with IAM; auto detects the region', once(nonEmpty))
+    .option(
+      '--source-msk-iam <region>',
+      'authenticate to an Amazon MSK source with IAM; auto detects the region',
+      once(nonEmpty),
+    )
     .option('--source-profile <profile>', 'use a cluster saved with `ottla profiles` as the source', once(nonEmpty))
     .option('--source-registry <url>', "the source's schema registry, if _schemas cannot be read", once(nonEmpty))
 }

@@ -44,14 +44,15 @@ export async function verify(session: AdminSession, options: Options, addresses:
   const status = describeStatus(name, state, writer, wallTime())
   const problems = promotion?.result.missing ?? status.problems
   const scope = chooseScope(options, origin.settings)
-  // Neither cluster has the records that retention deleted before they were copied. Only the mirror knows of them.
+  // If retention deleted records before they were mirrored, both clusters lack them, and a comparison cannot notice. So
+  // we take these losses from the mirror's own report.
   const deleted = (promotion?.result.missingDetails ?? status.problemDetails)
     .filter(
       ({ kind, topic = '' }) =>
         kind === 'records-deleted' && isSelected(scope.selection, topic) && !scope.allowsGaps(topic),
     )
     .map(({ text }) => text)
-  // A promotion also releases the topics that an earlier run has copied, and that the mirror no longer selects.
+  // Report mirrored topics that the mirror no longer selects, because a promotion would make them writable too.
   const asked = { topics: options.topics ?? [], exclude: options.exclude ?? [] }
   const deselected = [...state.topics.keys()]
     .filter(topic => isSelected(asked, topic) && !isSelected(scope.selection, topic))

@@ -58,7 +58,9 @@ export function addAssigning(add: (syntax: string) => Command, run: RunTask): vo
 /** Defines `ottla topics alter`. One run changes either the partitions, the replication factor or the tiering. */
 export function addAlter(command: Command, run: RunTask): Command {
   const ofMoves = ['replicationFactor', 'throttle', 'parallel', 'savePlan']
-  const partitions = new Option('-p, --partitions <count>', 'the new total number of partitions').argParser(integer(1)).conflicts(ofMoves)
+  const partitions = new Option('-p, --partitions <count>', 'the new total number of partitions')
+    .argParser(integer(1))
+    .conflicts(ofMoves)
   command
     .description('add partitions, change the replication factor, or turn tiered storage on or off')
     .addOption(partitions)

@@ -23,7 +23,7 @@ export function withMoveFlags(command: Command): Command {
   return withConfirmationFlags(command)
     .option('--throttle <rate>', rate, throttle)
     .option('--parallel <count>', count, integer(1, PARALLEL_MAX))
-    .option('--save-plan <file>', "save the plan as reassignment JSON for `cluster reassign`", once(nonEmpty))
+    .option('--save-plan <file>', 'save the plan as reassignment JSON for `cluster reassign`', once(nonEmpty))
 }
 
 export function throttle(text: string): number | 'none' {

@@ -19,8 +19,16 @@ export function addNodeCommands(add: (syntax: string) => Command, run: RunTask):
   withConfirmationFlags(add('add-voter'))
     .description('add a running controller to the KRaft voters, also after a disk replacement')
     .argument('<node>', 'a node id', integer(0))
-    .option('--endpoint <name://host:port>', 'controller listeners of the node; default: ask the cluster', listed(endpoint))
-    .option('--directory-id <id>', 'directory.id of the metadata log directory; default: ask the cluster', once(nonEmpty))
+    .option(
+      '--endpoint <name://host:port>',
+      'controller listeners of the node; default: ask the cluster',
+      listed(endpoint),
+    )
+    .option(
+      '--directory-id <id>',
+      'directory.id of the metadata log directory; default: ask the cluster',
+      once(nonEmpty),
+    )
     .action(run(lazy(async () => (await import('./voters.js')).add)))
   withConfirmationFlags(add('remove-voter'))
     .description('remove a node from the KRaft voters; it remains a broker')

@@ -38,17 +38,42 @@ export function addImportOptions(command: Command): Command {
   const input = (option: Option) => add(option, 'Input:')
   const csv = (option: Option) => add(option.conflicts('keySeparator'), 'CSV with a header:')
   const field = (option: Option) => add(option.conflicts('keySeparator'), 'CSV and JSON:')
-  input(new Option('--format <format>', "input format (default: by the file's extension, otherwise lines)").choices(INPUT_FORMATS))
-  input(new Option('--encoding <name>', 'character encoding, such as windows-1252 (default: UTF-8 or UTF-16)').argParser(once(encoding)))
+  input(
+    new Option('--format <format>', "input format (default: by the file's extension, otherwise lines)").choices(
+      INPUT_FORMATS,
+    ),
+  )
+  input(
+    new Option('--encoding <name>', 'character encoding, such as windows-1252 (default: UTF-8 or UTF-16)').argParser(
+      once(encoding),
+    ),
+  )
   input(new Option('--start-line <line>', 'skip the records before this line').argParser(once(place)))
   field(new Option('--key-column <name>', 'the column or field of the key').argParser(once(nonEmpty)).conflicts('key'))
   field(new Option('--timestamp-column <name>', 'the column or field of the timestamp').argParser(once(nonEmpty)))
-  csv(new Option('--text-columns <names>', 'read these columns as text, even if they look like numbers').argParser(listed(nonEmpty)))
-  csv(new Option('--delimiter <character>', 'column delimiter (default: detect comma, semicolon, tab or |)').argParser(once(delimiter)))
+  csv(
+    new Option('--text-columns <names>', 'read these columns as text, even if they look like numbers').argParser(
+      listed(nonEmpty),
+    ),
+  )
+  csv(
+    new Option('--delimiter <character>', 'column delimiter (default: detect comma, semicolon, tab or |)').argParser(
+      once(delimiter),
+    ),
+  )
   csv(new Option('--decimal-mark <mark>', 'point or comma (default: detect it from the numbers)').argParser(once(mark)))
-  csv(new Option('--column-dots <meaning>', 'whether a column named a.b becomes a nested field').choices(['nested', 'literal']))
+  csv(
+    new Option('--column-dots <meaning>', 'whether a column named a.b becomes a nested field').choices([
+      'nested',
+      'literal',
+    ]),
+  )
   csv(new Option('--null-cells <cells>', 'which empty cells are null').choices(['unquoted', 'empty']))
-  return csv(new Option('--header-line <line>', 'line with the column names (default: the first after any title)').argParser(once(integer(1))))
+  return csv(
+    new Option('--header-line <line>', 'line with the column names (default: the first after any title)').argParser(
+      once(integer(1)),
+    ),
+  )
 }
 
 /** Chooses the input format. Flags such as --json and --key-separator take precedence over the file extension. */

@@ -1,4 +1,4 @@
-/** Warns of offsets that `consume` passes without records, unless compaction explains them. */
+/** Warns when `consume` skips offsets that have no records, unless compaction explains the gap. */
 import { entryOf } from '../../../base/lists.js'
 import { topicValues } from '../../../kafka-client/admin/configs.js'
 import { Failure } from '../../../kafka-client/failure.js'
@@ -12,7 +12,7 @@ const WARNINGS_MAX = 20
 export class MissingRecords {
   readonly #client: Transport
   readonly #warn: (message: string) => void
-  /** For each topic that has had a gap: whether its gaps count as missing records. */
+  /** For each topic in which we found a gap: true if the topic should have no gaps, so that records are missing. */
   readonly #expectsNoGaps = new Map<string, Promise<boolean>>()
   #gaps = 0
   #isOvertaken = false

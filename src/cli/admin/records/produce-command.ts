@@ -14,12 +14,20 @@ export function addProduce(add: AddCommand, run: RunTask): void {
     .option('-k, --key <text>', 'the key of all records', once(String))
     .addOption(keySeparator('each line has a key, this text, and a value').conflicts('key'))
     .option('-H, --header <name=value>', 'a header for all records (repeatable)', repeated(pair))
-    .option('-p, --partition <number>', "write to this partition (default: by the key, like Kafka's Java client)", once(integer(0)))
+    .option(
+      '-p, --partition <number>',
+      "write to this partition (default: by the key, like Kafka's Java client)",
+      once(integer(0)),
+    )
     .addOption(
       new Option('--repartition', 'choose partitions by the key, and ignore those in the input').conflicts('partition'),
     )
     .addOption(new Option('--partitioner <hash>', partitioners).choices(PARTITIONER_NAMES).conflicts('partition'))
-    .addOption(new Option('--new-timestamps', 'use the current time instead of the timestamps in the input').conflicts('timestampColumn'))
+    .addOption(
+      new Option('--new-timestamps', 'use the current time instead of the timestamps in the input').conflicts(
+        'timestampColumn',
+      ),
+    )
     .addOption(
       new Option('--compression <type>', 'compression of the batches').choices(compressionTypes).default('none'),
     )

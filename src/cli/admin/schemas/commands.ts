@@ -42,7 +42,9 @@ export function addSchemas(parent: Command, run: RunTask): void {
   withConfirmationFlags(parent.command('level [subject]'))
     .description('show or change the compatibility level of a subject, or the global one')
     .addOption(inAnyCase(new Option('--set <level>', 'the new level'), COMPATIBILITY_LEVELS))
-    .addOption(new Option('--unset', 'remove all settings of the subject, so that the global ones apply').conflicts('set'))
+    .addOption(
+      new Option('--unset', 'remove all settings of the subject, so that the global ones apply').conflicts('set'),
+    )
     .action(run(lazy(async () => (await import('./level.js')).level)))
 }
 

@@ -32,7 +32,9 @@ export function addSetAside(parent: Command, host: Host): void {
   parent.configureHelp({ showGlobalOptions: true })
   add('list', 'list', 'list the records that were set aside, and stray logs')
   add('export', 'exportRecords', 'print the records of one topic as `ottla consume --json` does')
-    .addOption(new Option('--open', 'include records of transactions whose outcome is unknown').conflicts('uncommitted'))
+    .addOption(
+      new Option('--open', 'include records of transactions whose outcome is unknown').conflicts('uncommitted'),
+    )
     .option('--uncommitted', 'include records of open and aborted transactions')
   withConfirmationFlags(add('delete', 'remove', 'delete records that were set aside, and stray logs'))
 }

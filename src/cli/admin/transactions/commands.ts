@@ -26,7 +26,11 @@ export function addTransactions(parent: Command, run: RunTask): void {
     .option('--fence', 'fence the producer of the id even if it has no open transaction')
     .option('--topic <topic>', 'the topic of a hanging transaction', once(nonEmpty))
     .option('-p, --partition <number>', 'the partition of the hanging transaction', once(integer(0)))
-    .option('--start-offset <offset>', 'the first offset of the hanging transaction', once(integer(0, Number.MAX_SAFE_INTEGER)))
+    .option(
+      '--start-offset <offset>',
+      'the first offset of the hanging transaction',
+      once(integer(0, Number.MAX_SAFE_INTEGER)),
+    )
     .action(run(lazy(async () => (await import('./abort.js')).abort)))
 }
 

@@ -6,7 +6,9 @@ export interface Context extends Reading {
   readonly manifest: BackupManifest
   /** Whether the backup was made from this cluster. Any other cluster is assumed to be restored from it. */
   readonly isSource: boolean
-  /** Whether inconclusive differences count as errors, because the backup's version could silently omit data. */
+  /**
+   * True if the Ottla version that wrote the backup could silently omit data. Inconclusive differences are errors then.
+   */
   readonly isSuspect: boolean
   /** The topics that may have gaps without compaction, with `*` as a wildcard. */
   readonly allowGaps: readonly string[]

@@ -14,7 +14,7 @@ import type { TopicPair } from './topics.js'
 /** The total read-ahead across all partitions. Reading ahead avoids one fetch per small backup chunk. */
 const READ_AHEAD_BYTES = 64 * 1024 * 1024
 
-/** Whether an entry has arrived clearly before the backup, by its timestamp. */
+/** Tests whether the timestamp of an entry is clearly older than the backup. */
 type IsOld = (entry: LogEntry, marginMs?: number) => boolean
 
 export async function compareRecords(
@@ -81,7 +81,8 @@ async function openLogs(context: Context, store: ObjectStore, pairs: readonly To
           for await (const { bytes } of readBatches(store, { ...manifest, topics }, signal)) yield bytes
         },
         mayLoseTombstones: () => context.wallTime() - manifest.timeMs + CLOCK_MARGIN_MS >= tombstoneMs,
-        // A marker that is clearly older than the backup should not be listed, so we let it show up as a difference.
+        // A late commit is a marker written during the backup. If a listed marker is clearly older, the list is wrong,
+        // so we let the marker show up as a difference.
         isLateCommit: entry => saved?.lateCommits.includes(entry.record.offset) === true && !isOld(entry),
       })
       logs.set(nameOf(partition), { log, finish: () => finishLog(ofTopic, log, saved, isOld) })

@@ -34,7 +34,7 @@ export interface BackupManifest {
   readonly clusterId: string
   /** The command-line flags that selected what to save. Absent in old manifests. */
   readonly selection?: SavedSelection
-  /** The patterns of --allow-gaps: the topics whose gaps are no problem. */
+  /** The patterns of --allow-gaps. Gaps in these topics are not reported as problems. */
   readonly allowGaps?: readonly string[]
   /** The selected topics that the user may not read. The next backup asks for them again. */
   readonly refusedTopics?: readonly string[]

@@ -35,13 +35,13 @@ export const RESTORED_BROKER_EPOCH = 0
 /** The gap before the first new producer id. It skips ids that the old cluster issued after the backup. */
 const PRODUCER_ID_GAP = 100_000_000
 
-/** An id that no producer of the old or the new cluster has. All machines of one restore have the same `label`. */
+/** Returns a producer id that neither cluster has used. It depends on `label`, so all machines of a restore agree. */
 export function unusedProducerId({ id, producerIdMax }: BackupManifest, label: string): number {
   // Ignore the huge random ids of some hosted services, which this cluster's ids will never reach. Also
   // ignore the foreign ids of copies, which backups of earlier versions have counted.
   const highest = producerIdMax < Number.MAX_SAFE_INTEGER / 2 && !isForeignProducerId(producerIdMax) ? producerIdMax : 0
   const start = ownRangeStart(`${id} ${label}`)
-  // The restored logs keep their producer ids, so stay above those even if the old cluster's range is higher.
+  // The restored logs keep their producer ids, so the new id must also be above the highest id of the old cluster.
   return Math.max(start, highest + PRODUCER_ID_GAP + (start % 2 ** 32))
 }
 

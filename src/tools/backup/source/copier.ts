@@ -161,7 +161,10 @@ export class Copier {
     log.restart()
   }
 
-  /** Reports the deleted records of a new partition. A restore also creates such logs, but with older records. */
+  /**
+   * Reports that a new partition lost its first records before we could save them. A restored partition also starts
+   * above offset 0, so we report nothing if its first record is older than the partition.
+   */
   async #reportEarlyLoss(log: SavedLog, start: number, createdAfterMs: number): Promise<void> {
     const [first] = (await listFromLeader(this.#parts.partitions.client, [log], 0).catch(nullIfFailure)) ?? []
     const isRestored = first !== undefined && first.offset >= 0 && first.timestamp! < createdAfterMs
@@ -252,7 +255,10 @@ export class Copier {
     if (damage !== null && !log.isDone) throw damage
   }
 
-  /** Throws a temporary error if the responses stay empty, unless the source shows why. */
+  /**
+   * Handles an empty fetch response. After several in a row, it throws a temporary error, unless the source shows that
+   * its log has no further batches. Returns a reason if the log may have diverged.
+   */
   async #gotNothing(log: SavedLog, { highWatermark }: LeaderFetch): Promise<OtherHistory | null> {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)

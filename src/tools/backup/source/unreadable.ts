@@ -37,14 +37,14 @@ export async function skipUnreadable(partitions: Partitions, log: SavedLog): Pro
   partitions.unavailable.delete(log)
 }
 
-/** Restarts the logs that lack records which the source can send by now. */
+/** Starts a saved log from scratch if the source can now serve records that were missing or unreadable before. */
 export async function restartRepaired(partitions: Partitions): Promise<void> {
   for (const log of partitions.logs) {
     const range = log.unread ?? log.missing
     const start = range && (await partitions.offsets([log], EARLIEST)).get(log)
     const offset = trim(range, start ?? 0)?.startOffset
     const found = offset === undefined ? null : await findBatch(partitions, log, offset)
-    // An unread range may begin with a gap, so any batch shows that it can be read.
+    // An unread range may begin with a gap, so any returned batch shows that the range is readable again.
     if (found !== null && (log.unread !== null || found <= offset!)) log.restart()
   }
 }

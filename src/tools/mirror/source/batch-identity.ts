@@ -1,4 +1,4 @@
-/** Recognizes a batch of the source in its copy, which has another producer id and another leader epoch. */
+/** Matches a source batch with its mirrored batch, although their producer ids and leader epochs differ. */
 
 import { createHash } from 'node:crypto'
 import * as batch from '#protocol/records/batch.js'
@@ -11,16 +11,16 @@ import { describeBatch, type SourceBatch } from '../../transfer/source/same-hist
 const PRODUCER_EPOCH_AT = 51
 
 export interface LastBatch extends SourceBatch {
-  /** A hash of the last record, if the batch has no leader epoch. The bytes of a converted message may vary. */
+  /** A hash of the last record, for batches without a leader epoch. Their bytes may vary after format conversion. */
   readonly lastRecord: string | null
 }
 
-/** Fillers, and the ABORT markers in a gap, are the only markers without a timestamp. */
+/** Whether the mirror itself added this batch, as a filler or an ABORT marker. Only those markers lack a timestamp. */
 export function isAdded(bytes: Uint8Array, at: number): boolean {
   return batch.isControl(bytes, at) && batch.maxTimestamp(bytes, at) === batch.NO_TIMESTAMP
 }
 
-/** Describes a batch with a checksum that leaves out the producer id. `leaderEpoch` is that in the source. */
+/** Identifies a batch by a checksum that excludes the producer id. `leaderEpoch` is the batch's epoch in the source. */
 export function identifyBatch(bytes: Uint8Array, at: number, leaderEpoch: number): LastBatch {
   const rest = crc32c(bytes, at + PRODUCER_EPOCH_AT, at + batch.sizeInBytes(bytes, at))
   const crc = (rest ^ batch.maxTimestamp(bytes, at)) >>> 0

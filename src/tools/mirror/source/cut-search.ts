@@ -21,7 +21,10 @@ export function checkpointAbandoned(reason: string): Failure {
   return new Failure(reason, Status.FAILED, ErrorCode.OFFSET_NOT_AVAILABLE)
 }
 
-/** Samples the high watermarks until they prove a cut (see transfer/source/cut.ts), and the target has all of it. */
+/**
+ * Samples the source's high watermarks until it finds a transactionally consistent cut (see transfer/source/cut.ts),
+ * and waits until the target has all records before that cut.
+ */
 export class CutSearch {
   /** The sampled high watermarks of each log. */
   readonly samples: readonly number[][]

@@ -20,7 +20,7 @@ import { listAll } from './requests.js'
 const COMMITS_MAX = 100_000
 const LIMITS = { isCommitted: false, waitMs: 0, partitionBytes: 1024 * 1024 }
 
-/** Reads the offsets of groups for one checkpoint, as transfer/source/offset-commits.ts describes. */
+/** Reads the consumer group offsets for one checkpoint, as transfer/source/offset-commits.ts describes. */
 export class GroupReading {
   /** The partitions of `__consumer_offsets`, which the checkpoint must sample. Empty if they cannot be read. */
   logs: readonly SavedLog[] = []
@@ -39,8 +39,9 @@ export class GroupReading {
   }
 
   /**
-   * Asks the coordinators, also for the `known` groups that they no longer list. It must end before the samples. `ends`
-   * has offsets that the source's partitions have reached before this call.
+   * Fetches the committed offsets from the group coordinators, including those of `known` groups that are no longer
+   * listed. This must finish before the high watermarks are sampled. `ends` has end offsets of the source's partitions
+   * from before this call.
    */
   async begin(
     offsetsTopic: ClusterMetadata['topics'][number] | undefined,
@@ -63,7 +64,7 @@ export class GroupReading {
     this.#unread = new Set(this.report.details.map(({ group }) => group))
   }
 
-  /** Whether the group may have offsets that were not read. A problem that names no group may concern any. */
+  /** Whether we may have missed offsets of this group. A problem that names no group may concern every group. */
   isUnread(id: string): boolean {
     return this.#unread.has(id) || this.#unread.has(undefined)
   }
@@ -99,7 +100,8 @@ export class GroupReading {
       }
       const { records, damage } = await trustBatches(this.#client, positions[at]!, checked(result, log.name))
       const taken = log.take(records, 0, 0)
-      // Offsets that were asked from the coordinators are still usable, but may not match transactions exactly.
+      // Stop reading a damaged offsets topic. The offsets from the coordinators are still usable, but may not match the
+      // transactions exactly.
       if (damage !== null && !log.isDone) {
         this.logs = []
         return

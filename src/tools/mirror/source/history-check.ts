@@ -1,10 +1,10 @@
 /*
- * Checks that the source still has what a mirror has copied. A log can only diverge when its leader changes or
- * restarts, so this runs at the start, after each new leader epoch, and after each error.
+ * Checks that the source still has the records that a mirror has copied. A log can only diverge when its leader changes
+ * or restarts, so this runs at the start, after each new leader epoch, and after each error.
  *
- * As for a backup (see transfer/source/same-history.ts), the last copied batch is the proof. If retention or compaction
- * has removed it, a backup starts again. A mirror may not, so it accepts what a consumer accepts: the leader epoch of
- * that batch must not have ended before it.
+ * Like a backup (see transfer/source/same-history.ts), we check that the source still has the last copied batch. If
+ * retention or compaction has removed that batch, a backup starts from scratch, but a mirror cannot. So the mirror
+ * falls back to the truncation check of a consumer: the batch's leader epoch must not end before the batch does.
  */
 
 import { ErrorCode } from '#protocol/errors.js'
@@ -24,12 +24,13 @@ import { identifyBatch, isAdded, type LastBatch } from './batch-identity.js'
 import { findEpochEnd, listAll, positionAt } from './requests.js'
 import type { SourceLog } from './source-log.js'
 
-/** A stopped partition also fetches what follows its last batch, to see whether the damage is still there. */
+/** For a stopped partition, the check fetches this many bytes after the last batch, to see if the damage is gone. */
 const STOPPED_FETCH_BYTES = 4 * 1024 * 1024
 
 /**
- * 'plausible' means that the last batch is gone, and nothing contradicts it. 'skipped' means that the copy ends with a
- * filler where the source has records: versions before 0.12.0 took a slow source for compaction.
+ * 'plausible': the source no longer has the last mirrored batch, but nothing shows a divergence. 'skipped': the
+ * mirrored partition ends with a filler at offsets where the source has records. Versions before 0.12.0 wrote such
+ * fillers when they mistook a slow source for a compacted one.
  */
 export type HistoryVerdict = 'same' | 'plausible' | 'skipped' | 'diverged'
 
@@ -75,7 +76,7 @@ async function readLastBatch({ client, signal }: MirrorTarget, log: SourceLog): 
   if (bytes !== null) log.setLastBatch(bytes, 0)
 }
 
-/** Reads the batch at or after `led.offset`. Resolves with null if it is deleted, or undefined if none comes. */
+/** Reads the batch at or after `led.offset`. Resolves with null if it is deleted, or undefined if none is returned. */
 async function readSourceBatch(source: Client, log: SourceLog, led: FetchPosition) {
   const fetched = await fetchOne(source, led, led.offset, log.history.stopped === null ? 1 : STOPPED_FETCH_BYTES)
   const isOutOfRange = fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE

@@ -44,7 +44,9 @@ export class Silences {
     return silence !== undefined && silence.count >= EMPTY_RESPONSES_MIN ? silence.sinceAt : null
   }
 
-  /** Looks for evidence that the silent partitions have no further batches. Without it, they stay behind. */
+  /**
+   * Checks whether the silent partitions really have no further batches. Without proof, they still count as lagging.
+   */
   async examine(session: MirrorSession): Promise<void> {
     const { clock, source, settings } = session.job
     const isDue = ([log, { dueAt }]: [SourceLog, Silence]) =>

@@ -23,7 +23,7 @@ export interface TakenChunk extends Chunk {
   readonly hasCommit: boolean
 }
 
-/** Trusted batches in the current format, and their gaps. */
+/** Batches that passed `trustBatches`, converted to the current record format, and the gaps between them. */
 export interface Arrival {
   readonly records: Uint8Array
   readonly gaps: readonly Gap[]
@@ -65,7 +65,7 @@ export class SourceLog implements TopicPartition {
   #endOffset: number
   #emptyTailEnd = 0
   #lastBatch: LastBatch | null | undefined
-  /** Where the source's log starts, if that is after `endOffset`, and when each producer last wrote to it. */
+  /** The source's log start offset, if it has overtaken `endOffset`, and the time of each producer's last write. */
   #start = { offset: 0, idleSinceMs: new Map() as ReadonlyMap<number, number> }
   /** 'resumed' means that the source may have got records while no mirror ran. */
   #pass: 'new' | 'resumed' | 'caught up'
@@ -100,7 +100,7 @@ export class SourceLog implements TopicPartition {
     }
   }
 
-  /** The row that must be stored before the batches that were taken so far. Each change replaces the object. */
+  /** The history row that must be stored before any batch taken so far. Each change creates a new object. */
   get history(): HistoryRow {
     return this.#history
   }
@@ -127,17 +127,17 @@ export class SourceLog implements TopicPartition {
     return this.#leader.epoch
   }
 
-  /** Whether the source has named a later leader before. Then this one is replaced, and may not know it yet. */
+  /** Whether we have already seen a higher leader epoch. If so, this leader is stale, and may not know it yet. */
   get hasOldLeader(): boolean {
     return this.#leader.epoch < this.#leader.highestEpoch
   }
 
-  /** Rises with each error, new leader and removal of records. Responses and samples of earlier ones are void. */
+  /** Increases with each error, leader change and removal of records. Older responses and samples are then invalid. */
   get generation(): number {
     return this.#generation
   }
 
-  /** The numbers of gaps that may have been tombstones, and of those that transactions explain. */
+  /** Counts the gaps that may have been tombstones, and separately the gaps that transactions explain. */
   get gapCounts() {
     return this.#gapCounts
   }
@@ -170,7 +170,7 @@ export class SourceLog implements TopicPartition {
     return this.#history.epochs.findLast(([, offset]) => offset < this.#endOffset)?.[0] ?? -1
   }
 
-  /** The offset up to which the target has all of the log, if its batches end at `offset`. */
+  /** Returns `offset`, extended over the empty tail of the source's log if `offset` is the end of the last batch. */
   withEmptyTail(offset: number): number {
     return offset === this.#endOffset ? this.reachedOffset : offset
   }
@@ -205,7 +205,7 @@ export class SourceLog implements TopicPartition {
     if (this.#stage.name !== 'absent') this.#enter({ name: 'checking', outage: extendOutage(this.outage, error, now) })
   }
 
-  /** Ends a check that has found no divergence. A stopped partition resumes only if the source has its last batch. */
+  /** Resumes after a check found no divergence. A stopped partition resumes only if the source has its last batch. */
   passCheck(hasLastBatch: boolean): void {
     assert.equal(this.#stage.name, 'checking')
     if (hasLastBatch && this.#history.stopped !== null) this.remember({ stopped: null })
@@ -218,22 +218,23 @@ export class SourceLog implements TopicPartition {
     this.#enter({ name: 'stopped' })
   }
 
-  /** Asks for a check whether the copy has keys that the source lacks. See tombstone-check.ts. */
+  /** Requests a check for keys that the source has deleted but the target still has. See tombstone-check.ts. */
   suspectTombstones(): void {
     this.#gapCounts = { ...this.#gapCounts, suspect: this.#gapCounts.suspect + 1 }
     this.remember({ mayLackTombstones: true })
   }
 
   /**
-   * Continues at the source's start offset. `idleSinceMs` has the time of each producer's last write there. `cutOffset`
-   * is the end of this partition in the last checkpoint.
+   * Skips ahead to the source's log start offset. `idleSinceMs` has the time of each producer's last write in the
+   * source. `cutOffset` is the end of this partition in the last checkpoint.
    */
   skipTo(offset: number, idleSinceMs: ReadonlyMap<number, number>, cutOffset = 0): void {
     assert(offset > this.fetchOffset)
     const startOffset = Math.max(this.fetchOffset, this.reachedOffset)
-    // A first copy begins at the start offset. The records before it were gone before the mirror began.
+    // Skipping is no loss at the start of the initial copy: those records were deleted before the mirror began.
     const isLoss = this.#endOffset > 0 || this.#wasComplete || this.hasCaughtUp
-    // Kafka Streams purges what it has read. But the groups of a checkpoint need what the target has lost of it.
+    // Kafka Streams deletes the records of a repartition topic once it has read them, which is no loss. Only records
+    // before the last checkpoint count, because the groups in that checkpoint may still need them.
     const endOffset = REPARTITION_TOPIC.test(this.topic) ? Math.min(offset, cutOffset) : offset
     if (isLoss && endOffset > startOffset) {
       this.remember({ deleted: widen(this.#history.deleted, { startOffset, endOffset }) })
@@ -255,7 +256,7 @@ export class SourceLog implements TopicPartition {
     this.#completeMs = sentMs
   }
 
-  /** Notes that `isTailEmpty` holds up to `endOffset`. The next fetch still asks for the same offset. */
+  /** Records that the source has no batches before `endOffset`. The next fetch still starts at the same offset. */
   seeEmptyTail(endOffset: number, nowMs: number): void {
     assert(endOffset > this.fetchOffset)
     this.#addGap(this.gaps.explain({ startOffset: this.fetchOffset, endOffset }), nowMs)
@@ -290,7 +291,7 @@ export class SourceLog implements TopicPartition {
       return null
     }
 
-    // The tail was not empty after all, so a checkpoint in progress must wait for it.
+    // This batch lies in a tail that we took to be empty, so invalidate the samples of a checkpoint in progress.
     if (baseOffset < this.#emptyTailEnd) this.#generation++
     this.#emptyTailEnd = 0
     for (const gap of gaps) {
@@ -312,7 +313,7 @@ export class SourceLog implements TopicPartition {
     return this.#accept(Buffer.concat([...aborts, ...filler]))
   }
 
-  /** The open transactions whose marker may be gone from the offsets that `records` covers, by compaction or a loss. */
+  /** Returns the open transactions whose marker may have been compacted away or lost, in a gap within `records`. */
   findTransactionsAtRisk({ records, gaps }: Arrival, nowMs: number): TrackedPart[] {
     const mayLackMarkers = this.#mayMissRemovals(nowMs) || gaps.some(gap => this.isLoss(gap))
     if (this.transactions.open.size === 0 || !mayLackMarkers) return []
@@ -331,7 +332,7 @@ export class SourceLog implements TopicPartition {
   #enter(stage: SourceStage): void {
     this.#stage = stage
     this.#generation++
-    // Another replica may have the records that this one has compacted away.
+    // Forget the empty tail, because a new leader may still have records that the old one has compacted away.
     this.#emptyTailEnd = 0
   }
 
@@ -344,7 +345,10 @@ export class SourceLog implements TopicPartition {
     return this.#pass === 'resumed' && this.#endOffset > this.#start.offset
   }
 
-  /** Whether a tombstone or a marker may be gone whose earlier records the copy has. See transfer/source/holes.ts. */
+  /**
+   * Whether compaction may have removed a tombstone or marker that applies to records which we have already mirrored.
+   * See transfer/source/holes.ts.
+   */
   #mayMissRemovals(nowMs: number): boolean {
     const { isOn, tombstoneMs } = this.compaction
     if (!(isOn || this.#readsUnwatched) || this.#endOffset <= this.#start.offset) return false
@@ -353,13 +357,15 @@ export class SourceLog implements TopicPartition {
   }
 
   #addGap({ cause }: Gap, nowMs: number): void {
-    // Some sources leave a gap for each transaction. If each abandoned the checkpoint, none would ever complete.
+    // Only a gap from removed records invalidates a checkpoint in progress. Some brokers leave a gap for every
+    // transaction, so no checkpoint would ever complete if those counted too.
     const isRemoval = cause !== 'transactions'
     if (isRemoval) this.#generation++
     else this.#gapCounts = { ...this.#gapCounts, ofTransactions: this.#gapCounts.ofTransactions + 1 }
     if (!isRemoval && !this.compaction.isOn && !this.#history.wasCompacted) return
 
-    // The topic may have been compacted for a moment, between two readings of its configs.
+    // Removed records in a topic that is not compacted are suspect: compaction may have been on briefly, between two
+    // reads of the topic config.
     const isUnexpected = isRemoval && !this.compaction.isOn && this.hasCaughtUp && this.#endOffset > this.#start.offset
     if (isUnexpected || this.#readsUnwatched || this.#mayMissRemovals(nowMs)) this.suspectTombstones()
   }

@@ -14,7 +14,7 @@ import { type Failure, hasCode } from '../../../kafka-client/failure.js'
 
 const RETRIES = { firstMs: 50, factor: 1.25, maxMs: 2000 }
 
-/** A run of errors. It ends only when a fetch succeeds. The times are monotonic. */
+/** A series of consecutive errors, which ends only when a fetch succeeds. The times are monotonic. */
 export interface Outage {
   readonly message: string
   readonly count: number

@@ -29,7 +29,7 @@ export class GroupWriter {
     this.#target = target
   }
 
-  /** Resolves with the refusals of the target. Groups that have members there are left alone. */
+  /** Commits the source's offsets in the target, and returns its refusals. Skips groups that have members there. */
   async write(): Promise<Problem[]> {
     const { state, copies, clock } = this.#target
     if (clock.now() - this.#renewedAt > RENEWAL_MS) [this.#written, this.#renewedAt] = [new WeakSet(), clock.now()]
@@ -47,7 +47,7 @@ export class GroupWriter {
     return problems
   }
 
-  /** Deletes the offsets that only the target has. `compareGroups` still lists those that the target refuses. */
+  /** Deletes the committed offsets that only the target has. If that is refused, `compareGroups` still lists them. */
   async removeSurplus(): Promise<void> {
     const { client, state } = this.#target
     const surplus = (await compareGroups(client, async () => state)).ahead.filter(one => one.sourceOffset === null)
@@ -70,7 +70,7 @@ export class GroupWriter {
   }
 }
 
-/** How the groups of the target differ from the source's in ways that a commit of the mirror does not repair. */
+/** The groups whose offsets differ between target and source, and that the mirror's own commits will not fix. */
 export interface GroupDifferences {
   readonly ahead: GroupAhead[]
   /** The groups that have members in the target, and other offsets than in the source. */
@@ -82,7 +82,7 @@ export async function compareGroups(client: Client, readState: () => Promise<Mir
   await mapConcurrently(
     [...groupBy((await readState()).offsets.values(), ({ group }) => group)],
     async ([group, rows]) => {
-      // `GroupWriter` reports the groups that the target refuses.
+      // Ignore a refusal here, because `GroupWriter` reports it.
       const offsets = await readTargetOffsets(client, { id: group, type: rows[0]!.type }).catch(explainRefusal)
       for (const { topic, partition, offset } of typeof offsets === 'string' ? [] : offsets) {
         present.set(offsetKey({ group, topic, partition }), { group, topic, partition, offset })
@@ -94,7 +94,7 @@ export async function compareGroups(client: Client, readState: () => Promise<Mir
   const { offsets, cuts } = await readState()
   const ahead = [...present].flatMap(([key, one]): GroupAhead | [] => {
     const row = offsets.get(key)
-    // Without an offset in the source, the group would follow its auto.offset.reset there.
+    // An offset that exists only in the target counts as ahead: in the source, auto.offset.reset would apply.
     if (row?.goneSinceMs !== null) return cuts.has(nameOf(one)) ? { ...one, sourceOffset: null } : []
     return one.offset > row.highest ? { ...one, sourceOffset: row.offset } : []
   })

@@ -103,7 +103,7 @@ export class MirrorTarget {
     return ends
   }
 
-  /** Pads the copies whose logs in the source have ended with a gap, so that no offset is used a second time. */
+  /** Pads each mirrored partition whose source log ends with a gap, so that new records do not reuse those offsets. */
   async padEmptyTails(): Promise<void> {
     assert.equal(this.writer.kind, 'promotion', 'only a promotion pads a copy')
     const chunks = [...this.copies.values()].flatMap(copy => {

@@ -1,9 +1,9 @@
 /*
  * Batches wait in the state topic until a checkpoint includes their transactions.
  *
- * A COMMIT marker in a copy cannot be taken back: consumers see the transaction, and compaction drops older values. So
- * a marker goes there only when the target has all of its transaction. But the rest of that transaction may lie behind
- * the marker of a later one:
+ * A COMMIT marker in a mirrored topic cannot be undone: consumers see the transaction, and compaction drops older
+ * values. So we append a marker only when the target has the whole transaction. But in another partition, the rest of
+ * that transaction may come after the marker of a later transaction:
  *
  *   partition A   a1 C1 |                 The checkpoint has transaction 1, but not 2.
  *   partition B   b1 b2 | C2 C1           All after | is staged. A promotion appends it, and turns C2 into ABORT.

@@ -95,7 +95,7 @@ export interface HistoryRow extends TopicPartition {
   readonly missing?: OffsetRange | null
   /** The range of the records that the source deleted before they were copied. */
   readonly deleted?: OffsetRange | null
-  /** The end of a padding under which the source has records. */
+  /** The end offset of a filler that was wrongly written at offsets where the source has records. */
   readonly skippedBefore?: number
 }
 
@@ -122,7 +122,7 @@ export interface Singles {
   readonly origin: MirrorOrigin
   readonly checkpoint: Checkpoint
   readonly heartbeat: Heartbeat
-  /** The sentences of `problemDetails`. Versions before 0.12.0 read and write only these. */
+  /** The problems as plain sentences. Versions before 0.12.0 know only this field, and not `problemDetails`. */
   readonly problems: readonly string[]
   readonly problemDetails: readonly Problem[]
   /** The keys of the ACLs that the mirror has created. */
@@ -152,7 +152,7 @@ export function offsetKey({ group, topic, partition }: Pick<OffsetRow, 'group' |
   return `${topic} ${partition} ${group}`
 }
 
-/** Where a promotion ends the partition if no later batch arrives. */
+/** Returns the end offset that a promotion gives the partition if no later batch arrives. */
 export function paddedEndOf(cut: CutRow | undefined): number {
   return cut?.paddedEndOffset ?? cut?.endOffset ?? 0
 }
@@ -170,7 +170,7 @@ export class MirrorState {
   get problems(): Problem[] {
     const { problems = [], problemDetails = [] } = this.values
     const details = new Map(problemDetails.map(one => [textOf(one), one]))
-    // Earlier versions end a sentence with the advice to delete the copy, which a promotion must not repeat.
+    // Earlier versions appended the advice to delete the mirrored topic. Split it off, so that a promotion omits it.
     return problems.map(sentence => {
       const [text, remedy] = sentence.split(/ (?=To give the copy up and start again)/)
       return details.get(sentence) ?? { kind: 'other', text: text!, ...(remedy && { remedy }) }

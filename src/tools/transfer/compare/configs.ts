@@ -38,7 +38,7 @@ export async function readLiveConfigs(
   return found
 }
 
-/** Names the configs that differ. Compares effective values, since a copy may pin a default on the topic. */
+/** Names the configs that differ. It compares effective values, as a restore or mirror may set a default explicitly. */
 export function differingConfigs(wanted: Values, { own, all }: LiveConfigs, defaults: Values = {}): string[] {
   const names = unique([...Object.keys(wanted), ...Object.keys(own)])
   return names.filter(name => (wanted[name] ?? defaults[name]) !== all[name] && name !== COPY_WRITER_OPTION)

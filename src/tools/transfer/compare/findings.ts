@@ -8,7 +8,7 @@ import { nameOf } from '../../../kafka-client/partitions.js'
 import { counted } from '../../../runtime/text.js'
 import type { ByteThrottle } from '../throttle.js'
 
-/** The result of comparing a copy with a cluster. */
+/** The result of comparing a backup or a mirror's target with a cluster. */
 export interface Comparison {
   /** Differences that normal cluster activity cannot explain. */
   readonly wrong: readonly string[]
@@ -101,7 +101,9 @@ export async function survey<T>(reading: Reading, subject: string, read: (survey
   return result
 }
 
-/** Lists the wanted topics. One that keeps an error is a finding, and the errors of other topics do not matter. */
+/**
+ * Lists the wanted topics. A wanted topic whose error persists becomes a finding. Errors of other topics are ignored.
+ */
 export async function listTopics({ client, findings, signal }: Reading, isWanted: (name: string) => boolean) {
   for (const retry = client.retry(signal); ; await retry.pause()) {
     const wanted = (await client.metadata(null)).topics.filter(({ name }) => isWanted(name!))
@@ -113,7 +115,7 @@ export async function listTopics({ client, findings, signal }: Reading, isWanted
   }
 }
 
-/** Reads the start and end offsets of the topics that exist. Each partition that does not tell them is a finding. */
+/** Reads the start and end offsets of the topics that exist. A partition without a result becomes a finding. */
 export async function surveyRanges(reading: Reading, names: ReadonlyMap<string, unknown>) {
   const ranges = new Map<string, LogRange>()
   await survey(reading, 'Some offsets', async brokers => {

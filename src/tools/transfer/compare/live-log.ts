@@ -108,7 +108,7 @@ export class LiveLog {
           this.#topic = topic
         }
         const { offset } = this
-        // A slow disk or object store gets more time for less data with each attempt.
+        // Each retry waits twice as long for half as much data, in case the disk or object store is slow.
         const fetched = await this.#fetch(offset, this.fetchBytes / 2 ** failures, WAIT_MS * 2 ** failures)
         if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
           await this.refreshRange()
@@ -138,7 +138,8 @@ export class LiveLog {
 
   /**
    * Throws unless a response has new batches that are intact and in order. No checksum covers the base offset, so a
-   * damaged one looks like a gap. The next batch exposes it. If there is none, the broker must find the batch again.
+   * damaged base offset looks like a gap. The offset of the next batch exposes the damage. If there is no next batch, a
+   * second fetch must return the same batch.
    */
   async #checkOffsets(records: Uint8Array, highWatermark: number): Promise<void> {
     const damaged = (offset: number, code?: number) =>
@@ -163,7 +164,10 @@ export class LiveLog {
     if (!header.equals(again.subarray(0, HEADER_BYTES))) throw damaged(expected, ErrorCode.OFFSET_NOT_AVAILABLE)
   }
 
-  /** Old log cleaners leave logs that end in a gap. Empty responses cannot prove that, so the user must allow it. */
+  /**
+   * Skips to the end of a log whose fetches stay empty, or rethrows `error`. Old log cleaners can leave a gap at the
+   * end of a log. Empty responses cannot prove such a gap, so we accept it only with --allow-gaps.
+   */
   async #acceptEmptyTail(error: unknown): Promise<void> {
     const { client, name } = this.#reading
     const mayBeEmpty = this.#allowsGaps && hasCode(error, ErrorCode.REQUEST_TIMED_OUT)

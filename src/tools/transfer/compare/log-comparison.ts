@@ -11,14 +11,14 @@ import { type KeyBudget, type RecordSide, TableDifference } from './table-differ
 export const CLOCK_MARGIN_MS = 300_000
 export const KEYS_MAX = 1_000_000
 const SCANS_MAX = 10
-/** The longest gap that transactions can explain. Redpanda gives an offset to the start of each, but sends no batch. */
+/** The longest gap that transactions can explain. Redpanda uses an offset without a batch to begin each transaction. */
 const SHORT_GAP_MAX = 16
 
 export interface LogParts {
   /** What messages call the two sides. */
   readonly nouns: { readonly copy: string; readonly original: string }
   readonly original: LiveLog
-  /** A live copy is compacted, and its start offset may rise during the comparison. */
+  /** A mirrored partition or a saved log. The former may be compacted or trimmed by retention while we compare. */
   readonly copy: LiveLog | { readonly start: number }
   /** The end of the compared range. */
   readonly end: number
@@ -30,9 +30,9 @@ export interface LogParts {
   mayLoseTombstones(): boolean
   /** Whether the retention of the copy may have deleted a record with this timestamp. */
   isExpired?(timestamp: number): boolean
-  /** Whether a copy of this size may have deleted any earlier records. */
+  /** Whether retention by size may have deleted earlier records from a copy of this size. */
   isFull?(bytes: number): boolean
-  /** Whether the copy rightly has an ABORT marker in place of this marker of the original. */
+  /** Whether this COMMIT marker came after the cut, so that the copy correctly has an ABORT marker in its place. */
   isLateCommit?(entry: LogEntry): boolean
   readonly budget: KeyBudget
   /** Counts the equal records. */
@@ -44,11 +44,11 @@ export class LogComparison {
   readonly verdicts: [DifferenceKind, string][] = []
   /** The records that only the copy has, from the start offset of the original on. */
   readonly extra = new OffsetTally()
-  /** True after a failure, or at an offset with two different entries. The rest is not compared. */
+  /** True after a read failure, or after the two logs differed at the same offset. The rest is not compared. */
   isStopped = false
   readonly parts: LogParts
   readonly #table: TableDifference
-  /** The records that only the original has: from the start offset of the copy on, and before it. */
+  /** The records that only the original has, counted separately at or after the copy's start offset and before it. */
   readonly #lacking = new OffsetTally()
   readonly #deleted = new OffsetTally()
   /** The offsets that neither side has. */
@@ -136,7 +136,7 @@ export class LogComparison {
     this.release()
   }
 
-  /** Whether a batch that both sides have needs no decoding. */
+  /** Whether a batch that is identical on both sides can be counted as equal without decoding its records. */
   #isPlain(own: Uint8Array, limit: number): boolean {
     const { copy, original, isCompacted } = this.parts
     const first = batch.baseOffset(own, 0)
@@ -204,7 +204,9 @@ export class LogComparison {
     this.#next = end
   }
 
-  /** A log that is not compacted has no gaps, except for one offset per transaction on some brokers. */
+  /**
+   * Reports unexplained gaps. An uncompacted log should have none, except one offset per transaction on some brokers.
+   */
   #judgeGaps(): void {
     const { nouns, end } = this.parts
     this.#advance(end, end)
@@ -236,7 +238,10 @@ export class LogComparison {
     if (table.hasOverflowed) this.say('unchecked', 'too many keys differ by compaction to compare the tables')
   }
 
-  /** Judges the keys whose last value `log` lacks. Its records after the compared range may have replaced them. */
+  /**
+   * Reports the keys whose latest value is missing from `log`. It first scans `log` beyond the compared range, because
+   * a later record of the key explains why compaction removed the value.
+   */
   async #judgeKeys(kind: 'lacking' | 'extra', log: LogParts['copy'], prefix: string, suffix = '') {
     const { original, copy, end, mayLoseTombstones } = this.parts
     const tally = () => this.#table.tally(kind, this.#start)
@@ -259,8 +264,8 @@ export class LogComparison {
     }
     const keys = tally()
     if (keys.count === 0) return
-    // Tombstones may have deleted the keys, and then expired. After the compared range, that leaves a missing offset
-    // per key. Within it, the other log has dropped the values since we read them.
+    // The keys may have been deleted by tombstones that have since expired. Tombstones after the compared range leave
+    // at least one missing offset per key. If they were within the range, the other log has dropped the values by now.
     const other = log === copy ? original : copy
     const isDropped = async () =>
       other instanceof LiveLog && (await other.find(keys.start))?.record.offset !== keys.start

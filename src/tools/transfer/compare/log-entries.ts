@@ -7,7 +7,7 @@ import { describeBatch, readRecords, type StoredRecord } from '#protocol/records
 
 /** Copying changes only the bits of a producer id from here on. */
 const KEPT_IDS = 2 ** 44
-/** The byte ranges of a v2 batch without its leader epoch, checksum and producer id, which copying changes. */
+/** The byte ranges of a v2 batch that copying preserves: all but the leader epoch, checksum and producer id. */
 const KEPT_BYTES = [[0, 12], [21, 43], [51]]
 
 /** A record or a transaction marker. Compaction may rewrite its batch, but changes none of these fields. */

@@ -13,7 +13,7 @@ import { OffsetTally } from './findings.js'
 import type { LogEntry } from './log-entries.js'
 
 export type RecordSide = 'copy' | 'original' | 'both'
-/** Further passes read the copy again, or what one of the logs has after the compared range. */
+/** The passes after the first one: reread the copy, or read one of the two logs beyond the compared range. */
 export type Pass = 'copy again' | 'later in copy' | 'later in original'
 /** How a transaction has ended. 'later' means open in the compared range, but possibly committed since. */
 export type CommitState = 'committed' | 'aborted' | 'later'
@@ -119,7 +119,7 @@ export class TableDifference {
       const isBeforeTombstone = known?.kind.endsWith('deleted') && offset < known.offset && outcome === 'committed'
       if (isBeforeTombstone) this.#keys.set(key, { ...known!, kind: isTombstone ? 'deleted' : 'undeleted' })
     } else if (outcome === 'later' || side.startsWith('later')) {
-      // A later record explains why compaction has removed the older value from the same log.
+      // Stop tracking the key if the log that lacks its value has a later record for it, which explains the removal.
       const isInCopy = !side.endsWith('original') && this.#isCopyCompacted
       if (known?.kind === 'extra' ? side !== 'later in copy' : isInCopy) this.#keys.delete(key)
     } else if (side === 'original') this.#keys.set(key, { kind: isTombstone ? 'deleted' : 'lacking', offset })

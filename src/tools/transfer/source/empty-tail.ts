@@ -22,7 +22,7 @@ import { isKafka4 } from './options.js'
 
 const FETCH_BYTES = 1024 * 1024
 
-/** The temporary error for a source that sends nothing, although nothing shows that the log ends there. */
+/** Returns the temporary error for a source that sends no batches, although its log should have more. */
 export function silence(position: FetchPosition): Failure {
   const message = `${nameOf(position)}: the source sends no records at offset ${position.offset}, although its log goes on.`
   return new Failure(message, Status.FAILED, ErrorCode.OFFSET_NOT_AVAILABLE)
@@ -45,7 +45,7 @@ export async function isTailEmpty(client: Client, position: FetchPosition, endOf
     const { records } = checked(fetched, name)
     let next = from
     return [...batchPositions(records)].map(at => {
-      // A batch that is out of order has a damaged offset, so it may belong in the tail.
+      // A batch that is out of order has a damaged offset, so we must assume that it belongs in the tail.
       const [last, isMisplaced] = [lastOffsetAt(records, at), lastOffsetAt(records, at) < next]
       next = last + 1
       const isInTail = isMisplaced || (last >= offset && baseOffset(records, at) < endOffset)
@@ -53,17 +53,18 @@ export async function isTailEmpty(client: Client, position: FetchPosition, endOf
     })
   }
 
-  // The end of a log is the part that is least likely to be slow.
+  // Try the last offset first, because the end of a log is least likely to be on slow storage.
   if ((await fetch(endOffset - 1)).some(one => one.isInTail)) return false
   const first = await findByTime(0)
   if (isInTail(first)) return false
 
-  // If the log has earlier records, a fetch must return some of them.
+  // Check that the broker can read this log at all: if it has earlier records, a fetch must return some.
   let earlier = await fetch(Math.max(0, offset - 1), FETCH_BYTES)
   if (earlier.length === 0 && first >= 0) earlier = await fetch(first, FETCH_BYTES)
   if ((earlier.length === 0 && first >= 0) || earlier.some(one => one.isInTail)) return false
 
-  // A lookup that finds an earlier record tells nothing about the tail. So search for the first time after all of them.
+  // A lookup by time that finds an earlier record says nothing about the tail. So we use a binary search for the first
+  // timestamp that is later than all earlier records.
   let [low, high] = [earlier.reduce((latest, one) => Math.max(latest, one.timestamp), -1) + 1, Number.MAX_SAFE_INTEGER]
   for (let time = low; low <= high; time = low + Math.floor((high - low) / 2)) {
     const found = await findByTime(time)

@@ -54,8 +54,9 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
 }
 
 /**
- * Asks the coordinator of one group. Unlike a list, its answer tells a hidden group from a deleted one. The start
- * offset of a share group trails its acknowledgements, so a group without lag gets the offset of `earlierEnds`.
+ * Fetches one group's offsets from its coordinator. Unlike ListGroups, the response tells a hidden group from a deleted
+ * one. A share group's start offset trails its acknowledgements, so where its lag is 0, we use the end offset from
+ * `earlierEnds` instead.
  */
 export function askForGroup(
   client: Client,

@@ -19,12 +19,12 @@ import { AclOperation } from '../../../metadata/acl/acl-codes.js'
 import type { Problem } from '../report.js'
 import { isSelected, type TopicSelection } from './selection.js'
 
-/** It does not begin with 'ottla', because users are told to grant access to names that do. */
+/** The name to probe with. It must not begin with 'ottla', because the manual tells users to allow that prefix. */
 const UNUSED_NAME = '0-ottla-probe'
 const OPEN_BY_DEFAULT = ', if allow.everyone.if.no.acl.found is set. This user lacks Describe on the cluster to tell.'
 const REMEDY = 'Allow that in the source, or add --without hidden to copy only what the user can see.'
 
-/** Reports the selected topics that the user may not describe. Without their names, it reports the patterns. */
+/** Reports the selected topics that the user may not describe. If their names are unknown, it reports the patterns. */
 export async function findHiddenTopics(client: Client, selection: TopicSelection, needsSchemas: boolean) {
   const access = await findClusterAccess(client)
   const names = access === 'allowed' ? await findOnDisks(client).catch(nullIfFailure) : null
@@ -75,7 +75,7 @@ export async function findHiddenGroups(client: Client): Promise<Problem[]> {
   return isOpen ? report(`Consumer groups that have an ACL may be missing${OPEN_BY_DEFAULT}`) : []
 }
 
-/** 'unknown' stands for a source without an authorizer, or with one that is not Kafka's. */
+/** Tests whether the user may describe the cluster. 'unknown' means no authorizer, or one that is not Kafka's. */
 async function findClusterAccess(client: Client): Promise<'allowed' | 'denied' | 'unknown'> {
   try {
     await client.retrying(() => findAcls(client, { resourceName: UNUSED_NAME }))
@@ -87,8 +87,8 @@ async function findClusterAccess(client: Client): Promise<'allowed' | 'denied' |
 }
 
 /**
- * With allow.everyone.if.no.acl.found, the probes pass, although each name with an ACL may be hidden. The user may then
- * even delete the unused topic, which no account for copying needs.
+ * Guesses whether the source has allow.everyone.if.no.acl.found set. Our probes pass then, although any name with an
+ * ACL may be hidden. The sign is that the user may delete the unused topic, which a backup or mirror user never needs.
  */
 async function mayBeOpenByDefault(client: Client): Promise<boolean> {
   const request = {

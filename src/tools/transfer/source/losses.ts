@@ -1,4 +1,4 @@
-/** The problems for records that a source no longer had when they were to be copied. */
+/** Builds the problems that report records which the source lost before they could be copied. */
 import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { type Problem, partitionOf } from '../report.js'
@@ -6,7 +6,7 @@ import { type Problem, partitionOf } from '../report.js'
 /** Kafka Streams deletes the records of these topics as soon as it has processed them. */
 export const REPARTITION_TOPIC = /-(repartition|subscription-(registration|response)(-\d+)?-topic)$/i
 
-/** The smallest range that has both. */
+/** Returns the smallest range that contains both ranges. */
 export function widen(range: OffsetRange | null | undefined, { startOffset, endOffset }: OffsetRange): OffsetRange {
   return { startOffset: range?.startOffset ?? startOffset, endOffset }
 }

@@ -15,15 +15,17 @@ import { decodeRecord } from '../../../serde/registry/stored/decode.js'
 import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 import { configPath, listVersions, mapInGroups } from '../../../serde/registry/subjects.js'
 
-/** What `readRegistry` cannot find. Commands print it once. */
+/** The note that tells the user what `readRegistry` cannot find. Commands print it once. */
 export const UNLISTED_NOTE =
   'A REST API cannot list the configs of subjects without versions, aliases for such subjects, or the configs of ' +
   'contexts that never had a schema. If the registry has any, they are not copied.'
 
 const ALL_CONTEXTS = '&subjectPrefix=%3A*%3A'
-/** The schemas in one response. A registry accepts schemas of about 1 MiB, and limits the size of its responses. */
+/**
+ * The number of schemas per request. It is small, because a schema can have 1 MiB and responses are limited in size.
+ */
 const PAGE_LENGTH = 30
-/** Not every registry has contexts and aliases, and a user who may read all subjects may lack access to them. */
+/** Ignores errors of optional endpoints. A registry may lack contexts and aliases, or deny the user access to them. */
 const nullIfUnavailable = nullFor(400, 403, 404, 405, 422)
 
 /** Reads all schemas and settings through the API, as records of `_schemas`. Rejects with HttpError. */
@@ -83,7 +85,7 @@ async function readSettings(registry: RegistryAccess, subject: string): Promise<
   return configRecords(subject, await readConfig(registry, configPath(subject)))
 }
 
-/** Reads the configs of the default context and of GLOBAL_SCOPE. Without one, each reports the registry's default. */
+/** Reads the configs of the default context and of GLOBAL_SCOPE. If one is unset, the registry returns its default. */
 async function readGlobalSettings(registry: RegistryAccess): Promise<RegistryRecord[]> {
   const effective = await readConfig(registry, '/config?defaultToGlobal=true')
   const global = await readConfig(registry, configPath(GLOBAL_SCOPE)).catch(nullIfUnavailable)

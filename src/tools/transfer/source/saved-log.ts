@@ -15,7 +15,7 @@ import { Holes } from './holes.js'
 import { trim, widen } from './losses.js'
 import { compareHistory, describeBatch, type OtherHistory, type SourceBatch } from './same-history.js'
 
-/** If this many transactions in a row follow a gap of one offset, the source leaves such gaps, and not compaction. */
+/** After this many transactions in a row that follow a one-offset gap, we blame the broker, and not compaction. */
 const REGULAR_GAPS_MIN = 6
 
 /** Consecutive batches from one fetch, ready to be stored as a chunk. */
@@ -85,10 +85,10 @@ export class SavedLog implements TopicPartition {
   #offset: number
   /** Where the gap after the last batch ends, or 0. */
   #gapEnd: number
-  /** Whether the source has shown that gap in this run. An earlier version took a slow source for such a gap. */
+  /** Whether this run has verified the gap before `#gapEnd`. Earlier versions mistook a slow source for such a gap. */
   #isGapShown = false
   readonly #gaps = new GapFinder()
-  /** Where the last gap began for which the saved log was checked. */
+  /** The start offset of the last gap that has triggered a divergence check. */
   #checkedGapOffset = -1
   #missing: OffsetRange | null
   #lastBatch: LastBatch | null
@@ -158,7 +158,7 @@ export class SavedLog implements TopicPartition {
     return this.#samples.at(-1)?.offset ?? 0
   }
 
-  /** The gap that the log has if no batch comes before the target. */
+  /** The gap from `fetchOffset` to the target offset, assuming that no further batch arrives. */
   get tail(): Gap {
     return this.#gaps.explain({ startOffset: this.fetchOffset, endOffset: this.target })
   }
@@ -175,7 +175,7 @@ export class SavedLog implements TopicPartition {
     return this.#isChecking ? this.#offset - 1 : this.#offset
   }
 
-  /** The next fetch. It goes by name, which all brokers understand. */
+  /** The position of the next fetch. It uses the topic name instead of the id, because all brokers support names. */
   get position(): FetchPosition {
     const { topic, partition, leader, leaderEpoch, fetchOffset: offset } = this
     return { topic, topicId: ZERO_UUID, partition, leader, leaderEpoch, offset }
@@ -238,7 +238,7 @@ export class SavedLog implements TopicPartition {
     this.needsCheck = false
   }
 
-  /** Notes that `isTailEmpty` holds from `fetchOffset` to the target. Returns a reason if the log may have diverged. */
+  /** Records that the source has no batches up to the target offset. Returns a reason if the log may have diverged. */
   takeNothing(): OtherHistory | null {
     const history = this.#check(null)
     if (history !== 'same') return history
@@ -354,8 +354,9 @@ export class SavedLog implements TopicPartition {
   }
 
   /**
-   * Whether a lost segment may have had both the last saved batch and the marker of an open transaction. The next
-   * marker of that producer would then decide the saved records, so the source must show that batch again.
+   * Whether this gap may be a lost segment that held both the last saved batch and the marker of an open transaction.
+   * The producer's next marker would then wrongly commit or abort the saved records. So the caller must check that the
+   * source still has that batch.
    */
   #mayHaveLostMarker(gap: Gap | undefined): boolean {
     const isNew = gap?.startOffset === this.#offset && this.#checkedGapOffset !== this.#offset && !this.needsCheck
@@ -384,7 +385,7 @@ export class SavedLog implements TopicPartition {
       if (history !== 'same') return history
       if (this.leaderEpoch !== this.#provenEpoch) this.holes.changeLeader(this.isCompacted)
     }
-    // Another replica may have had other records in the gap, so the gap counts as a new one.
+    // The new leader may have records in the gap at the end of the saved log, so we treat the gap as a new one.
     if (this.leaderEpoch !== this.#provenEpoch && this.#gapEnd > this.#offset)
       this.#addGap(this.#gaps.explain({ startOffset: this.#offset, endOffset: this.#gapEnd }))
     this.needsCheck = false
