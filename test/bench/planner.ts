@@ -7,7 +7,8 @@ import { number } from '../harness/flags.js'
 import { racksOf, randomCluster, type Shape, spread } from '../src/planner/clusters.js'
 import { SeededRandom } from '../support/random.js'
 import { readFlags } from './flags.js'
-import { describeRounds, formatCells, formatLine, publish } from './page.js'
+import { formatCells, formatLine } from './cells.js'
+import { describeRounds, publish } from './page.js'
 import { median } from './works.js'
 
 const ABOUT = `Measures plans for random clusters whose partitions have from 1 MiB to 1 GiB. Times are medians.`

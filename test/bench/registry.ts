@@ -11,7 +11,8 @@ import { schemaRecord } from '../support/registry/schemas-topic.js'
 import { answers, spawnBroker } from '../support/spawned-broker.js'
 import { eventually } from '../support/wait.js'
 import { readFlags } from './flags.js'
-import { type Cells, formatCells, formatLine, publish } from './page.js'
+import { type Cells, formatCells, formatLine } from './cells.js'
+import { publish } from './page.js'
 import { temporaryFolder } from './table.js'
 
 const VERSIONS = 5

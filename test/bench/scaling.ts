@@ -1,4 +1,4 @@
-/** Measures one node at a usual size and at ten times that, for a table of docs/internals/performance.md. */
+/** Measures one node at a usual size and at ten times that, for a table of test/bench/RESULTS.md. */
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -10,7 +10,8 @@ import { freePort } from '../harness/ports.js'
 import { connectTo } from '../support/cluster-client.js'
 import { OTTLA_MAIN, ottlaOf, type Running, removeDirectory, start } from './brokers.js'
 import { readFlags, roundsFlag } from './flags.js'
-import { describeRounds, formatCells, formatLine, medianCells, publish } from './page.js'
+import { formatCells, formatLine } from './cells.js'
+import { describeRounds, medianCells, publish } from './page.js'
 import { createPartitions, untilServed } from './partitions.js'
 import { compileLoad, temporaryFolder } from './table.js'
 import { runLoad } from './works.js'

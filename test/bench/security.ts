@@ -45,7 +45,7 @@ const AGAINST_KAFKA: readonly Work[] = [
   workOf('produce 1 MiB batches over TLS', [...produceArgs(1 << 20), ...TLS], [perCpu, rate]),
   workOf('fetch 1 MiB over TLS', ['fetch', '--fetch-max', '1048576', ...TLS], [rate, perCpu]),
   workOf('TLS handshakes', ['connect', '--conns', '8', ...TLS], connections),
-  workOf('SCRAM logins', ['connect', '--conns', '8', '--user', USER], connections),
+  workOf('SCRAM authentications', ['connect', '--conns', '8', '--user', USER], connections),
 ]
 
 type Results = Promise<readonly { readonly errorCode: number; readonly errorMessage: string | null }[]>

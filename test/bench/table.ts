@@ -3,7 +3,9 @@ import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { removeDirectory } from './brokers.js'
-import { type Cells, formatCells, formatLine, KAFKA_WINS, publish } from './page.js'
+import { type Cells, formatCells, formatLine } from './cells.js'
+import { publish } from './page.js'
+import { judge } from './summary.js'
 import { type Figure, type Measured, median, type Work } from './works.js'
 
 /** A row of the table: one figure of one work, for each kind of broker. */
@@ -28,7 +30,7 @@ export function publishRows(marker: string, rows: readonly Row[], method: string
 /** A ratio above 1 means that `ourName` is better. */
 export function formatTable(rows: readonly Row[], ourName = 'Ottla', theirName = 'Kafka'): string {
   return formatCells(
-    ['Work', 'Figure', ourName, theirName, 'Ratio'],
+    ['Work', 'Figure', ourName, theirName, 'Ratio', ...(theirName === 'Kafka' ? ['Better'] : [])],
     rows.map(one => compare(one, ourName, theirName)),
   )
 }
@@ -42,8 +44,8 @@ function compare({ work, figure, values }: Row, ourName: string, theirName: stri
   const ours = values.get(ourName) ?? Number.NaN
   const theirs = values.get(theirName) ?? Number.NaN
   const ratio = round(isCost(figure) ? theirs / ours : ours / theirs)
-  const mark = theirName === 'Kafka' && Number.parseFloat(ratio) < 1 ? ` ${KAFKA_WINS}` : ''
-  return [work, `${figure.name}, ${figure.unit}`, round(ours), round(theirs), ratio + mark]
+  const cells = [work, `${figure.name}, ${figure.unit}`, round(ours), round(theirs), ratio]
+  return theirName === 'Kafka' ? [...cells, judge(figure.name, ratio)] : cells
 }
 
 function round(value: number): string {

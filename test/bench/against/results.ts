@@ -1,4 +1,4 @@
-import { type Cells, formatCells, formatLine } from '../page.js'
+import { type Cells, formatCells, formatLine } from '../cells.js'
 import { median } from '../works.js'
 import { type Better, isNearLimit, type Pair, RATIO_MIN, ratioOf, summarize } from './ratios.js'
 

@@ -8,7 +8,7 @@ import type { ScanStep } from '#src/services/console/api/messages/types.js'
 import { runOrThrow } from '../../harness/process.js'
 import { produceBatch } from '../../support/clients/partition-requests.js'
 import { connectTo } from '../../support/cluster-client.js'
-import { formatCells } from '../page.js'
+import { formatCells } from '../cells.js'
 import { Figures, temporaryFolder } from '../table.js'
 import { median } from '../works.js'
 

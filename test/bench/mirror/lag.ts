@@ -7,7 +7,8 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { ascending } from '#src/base/lists.js'
 import { kafka, OTTLA_MAIN, ottlaOf } from '../brokers.js'
-import { type Cells, formatCells, publish } from '../page.js'
+import { type Cells, formatCells } from '../cells.js'
+import { publish } from '../page.js'
 import { createTopics } from '../partitions.js'
 import {
   assertRunning,

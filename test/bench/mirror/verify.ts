@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { until } from '../../support/wait.js'
 import { OTTLA_MAIN, OTTLA_NODE } from '../brokers.js'
-import { type Cells, describeRounds, formatCells, medianCells, publish } from '../page.js'
+import { type Cells, formatCells } from '../cells.js'
+import { describeRounds, medianCells, publish } from '../page.js'
 import { runLoad } from '../works.js'
 import { readOutput, readPeakMib, Setup } from './setup.js'
 

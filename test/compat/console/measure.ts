@@ -1,10 +1,11 @@
-/** `--measure`: the figures of docs/internals/performance.md. Each run has a new tab with an empty cache. */
+/** `--measure`: the figures of test/bench/RESULTS.md. Each run has a new tab with an empty cache. */
 import assert from 'node:assert/strict'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { untilLed } from '#src/kafka-client/admin/topics.js'
-import { describeRounds, formatCells, publish } from '../../bench/page.js'
+import { formatCells } from '../../bench/cells.js'
+import { describeRounds, publish } from '../../bench/page.js'
 import { median } from '../../bench/works.js'
 import type { ConsoleSuite } from './suite.js'
 import type { Tab } from './tab.js'

@@ -29,7 +29,7 @@ export const suite = defineSuite({
 \`confluent\`: the recipe for Confluent's client, which is compiled at the first run; or
 \`workers\`: many test files in parallel.`,
   operands: '[PART]...',
-  flags: { write: toggle('put the table of the workers into docs/internals/performance.md') },
+  flags: { write: toggle('put the table of the workers into test/bench/RESULTS.md') },
   async run(context, { flags, operands }) {
     const unknown = operands.find(part => !PARTS.includes(part))
     if (unknown !== undefined) throw new UsageError(`unknown part ${unknown}; there are ${PARTS.join(', ')}`)

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { formatCells, publish } from '../../bench/page.js'
+import { formatCells } from '../../bench/cells.js'
+import { publish } from '../../bench/page.js'
 import { check } from '../../harness/checks.js'
 import { choice, number, text, texts, toggle, UsageError } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
@@ -39,7 +40,7 @@ Needs an idle machine with Linux and a C compiler. The cases with a slow disk al
     program: text('FOLDER', 'test another built checkout, such as a release'),
     entry: text('FILE', 'the script in its dist/bundle: main.cjs or main.js', 'main.cjs'),
     override: texts('NAME=VALUE', 'set an option of the nodes'),
-    write: toggle('put the times into docs/internals/performance.md'),
+    write: toggle('put the times into test/bench/RESULTS.md'),
   },
   async run(context, { flags, parts }) {
     if (!/^[1-9]\d*$/.test(String(flags.runs ?? 1))) throw new UsageError('--runs must be 1 or more')

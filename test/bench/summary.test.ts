@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { listLosses, PAGE, RESULTS, replaceBetween, summarize } from './summary.js'
+import { formatTable } from './table.js'
+
+const results = readFileSync(RESULTS, 'utf8')
+
+/** Returns the figures in which Kafka wins, if all figures have these two values. */
+function findLosses(ottla: number, kafka: number): string[] {
+  const values = new Map(Object.entries({ Ottla: ottla, Kafka: kafka }))
+  const units = Object.entries({ 'per CPU second': 'MiB', p99: 'ms', 'idle memory': 'MiB' })
+  const table = formatTable(units.map(([name, unit]) => ({ work: 'fetch', figure: { name, unit }, values })))
+  return listLosses(`## One broker\n${table}`).match(/(?<=^\| \[One broker\]\(#one-broker\) \| fetch \| )[^,]+/gm) ?? []
+}
+
+test('Kafka wins with more work or lower costs, unless the ratio is within the noise', () => {
+  assert.deepEqual(findLosses(100, 200), ['per CPU second'])
+  assert.deepEqual(findLosses(400, 100), ['p99', 'idle memory'])
+  assert.deepEqual(findLosses(200, 100), ['idle memory'])
+  assert.deepEqual(findLosses(100, 120), [])
+  assert.deepEqual(findLosses(120, 100), [])
+})
+
+test('a table replaces only the text between its markers, and is refused without them', () => {
+  const page = 'start\n<!-- one -->\nold\n<!-- /one -->\nend\n'
+  assert.equal(replaceBetween(page, 'one', '$& new'), 'start\n<!-- one -->\n$& new\n<!-- /one -->\nend\n')
+  assert.throws(() => replaceBetween(page, 'two', ''), /no marker "two"/)
+})
+
+test('the summary and its chart have the figures of the full tables', () => {
+  for (const [file, content] of summarize(results)) {
+    if (process.env.UPDATE === '1') writeFileSync(file, content)
+    assert.equal(readFileSync(file, 'utf8'), content, `${file} is out of date: UPDATE=1 npm test -- bench/summary`)
+  }
+})
+
+test('the summary explains each section in which Kafka wins', () => {
+  const page = readFileSync(PAGE, 'utf8')
+  const anchors = listLosses(results).match(/(?<=\]\()#[\w-]+/g) ?? []
+  assert.deepEqual(
+    anchors.filter(anchor => !page.includes(`RESULTS.md${anchor})`)),
+    [],
+  )
+})

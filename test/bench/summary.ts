@@ -1,0 +1,95 @@
+/** Derives from the tables of RESULTS.md their list of losses, and the table and the chart of the page on performance. */
+import { readFileSync } from 'node:fs'
+import { headingAnchor } from '../support/markdown.js'
+import { formatCells } from './cells.js'
+import { drawRatios } from './chart.js'
+
+export const RESULTS = 'test/bench/RESULTS.md'
+export const PAGE = 'docs/internals/performance.md'
+const CHART = 'docs/images/performance.svg'
+
+/** The factors by which a ratio varies between runs. */
+const NOISE = 1.25
+const NOISE_OF_P99 = 3
+const KAFKA_WINS = '**Kafka**'
+
+/** The rows of the summary: the label of each, and its work and figure in RESULTS.md. */
+const HEADLINES = [
+  ['Start of a broker', 'an empty broker', 'process start to first response, ms'],
+  ['Memory of an idle broker', 'an empty broker', 'idle resident memory, MiB'],
+  ['Pause when a leader is killed', '`kill -9` of a leader', 'longest gap, ms'],
+  ['Produce 16 KiB batches', 'produce 16 KiB batches', 'throughput, MiB/s'],
+  ['Produce 1 MiB batches', 'produce 1 MiB batches', 'throughput, MiB/s'],
+  ['Consume from the page cache', 'fetch 1 MiB at a time', 'throughput, MiB/s'],
+  ['Produce 64 KiB batches, 3 replicas', 'produce 64 KiB batches, RF 3', 'throughput, MiB/s'],
+  ['JSON events, 3 replicas, TLS', 'TLS traffic at full speed', 'throughput, 1,000 records/s'],
+  ['Consume from disk, per CPU second', 'catch-up, nothing cached', 'per CPU second, MiB'],
+  ['New connections with SCRAM', 'SCRAM authentications', 'connections, /s'],
+] as const
+
+/** A row that compares Ottla with Kafka, as RESULTS.md has it. */
+interface Comparison {
+  readonly section: string
+  readonly work: string
+  readonly figure: string
+  readonly ottla: string
+  readonly kafka: string
+  readonly ratio: string
+  readonly better: string
+}
+
+/** Returns the cell of the column "Better". A ratio within the noise is a tie. */
+export function judge(figure: string, ratio: string): string {
+  if (ratio === '') return ''
+  const noise = figure.startsWith('p99') ? NOISE_OF_P99 : NOISE
+  if (Number(ratio) > noise) return 'Ottla'
+  return Number(ratio) < 1 / noise ? KAFKA_WINS : 'tie'
+}
+
+/** Returns the content that each file should have, given the text of RESULTS.md. */
+export function summarize(results: string): Map<string, string> {
+  const comparisons = readComparisons(results)
+  const headlines = HEADLINES.map(([label, work, figure]) => {
+    const found = comparisons.find(one => one.work === work && one.figure === figure)
+    if (found === undefined) throw new Error(`${RESULTS} has no row "${work} | ${figure}"`)
+    return { ...found, label }
+  })
+
+  const rows = headlines.map(({ label, figure, ottla, kafka, ratio, better }) => {
+    const unit = figure.slice(figure.indexOf(', ') + 2).replace(/^\/s/, 'per second')
+    return [label, unit, ottla, kafka, ratio, better]
+  })
+  const table = formatCells(['Work', 'Unit', 'Ottla', 'Kafka', 'Ratio', 'Better'], rows)
+  const bars = headlines.map(({ label, ratio }) => ({ label, ratio: Number(ratio) }))
+  return new Map([
+    [RESULTS, replaceBetween(results, 'kafka-wins', listLosses(results))],
+    [PAGE, replaceBetween(readFileSync(PAGE, 'utf8'), 'headlines', table)],
+    [CHART, drawRatios(bars, NOISE)],
+  ])
+}
+
+export function listLosses(results: string): string {
+  const rows = readComparisons(results)
+    .filter(({ better }) => better === KAFKA_WINS)
+    .map(one => [`[${one.section}](#${headingAnchor(one.section)})`, one.work, one.figure, one.ratio])
+  return rows.length === 0 ? 'Kafka wins no row.' : formatCells(['Section', 'Work', 'Figure', 'Ratio'], rows)
+}
+
+export function replaceBetween(page: string, marker: string, text: string): string {
+  const between = new RegExp(`(?<=<!-- ${marker} -->\n).*?(?=<!-- /${marker} -->)`, 's')
+  if (!between.test(page)) throw new Error(`the page has no marker "${marker}"`)
+  return page.replace(between, () => `${text}\n`)
+}
+
+function readComparisons(results: string): Comparison[] {
+  const comparisons: Comparison[] = []
+  let section = ''
+  for (const line of results.split('\n')) {
+    section = /^##+ (.*)/.exec(line)?.[1] ?? section
+    const [work = '', figure = '', ottla = '', kafka = '', ratio = '', better = ''] = line.slice(2, -2).split(' | ')
+    if (['Ottla', 'tie', KAFKA_WINS].includes(better)) {
+      comparisons.push({ section, work, figure, ottla, kafka, ratio, better })
+    }
+  }
+  return comparisons
+}
