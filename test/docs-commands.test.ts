@@ -7,9 +7,22 @@ import { dryProgram } from './src/cli/admin/dry-program.js'
 
 const PAGE = 'docs/reference/commands.md'
 const TABLE = /(?<=<!-- commands: ([\w -]+) -->\n).*?(?=<!-- \/commands -->)/gs
+/** Sets of flags that the page explains once, and that its tables call by name. */
+const FLAG_SETS = {
+  connection: ['--bootstrap-server', '--command-config', '--msk-iam', '--profile', '--timeout', '--json'],
+  confirmation: ['--dry-run', '--yes'],
+  moves: ['--throttle', '--parallel', '--save-plan'],
+}
 
 const subcommands = (parent: Command) => new Help().visibleCommands(parent).filter(one => one.name() !== 'help')
 const commands = subcommands(dryProgram().program)
+
+function renderFlags(command: Command): string {
+  const options = command.options.filter(option => !option.hidden)
+  const sets = Object.entries(FLAG_SETS).filter(([, set]) => set.every(flag => options.some(one => one.long === flag)))
+  const own = options.filter(option => !sets.some(([, set]) => set.includes(option.long!)))
+  return [...own.map(({ flags }) => `\`${flags.replace(', ', '/')}\``), ...sets.map(([name]) => `*${name}*`)].join(', ')
+}
 
 function renderRows(command: Command, prefix = ''): string[] {
   const name = prefix + command.name()
@@ -18,26 +31,20 @@ function renderRows(command: Command, prefix = ''): string[] {
     return argument.required ? `<${text}>` : `[${text}]`
   })
   const purpose = command.description().replace(/\(docs\/(\S+)\)/, '([guide](../$1))')
-  const cells = [`\`${[name, ...parameters].join(' ')}\``, purpose]
+  const cells = [`\`${[name, ...parameters].join(' ')}\``, purpose, renderFlags(command)]
   const row = `| ${cells.map(cell => cell.replaceAll('|', '\\|')).join(' | ')} |\n`
   return [row, ...subcommands(command).flatMap(one => renderRows(one, `${name} `))]
 }
 
-test('the reference has each command once, with its arguments', () => {
+test('the reference has each command once, with its arguments and flags', () => {
   const listed: string[] = []
   const expected = readFileSync(PAGE, 'utf8').replace(TABLE, (_, names: string) => {
     listed.push(...names.split(' '))
     const rows = names.split(' ').flatMap(name => renderRows(commands.find(one => one.name() === name)!))
-    return `| Command | Purpose |\n|---|---|\n${rows.join('')}`
+    return `| Command | Purpose | Flags |\n|---|---|---|\n${rows.join('')}`
   })
   if (process.env.UPDATE === '1') writeFileSync(PAGE, expected)
   assert.deepEqual(listed.sort(), commands.map(one => one.name()).sort())
   assert.equal(readFileSync(PAGE, 'utf8'), expected, `${PAGE} is out of date: UPDATE=1 npm test -- docs-commands`)
-})
-
-test('the common flags of the reference are those that commands share', () => {
-  const [section] = /^## Common flags\n.*?^## /ms.exec(readFileSync(PAGE, 'utf8'))!
-  const cluster = commands.find(one => one.name() === 'cluster')!
-  const reassign = subcommands(cluster).find(one => one.name() === 'reassign')!
-  assert.deepEqual(new Set(section.match(/--[a-z][a-z-]+/g)), new Set(reassign.options.map(({ long }) => long)))
+  for (const flag of Object.values(FLAG_SETS).flat()) assert.ok(expected.includes(`\`${flag}\``), flag)
 })

@@ -5,19 +5,19 @@ import { procedures } from './compat/mistakes/procedures.js'
 
 /** The headings and bold titles under which nothing is destroyed or replaced. */
 const HARMLESS: Readonly<Record<string, readonly string[]>> = {
-  'operations.md': ['Adding a disk', 'Sizing', 'Going to production'],
-  'move-from-kafka.md': ['Prepare the new cluster', 'Move in stages'],
+  'operations.md': ['Adding a disk', 'Install the cluster'],
+  'move-from-kafka.md': ['Prepare the new cluster', 'Migrate in stages'],
   'standby.md': ['Set it up', 'Watch it'],
   'quorum.md': ['Until the nodes are replaced'],
   'kubernetes.md': [
     'Connecting',
     'Access from outside',
-    'Options and seed',
+    'Broker configs and initial topics',
     'Run a mirror',
     'Secrets',
     'With `helm template`, Argo CD and similar tools, bring your own Secrets',
     'Renewing certificates',
-    'Zones',
+    'Rack awareness',
     'As a subchart',
     'Limits',
   ],

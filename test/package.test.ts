@@ -57,6 +57,7 @@ test('the package has the program, the types of the library, options, deployment
     'docker-compose.secure.yml',
     'docker-compose.yml',
     'package.json',
+    'test/bench/RESULTS.md',
   ])
 })
 

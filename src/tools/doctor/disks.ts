@@ -72,7 +72,8 @@ function uncleanableFinding(nodeId: number, { partitionCount, partitions, reason
       `It says of ${partitions[0]}: ${reason.replace(/\.$/, '')}.`,
     fix:
       'If a record is too large, raise max.decompressed.message.bytes of its topic. If a batch is damaged, check the ' +
-      'disk and replace that replica (docs/operate/disks.md#uncleanable-partitions). Compaction resumes by itself.',
+      'disk; the broker repairs the batch if another replica has it (docs/operate/disks.md#uncleanable-partitions). ' +
+      'Compaction resumes by itself.',
   })
 }
 

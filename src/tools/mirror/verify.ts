@@ -1,6 +1,6 @@
 /**
  * Compares the target of a mirror with its source, by reading both as a consumer would. It changes nothing. It does not
- * reuse the mirror's logic for gaps, so it checks that logic too. docs/reference/mirror.md lists what it compares.
+ * reuse the mirror's logic for gaps, so it checks that logic too. docs/internals/mirror-design.md has the rules.
  */
 import { allFinished } from '../../base/concurrency.js'
 import type { Client } from '../../kafka-client/client.js'

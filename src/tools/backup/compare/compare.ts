@@ -2,7 +2,7 @@
  * Compares a backup with a running cluster, either its source or a restored copy. The comparison is read-only.
  *
  * It is an independent check of the backup code, so it has its own code for reading the cluster. The two share only the
- * format reader and the --topics matching. docs/reference/backups.md lists the rules.
+ * format reader and the --topics matching. docs/internals/backup-design.md lists the rules.
  */
 import type { Client } from '../../../kafka-client/client.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'

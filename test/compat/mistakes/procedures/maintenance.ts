@@ -47,7 +47,7 @@ async function changeAddresses({ site }: Operator): Promise<void> {
 export const maintenanceProcedures: readonly Procedure[] = [
   procedure({
     name: 'upgrade',
-    sections: ['operations.md: Upgrade and rollback', 'quorum.md: Stopping nodes'],
+    sections: ['operations.md: Rolling upgrade and rollback', 'quorum.md: Rolling restart'],
     prepare: operator =>
       startCluster(operator, async ({ nodes }) => {
         for (const node of nodes) node.script = await installCommit(LATEST_RELEASE)
@@ -73,7 +73,7 @@ export const maintenanceProcedures: readonly Procedure[] = [
 
   procedure({
     name: 'remove a node',
-    sections: ['operations.md: Adding and removing nodes', 'quorum.md: Removing nodes'],
+    sections: ['operations.md: Adding and removing nodes', 'quorum.md: Decommission brokers'],
     async prepare(operator: Operator) {
       await startCluster(operator, site => installFourth(site, 'broker'))
       await operator.createSolo(4)

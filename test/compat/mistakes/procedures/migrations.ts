@@ -23,7 +23,7 @@ async function readEnds(operator: Operator, id: number): Promise<string> {
 export const migrationProcedures: readonly Procedure[] = [
   procedure({
     name: 'move the last node from Kafka',
-    sections: ['operations.md: Moving from Kafka'],
+    sections: ['operations.md: Migrate from Kafka in place'],
     async prepare(operator: Operator) {
       const { kafkaServer, kafkaTool } = await installPrograms()
       await startCluster(operator, async site => {
@@ -58,7 +58,7 @@ export const migrationProcedures: readonly Procedure[] = [
 
   procedure({
     name: 'move from a hosted Kafka',
-    sections: ['move-from-kafka.md: Move with a backup'],
+    sections: ['move-from-kafka.md: Migrate with a backup'],
     async prepare(operator: Operator) {
       await operator.site.install(3, { 'offsets.topic.num.partitions': '3' })
       const hosted = await installFourth(operator.site, 'broker,controller', {

@@ -65,7 +65,7 @@ async function failOver(operator: Operator): Promise<Guide> {
   assert.equal((await operator.runClient('produce orders', `${LOST}\n`)).code, 0)
   await site.kill(FIRST)
   assert.match(await operator.ottla(`mirror promote --dry-run -b ${site.node(SECOND).address}`), /may be missing/)
-  await guide.confirm('fail-over')
+  await guide.confirm('failover')
   await moveClients(guide, SECOND)
   await operator.start(FIRST)
   return guide
@@ -104,18 +104,18 @@ export const mirrorProcedures: readonly Procedure[] = [
 
   procedure({
     name: 'fail over to a mirror and go back',
-    sections: ['standby.md: Fail over', 'standby.md: The way back', 'standby.md: Recover what the failover lost'],
+    sections: ['standby.md: Failover', 'standby.md: Failback', 'standby.md: Recover what the failover lost'],
     runsAsWritten: true,
     prepare: failOver,
     steps: {
-      'save and delete the topics': guide => guide.confirm('the-way-back'),
-      'mirror back': guide => guide.launch('the-way-back', 1),
-      wait: guide => guide.waitFor(/following/, 'the-way-back', 2),
+      'save and delete the topics': guide => guide.confirm('failback'),
+      'mirror back': guide => guide.launch('failback', 1),
+      wait: guide => guide.waitFor(/following/, 'failback', 2),
       'switch the clients': async guide => {
-        await guide.confirm('the-way-back', 3)
+        await guide.confirm('failback', 3)
         await moveClients(guide, FIRST)
       },
-      'empty the standby': guide => guide.confirm('the-way-back', 4),
+      'empty the standby': guide => guide.confirm('failback', 4),
       'mirror again': async guide => {
         guide.launch('set-it-up')
         await guide.waitFor(/following/, 'watch-it')

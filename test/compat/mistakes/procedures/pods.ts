@@ -53,7 +53,7 @@ async function changeTlsSecret(set: StatefulSet, secrets: Readonly<Record<string
 export const podProcedures: readonly Procedure[] = [
   procedure({
     name: 'pods: upgrade',
-    sections: ['kubernetes.md: Upgrades'],
+    sections: ['kubernetes.md: Rolling upgrades'],
     prepare: operator => StatefulSet.install(operator),
     steps: {
       'replace pod 2': set => set.deletePods(2),
@@ -202,7 +202,7 @@ export const podProcedures: readonly Procedure[] = [
 
   procedure({
     name: 'pods: replace the authority',
-    sections: ['kubernetes.md: Replacing the authority'],
+    sections: ['kubernetes.md: Replacing the certificate authority'],
     prepare: async operator => ({ set: await StatefulSet.install(operator), next: createAuthority() }),
     steps: {
       'trust both': ({ set, next }) =>
