@@ -132,7 +132,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
     const superUsers = [NODE_USER, ...(this.#superUsers ?? [])]
       .map(principalOfUser)
       .concat(given.get('super.users') ?? [])
-    // A controller-only node has no listener for clients, and would warn about its options.
+    // Omit the client listener's configs on a controller-only node. It has no such listener, and would warn about them.
     const ofClients = `listener.name.${this.#clientProtocol.toLowerCase()}.`
     const own = Object.entries(this.#options).filter(([name]) => isBroker || !name.startsWith(ofClients))
     const all = new Map([...own, ...given])

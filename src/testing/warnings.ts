@@ -4,7 +4,7 @@ import { brokerOptionOf } from '../config/options.js'
 const TYPE = 'OttlaWarning'
 const WARNED_MAX = 1000
 
-/** The keys of the warnings so far. Each is printed once, although a test file may start many brokers. */
+/** The keys of the warnings printed so far. They are global, because a test file may start many brokers. */
 const warned = new Set<string>()
 
 /** Emits a process warning, and makes sure that it appears on standard error. Each `key` is reported only once. */
@@ -17,8 +17,9 @@ export function warn(text: string, key = text): void {
 }
 
 /**
- * Whether Node.js hides all warnings, although the user has not asked to hide ours. People pass `--no-warnings` because
- * of other packages, such as kafkajs, and still need to know that an option of their test has no effect.
+ * Returns whether Node.js hides all warnings, although the user has not asked to hide Ottla's. People pass
+ * `--no-warnings` to silence other packages, such as kafkajs. They still need to know if an option of their test has no
+ * effect.
  */
 function isHiddenByAccident(): boolean {
   const { NODE_NO_WARNINGS, NODE_OPTIONS = '' } = process.env

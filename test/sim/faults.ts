@@ -172,9 +172,12 @@ export class FaultInjector {
   }
 
   /**
-   * Brokers reject timestamps that are an hour off, so limit the change. Transactions time out by the clocks of their
-   * coordinators, as in Kafka. After a large change they could stay open too long. The same holds for the ages of
-   * remote segments and of orphans. In runs with damage, only one clock at a time is far off.
+   * Makes a node's wall clock jump, by at most 25 minutes from the true time, because brokers reject timestamps that
+   * are an hour off. Returns false if the jump would exceed the limit.
+   *
+   * The limit is one second in three kinds of runs. With transactions, a large jump could keep one open too long,
+   * because it times out by its coordinator's clock, as in Kafka. With tiered storage, the ages of remote segments and
+   * orphans depend on the clock too. In runs with damage, only one clock at a time may be far off.
    */
   #jump(node: SimNode): boolean {
     const random = this.#random

@@ -13,7 +13,7 @@ import { runSimulator } from './search.js'
 /** With this many runs, report expected events that never occurred. */
 const COVERING_RUNS = 50
 
-/** A flag whose value is null if the seed shall decide. */
+/** Wraps a flag so that its value is null if the flag is omitted. The seed then decides the value. */
 function drawn<Given, Value>(flag: Flag<Given | undefined>, convert: (given: Given) => Value): Flag<Value | null> {
   const read = (given: readonly string[]) => (given.length === 0 ? null : convert(flag.read(given)!))
   return { ...flag, read }

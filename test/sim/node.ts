@@ -456,7 +456,7 @@ export class SimNode {
     const clock = new SimClock(world.scheduler, process, this.clock)
     const network = world.network.port(this.hostName, process)
     return {
-      // SASL needs this port, but only OAuth uses it.
+      // SASL requires an HTTP client, but only OAuth calls it, so a stub is enough.
       web: { request: () => Promise.reject(new Error('the simulator has no web')), pause: async () => {} },
       clock,
       random: simRandom(this.#random.below(2 ** 31)),

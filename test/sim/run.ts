@@ -52,7 +52,9 @@ export interface RunOptions {
   readonly balance?: boolean | null
   /** Whether the topics are tiered. By default, a quarter of the seeds have that. */
   readonly tiered?: boolean | null
-  /** Whether files are damaged and clocks are moved by years. By default, half of the clusters have that. */
+  /**
+   * Whether the run damages files and moves clocks by years. By default, half of the seeds with three or more nodes do.
+   */
   readonly damage?: boolean | null
   /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
   readonly mistake?: string | null
@@ -194,7 +196,10 @@ class Phases {
     await this.#liveness()
   }
 
-  /** A mistake may destroy a disk, which must not have the last intact copy of a record. */
+  /**
+   * Waits until all damage is repaired, and fails the run if that takes too long. Call it before an operator's mistake,
+   * which may destroy the disk with the last intact copy of a record.
+   */
   async #expectRepairs(): Promise<void> {
     const { clock } = this.#director
     for (const deadline = clock.now() + LIVENESS_MS; ; await clock.sleep(500)) {

@@ -21,7 +21,7 @@ export interface SimEvent {
 /** Number of events between two turns of the real event loop. Microtasks run after each event. */
 const BATCH = 64
 const TAIL_LINES = 400
-/** More events at one time are a busy loop, which would keep the run from ever ending. */
+/** The most events at one virtual time. More indicate a busy loop, which would keep the run from ever ending. */
 const SIMULTANEOUS_MAX = 100_000
 
 /**
@@ -35,7 +35,7 @@ export class Scheduler {
   events = 0
   readonly #heap: SimEvent[] = []
   #order = 0
-  /** The value of `events` when the time last moved. */
+  /** The value of `events` when virtual time last advanced. */
   #eventsAtMove = 0
   #hash = 0x811c9dc5
   readonly #tail: string[] = []

@@ -1,4 +1,4 @@
-/** The command line of the three simulators. Each seed and each mutant is a check. */
+/** The command line that the three simulators share. Each seed and each mutant is reported as one check. */
 import { readFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { check, type SuiteContext } from '../harness/checks.js'
@@ -27,21 +27,24 @@ type SearchFlags = FlagValues<typeof SEARCH_FLAGS>
 
 interface SeedResult {
   readonly failure: Error | null
-  /** Describes the failure instead of its message. */
+  /** A description of the failure. If it is set, it is printed instead of the error's message. */
   readonly report?: string
-  /** Equal for two runs of one seed. */
+  /** A summary of the run that must be the same whenever the seed runs. --twice compares it, to check determinism. */
   readonly fingerprint: string
   readonly counts: ReadonlyMap<string, number>
 }
 
-/** How a mutant is found: by seeds with the flags in `args`, or else by the test in `args`. */
+/**
+ * A mutant for a simulator. With `search`, `args` start the simulator, which tries several seeds. Without it, `args`
+ * start a test.
+ */
 export interface SimMutant extends Trial {
   /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
   readonly search?: { readonly seed: number; readonly runs: number; readonly until: string }
 }
 
 interface Simulator<Declared extends Flags, Run> {
-  /** Its npm script. */
+  /** The name of the npm script that runs the simulator. */
   readonly script: string
   readonly about: string
   readonly flags: Declared
@@ -50,10 +53,13 @@ interface Simulator<Declared extends Flags, Run> {
   readonly sharedEdits?: readonly Edit[]
   keptRuns(): readonly Run[]
   runOf(seed: number, flags: FlagValues<Declared>): Run
-  /** The flags that repeat a run, besides its seed. */
+  /** Returns the flags, other than --seed, that are needed to repeat a run. */
   flagsOf(run: Run, flags: FlagValues<Declared>): Readonly<Record<string, unknown>>
   run(run: Run, flags: FlagValues<Declared>, echo: Scheduler['echo']): Promise<SeedResult>
-  /** The events without which so many runs fail, because a check would then prove nothing. */
+  /**
+   * Returns the events that must occur at least once in this many runs. If one never occurs, the search fails, because
+   * the checks that depend on it have proved nothing.
+   */
   expected?(runs: number, flags: FlagValues<Declared>): readonly string[]
   /** Returns further lines for the table of events. */
   summarize?(runs: number, totals: ReadonlyMap<string, number>): readonly string[]
@@ -63,8 +69,8 @@ interface Simulator<Declared extends Flags, Run> {
 export function runSimulator<Declared extends Flags, Run extends { readonly seed: number }>(
   simulator: Simulator<Declared, Run>,
 ): Promise<never> {
-  // A run has thousands of warm functions, and optimizing them all costs more than it saves. Later versions of V8 do
-  // not have this flag.
+  // Make V8 optimize fewer functions: a run has thousands of moderately hot ones, and optimizing them all costs more
+  // than it saves. Versions of V8 after 11 do not have this flag.
   if (process.versions.v8.startsWith('11.')) setFlagsFromString('--interrupt-budget=400000')
   const command = `npm run ${simulator.script} --`
   return defineSuite<Flags>({
@@ -90,7 +96,7 @@ function chooseMutants({ mutants }: { readonly mutants: readonly SimMutant[] }, 
   return takeEvery(named, flags.every).map(({ search, ...trial }) => {
     if (search === undefined) return trial
     const seeds = ['--seed', `${flags.seed ?? flags.from ?? search.seed}`, '--runs', `${flags.runs ?? search.runs}`]
-    // The options of V8 in the npm script save CPU time in the search too.
+    // Pass on the V8 flags of the npm script, because they save CPU time in the child process too.
     const options = process.execArgv.filter(option => /-space-size=|-gc$|-bytecode$/.test(option))
     return { ...trial, args: [...options, ...trial.args, ...seeds, '--until', search.until] }
   })
@@ -132,7 +138,7 @@ async function checkSeeds<Declared extends Flags, Run extends { readonly seed: n
   })
 }
 
-/** Writes flags for a shell, and leaves out those without a value. */
+/** Formats flags as a shell command line, and leaves out those without a value. */
 function spell(flags: Readonly<Record<string, unknown>>): string {
   const given = Object.entries(flags).filter(([, value]) => value !== null && value !== undefined)
   const word = (value: unknown) => (typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value))
@@ -140,7 +146,10 @@ function spell(flags: Readonly<Record<string, unknown>>): string {
   return given.map(([name, value]) => ` --${name} ${quote(word(value))}`).join('')
 }
 
-/** The parts of a simulator whose runs differ only by an episode. A line of `keptFile` has a seed and its episode. */
+/**
+ * Returns the flags and methods for a simulator whose runs are defined by a seed and an episode. Each line of
+ * `keptFile` has a regression seed, and optionally its episode.
+ */
 export function withEpisodes<Episode extends string>(keptFile: string, episodes: readonly Episode[]) {
   const episode = choice(episodes, 'only run this episode')
   return {
@@ -166,7 +175,7 @@ export interface EpisodeMutant<Episode extends string, Check extends string = st
   readonly edits: readonly Edit[]
 }
 
-/** `main` is the path of the simulator, and `runs` the number of seeds that may be needed. */
+/** Builds the `SimMutant` for a mutant. `main` is the path of the simulator, and `runs` is the most seeds to try. */
 export function episodeMutant(main: string, runs: number, mutant: EpisodeMutant<string>): SimMutant {
   const { name, edits, seed, breaks, episode } = mutant
   return {

@@ -68,8 +68,8 @@ function explainText(sample: readonly string[]): string | undefined {
 }
 
 /**
- * Creates the reader of a column whose type is inferred from `sample`. Cells of another type stay text. In a column of
- * text, a null cell becomes empty text, unless `hasNulls`.
+ * Creates the reader of a column whose type is inferred from `sample`. A cell that does not fit that type stays text.
+ * In a text column, a null cell becomes null if `hasNulls` is true, and empty text otherwise.
  */
 export function untypedReader(
   sample: readonly string[],

@@ -16,9 +16,12 @@ export interface ColumnOptions {
   readonly timestampColumn?: string | undefined
   readonly textColumns?: readonly string[] | undefined
   readonly decimalMark?: DecimalMark | undefined
-  /** Whether the dots in all titles separate nested fields, or in none. By default, each title is judged alone. */
+  /** Whether a dot in a column name separates nested fields. By default, this is decided for each column separately. */
   readonly columnDots?: 'nested' | 'literal' | undefined
-  /** Which empty cells are null. If this is set, it also applies to text columns without a schema. */
+  /**
+   * Which cells count as null: only empty cells without quotes, or all empty cells. Setting this option also allows
+   * nulls in text columns that have no schema.
+   */
   readonly nullCells?: 'unquoted' | 'empty' | undefined
   readonly schemaOf: (part: Part) => { readonly schema: ParsedSchema | null; readonly message: string | undefined }
   readonly note: Note
@@ -51,11 +54,17 @@ interface Branch {
   readonly isNullable: boolean
 }
 
-/** Matches a dot between digits, beside a space or in brackets. It is punctuation, as in `PM2.5` and `Avg. price`. */
+/**
+ * Matches a dot that is punctuation, not the separator of a nested field: a dot between digits, beside a space or in
+ * brackets, as in `PM2.5` and `Avg. price`.
+ */
 const PUNCTUATION = /\d\.\d|\s\.|\.\s|[([][^()[\]]*\./
 const NUMERIC: readonly unknown[] = ['integer', 'decimal', 'float']
 
-/** Throws FormatError if there is an option for columns. Call it for an export, whose records are complete. */
+/**
+ * Throws FormatError if any column option is set. Call it when the input is an export of whole records, to which these
+ * options do not apply.
+ */
 export function refuseColumnOptions(options: ColumnOptions): void {
   const { keyColumn, timestampColumn, textColumns, decimalMark, columnDots, nullCells } = options
   if ((keyColumn ?? timestampColumn ?? textColumns ?? decimalMark ?? columnDots ?? nullCells) === undefined) return
@@ -157,7 +166,10 @@ function valuePaths(names: readonly string[], options: ColumnOptions): Column[] 
   return columns
 }
 
-/** Whether a title is the path of a nested field. The option decides, then the schema, then the look of the title. */
+/**
+ * Returns whether a column name is the path of a nested field. The option `columnDots` decides if it is set. Otherwise
+ * the schema decides if it has the field. Otherwise the name is a path unless a dot looks like punctuation.
+ */
 function isNested(name: string, options: ColumnOptions): boolean {
   const steps = name.split('.')
   if (options.columnDots === 'literal' || steps.includes('')) return false

@@ -80,7 +80,10 @@ class CsvReader {
   readonly #isExport: boolean
   /** Whether `""` is empty text. Otherwise it is a missing value, like an empty cell without quotes. */
   readonly #hasEmptyText: boolean
-  /** Whether a row of nothing but nulls is a record. Spreadsheets write such rows as padding, and databases as data. */
+  /**
+   * Whether a row with only null cells is imported as a record. Such a row is data in a database export, but only
+   * padding in a spreadsheet.
+   */
   readonly #keepsNullRows: boolean
   #hasTotals = false
 

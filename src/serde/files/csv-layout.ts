@@ -24,7 +24,7 @@ export interface CsvLayout {
   /** The header row, or undefined if the file is blank. */
   readonly header: SampleRow | undefined
   readonly rows: readonly SampleRow[]
-  /** Whether a cell below the header is `""`, even if its row is otherwise blank. */
+  /** Whether any cell below the header is `""`. Cells in otherwise blank rows count too. */
   readonly hasQuotedEmpty: boolean
 }
 
@@ -61,8 +61,10 @@ export function isBlank(cells: readonly Cell[]): boolean {
 }
 
 /**
- * Whether `""` is empty text. PostgreSQL and DuckDB mean that, and write NULL without quotes. But Python's CSV writer
- * also writes a missing value as `""`: if it quotes all text, and in a table with one column.
+ * Guesses whether `""` means empty text in this file, and not a missing value.
+ *
+ * PostgreSQL and DuckDB write `""` for empty text, and an empty cell without quotes for NULL. Python's CSV writer also
+ * writes `""` for a missing value, in two cases: if it quotes all text, and if the table has only one column.
  */
 export function quotesEmptyText(header: SampleRow, rows: readonly SampleRow[], width: number): boolean {
   const hasUnquotedText = ({ bytes }: SampleRow) => /[\p{L}\d]/u.test(bytes.toString().replace(/"[^"]*"/g, ''))

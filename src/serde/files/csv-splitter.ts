@@ -12,7 +12,7 @@ export interface CsvRow {
   readonly lastLine: number
 }
 
-/** The text of a cell. An empty cell without quotes is null, which databases write for NULL. */
+/** The text of a cell, or null for an empty cell without quotes. That is how databases write NULL. */
 export type Cell = string | null
 
 /** The parser's state within a cell. 'closed' follows a closing quote, which may still turn out to start `""`. */

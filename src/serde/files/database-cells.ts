@@ -1,18 +1,26 @@
-/** Converts the notations that databases use for arrays and bytes in a CSV cell to JSON, and detects them in JSON. */
+/**
+ * Converts CSV cells with a database's notation for arrays or bytes to JSON. Also detects escaped bytes in JSON input.
+ */
 import { FormatError, type ParsedSchema, unlessInvalid } from '../formats/format.js'
 import type { Note } from './entries.js'
 
 const POSTGRESQL_BYTES = /^\\x[\da-f]*$/
 const DUCKDB_BYTE = /\\x([\dA-F]{2})/g
-/** Matches the cells that both databases can write. DuckDB escapes only `"`, `'`, `\` and unprintable bytes. */
+/**
+ * Matches the bytes cells that could come from either PostgreSQL or DuckDB. DuckDB escapes only `"`, `'`, `\` and
+ * unprintable bytes, so a cell that begins with any other escaped byte is from PostgreSQL.
+ */
 const BYTES_OF_BOTH = /^\\x([0189]\d|22|27)[\da-f]*$/
 const TEXT_WITH_ESCAPE = /\{\s*"text"\s*:\s*"[^"]*\\\\x/g
 const PYTHON_BYTES = /^b('.*'|".*")$/
 
 /**
- * Creates a converter for a column of bytes. It throws FormatError for Python's notation, and returns undefined for
- * unknown ones. `\x00ff` is two bytes in PostgreSQL, but a zero and the letters ff in DuckDB, so the sample decides.
- * If the sample fits both, PostgreSQL's notation applies, and the first cell for which that matters gets a note.
+ * Returns a function that converts the cells of a bytes column to JSON. That function throws FormatError for Python's
+ * notation, and returns undefined for an unknown notation.
+ *
+ * Some cells are ambiguous: `\x00ff` is two bytes in PostgreSQL, but a zero byte and the letters ff in DuckDB. So we
+ * detect the database from `sample`. If the sample fits both, we assume PostgreSQL, and call `note` for the first
+ * ambiguous cell.
  */
 export function bytesReader(sample: readonly string[], note?: Note): (cell: string) => string | undefined {
   const isEscaped = (cell: string) => cell[0] !== '{' && cell.search(DUCKDB_BYTE) >= 0
@@ -27,7 +35,7 @@ export function bytesReader(sample: readonly string[], note?: Note): (cell: stri
       note?.("is read as PostgreSQL's hexadecimal bytes. If it is a blob of DuckDB, export '\\x' || lower(hex(COLUMN))")
     }
     if (!isOfDuckDb && POSTGRESQL_BYTES.test(cell)) return `{"hex":"${cell.slice(2)}"}`
-    // DuckDB escapes every byte that is not printable ASCII.
+    // A cell with characters other than printable ASCII is not from DuckDB, which would have escaped them.
     if (!(isOfDuckDb || isEscaped(cell)) || /[^ -~]|^\{"/.test(cell)) return undefined
     const bytes = cell.replace(DUCKDB_BYTE, (_, digits) => String.fromCharCode(Number.parseInt(digits, 16)))
     return `{"hex":"${Buffer.from(bytes, 'latin1').toString('hex')}"}`
@@ -35,8 +43,11 @@ export function bytesReader(sample: readonly string[], note?: Note): (cell: stri
 }
 
 /**
- * Whether JSON gives an Avro field of bytes a string with `\x`, whose characters Avro takes literally. Decoding
- * shows such a field as `{"text": …}` at any depth, so we look for more of these objects than the input has.
+ * Returns whether `json` has a string with `\x` in an Avro field of type bytes. Avro does not treat `\x` as an escape,
+ * and stores the characters literally.
+ *
+ * To find such a field at any depth, we encode the value and decode it again. The decoder shows the field as
+ * `{"text": …}`, so the result then has more of these objects than the input.
  */
 export function hasEscapedBytes(schema: ParsedSchema | null, json: string): boolean {
   if (schema?.type !== 'AVRO' || !json.includes('\\\\x')) return false
@@ -45,8 +56,8 @@ export function hasEscapedBytes(schema: ParsedSchema | null, json: string): bool
 }
 
 /**
- * Converts an array of PostgreSQL, such as `{1,NULL,"a b"}`, or returns undefined for other text. `readItem` gets each
- * item without its quotes and escapes. An item of an array with several dimensions is again an array.
+ * Converts a PostgreSQL array, such as `{1,NULL,"a b"}`, to JSON. Returns undefined for other text. `readItem` gets
+ * each item without its quotes and escapes. In a multidimensional array, each item is itself an array.
  */
 export function arrayJson(cell: string, readItem: (item: string) => string | undefined): string | undefined {
   if (cell[0] !== '{' || cell.at(-1) !== '}') return undefined
@@ -71,7 +82,10 @@ export function arrayJson(cell: string, readItem: (item: string) => string | und
   return `[${items.map(item => (/^null$/i.test(item) ? 'null' : (readItem(textOf(item)) ?? 'null')))}]`
 }
 
-/** Whether text is one quoted, plain or nested item. The members of a JSON object are none of these. */
+/**
+ * Returns whether the text is one item of a PostgreSQL array: quoted, unquoted or a nested array. A member of a JSON
+ * object, such as `"a":1`, is not an item.
+ */
 function isItem(item: string): boolean {
   return /^("[^"]*"|[^"{}]+|\{.*\})$/s.test(item.replace(/\\./gs, '_'))
 }

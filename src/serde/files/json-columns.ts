@@ -1,11 +1,14 @@
-/** Takes the key and the timestamp of a record from fields of its JSON value, as from the columns of CSV. */
+/** Takes a record's key and timestamp from fields of its JSON value, as the CSV import takes them from columns. */
 import { compact, unquote } from '../../base/json-scanner.js'
 import { FormatError, unlessInvalid } from '../formats/format.js'
 import type { ColumnOptions } from './csv-columns.js'
 import { joinObject, splitObject } from './json-parts.js'
 import { describeMissing, inField, parseColumnTime, type RecordInput, type TextInput } from './record-input.js'
 
-/** Builds a record from valid JSON. Throws FormatError if the value lacks a chosen field. */
+/**
+ * Builds a record whose value is the valid JSON in `text`. Throws FormatError if the value lacks the field that
+ * `keyColumn` or `timestampColumn` names.
+ */
 export function recordWithColumns(text: string, options: ColumnOptions): RecordInput {
   const chosen = [options.keyColumn, options.timestampColumn]
   if (text[0] !== '{') throw new FormatError('--key-column and --timestamp-column need a JSON object')
@@ -13,7 +16,8 @@ export function recordWithColumns(text: string, options: ColumnOptions): RecordI
   const [key, time] = chosen.map(name => (name === undefined ? null : findField(members, name)))
   const timestamp = time ? inField(options.timestampColumn!, () => parseColumnTime(time.text)) : undefined
 
-  // The chosen fields stay in the value, unless its schema lacks them and allows no other fields.
+  // The key and timestamp fields normally stay in the value. We remove them only if the value's schema does not define
+  // them and rejects the value as it is.
   const { schema, message } = options.schemaOf('value')
   const lacking = chosen.filter(name => name && members.has(name) && !schema?.fieldType([name], message))
   const isRefused = schema !== null && lacking.length > 0 && !unlessInvalid(() => schema.encode(text, message))

@@ -58,7 +58,10 @@ export function parseRecord(json: string, note: Note = () => {}, isLatin1 = fals
   return record
 }
 
-/** Builds a record from its JSON fields, or throws FormatError. `remedy` is the advice if they look like a value. */
+/**
+ * Builds a record from its JSON fields, or throws FormatError. If the object looks like a record's value and not like a
+ * whole record, the error message ends with the advice in `remedy`.
+ */
 export function buildRecord(given: Members, remedy = CHOOSE_JSONL): RecordInput {
   const members = withoutEmptyFields(given)
   let hasMarks = false

@@ -41,10 +41,13 @@ export function inField<T>(name: string, work: () => T): T {
   }
 }
 
-/** Says that the input lacks a column or field that the user has named, and lists those that it has. */
+/**
+ * Returns the error message for a column or field that the user has named but the input lacks. The message suggests a
+ * similar name, or lists the existing names.
+ */
 export function describeMissing(what: 'column' | 'field', name: string, names: readonly string[]): string {
   const named = names.filter(other => other !== '')
-  // Any two names of one or two letters count as similar, so a suggestion would be arbitrary.
+  // Suggest nothing for a name of one or two letters, because every other short name would count as similar.
   const hint = name.length > 2 ? suggestion(name, named) : ''
   return `there is no ${what} ${shown(name)}${hint || (named.length === 0 ? '' : `, only ${listed(named)}`)}`
 }
@@ -60,7 +63,10 @@ export function parseTime(text: string): number {
   throw new FormatError('expected milliseconds since 1970, or a time such as 2025-01-31T12:00:00Z')
 }
 
-/** Like `parseTime`, for a column or field that another program wrote, and whose unit is therefore unknown. */
+/**
+ * Parses a time like `parseTime`, but throws FormatError for a number that is too small for milliseconds since 1970.
+ * Another program wrote the column or field, and may have used another unit.
+ */
 export function parseColumnTime(text: string): number {
   const ms = parseTime(text)
   if (ms >= TIMESTAMP_MIN || !/^\d+$/.test(text)) return ms

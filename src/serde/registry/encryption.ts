@@ -1,6 +1,8 @@
 /**
- * Confluent's serializers run the rules of a schema, and Ottla runs none. If it encoded a record under a schema with an
- * encryption rule, it would store the secret in the clear, and consumers would fail to decrypt the record.
+ * Detects schemas with an encryption rule, and refuses to encode records with them.
+ *
+ * Confluent's serializers run the rules of a schema, but Ottla runs none. If Ottla encoded a record with such a schema,
+ * it would store the secret unencrypted, and consumers would fail to decrypt the record.
  */
 import { type Format, FormatError, type ParsedSchema, type ResolvedReference } from '../formats/format.js'
 import { TAGS_PROPERTY } from '../formats/inline-tags.js'
@@ -12,7 +14,10 @@ const QUOTED_LENGTH_MAX = 100
 const NOT_IN_CLIENTS = ['GATEWAY', 'SERVER', 'NONE']
 const refused = new WeakSet<ParsedSchema>()
 
-/** Returns the name of a rule that encrypts records of this schema. Each encoding rule counts, whatever its type. */
+/**
+ * Returns the name of a rule that encrypts records of this schema, or undefined if there is none. We assume that every
+ * rule in `encodingRules` encrypts, whatever its type.
+ */
 export function findEncryptionRule(
   format: Format,
   root: RegisteredSchema,
@@ -27,7 +32,10 @@ export function findEncryptionRule(
   return rule && String(rule.name).slice(0, QUOTED_LENGTH_MAX)
 }
 
-/** Whether the schema has one of these tags. A tag also counts if its path or its type leads to no written field. */
+/**
+ * Returns whether any of `tags` appears in the schema, its references or its metadata. We do not check whether the tag
+ * applies to a field that is actually written.
+ */
 function usesTags(
   format: Format,
   root: RegisteredSchema,
@@ -39,7 +47,7 @@ function usesTags(
     try {
       return (root.schemaType === 'PROTOBUF' ? protobufTags(format, text) : jsonTags(text)).some(isWanted)
     } catch {
-      // We cannot tell the tags of this text, such as Avro with comments, so any mention of a tag counts.
+      // The schema cannot be parsed, for example because it is Avro with comments. So search its text for the tags.
       return tags.some(tag => text.includes(tag))
     }
   }
@@ -60,13 +68,16 @@ function jsonTags(text: string): unknown[] {
 function protobufTags(format: Format, text: string): string[] {
   const schema = format.parse(text, { lenient: true })
   const tags = schema.inlineTags().flatMap(({ add }) => add)
-  // `inlineTags` skips the fields of groups and extensions. In a file that has these, each string may be a tag.
+  // `inlineTags` skips the fields of groups and extensions. If the file has any, treat every string in it as a tag.
   return /^ *((optional|required|repeated) )?(group|extend) /m.test(schema.text)
     ? tags.concat(schema.text.split('"'))
     : tags
 }
 
-/** Makes `encode` throw. The schema is changed in place, so it must not be shared with a schema without the rule. */
+/**
+ * Makes `schema.encode` throw an error that names the encryption rule. This changes `schema` in place, so the caller
+ * must not use the same object for a schema version that has no such rule.
+ */
 export function refuseEncoding(schema: ParsedSchema, rule: string): ParsedSchema {
   schema.encode = () => {
     throw new FormatError(
@@ -78,7 +89,10 @@ export function refuseEncoding(schema: ParsedSchema, rule: string): ParsedSchema
   return schema
 }
 
-/** Whether a schema from `SchemaLookup` refuses to encode. It must then replace the same schema from a file. */
+/**
+ * Returns whether a schema from `SchemaLookup` refuses to encode because of an encryption rule. If so, the caller must
+ * use it instead of the same schema from a local file, which would write the data unencrypted.
+ */
 export function refusesEncoding(schema: ParsedSchema): boolean {
   return refused.has(schema)
 }

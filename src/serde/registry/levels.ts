@@ -1,26 +1,29 @@
 /**
- * Sets compatibility levels. A registry does not merge the configs of different scopes, so the first config of a scope
- * hides all that the scope has inherited, such as a rule that encrypts fields. We copy those settings into the config.
+ * Sets compatibility levels without losing inherited settings.
+ *
+ * A registry does not merge configs. Once a subject or context has its own config, it no longer inherits anything, not
+ * even a rule that encrypts fields. So when we create that config, we copy the inherited settings into it.
  */
 import { callRegistry, nullFor, type RegistryAccess } from './registry-calls.js'
 import { qualify } from './state/subject-name.js'
 import type { Fields } from './stored/unknown-fields.js'
 import { configPath } from './subjects.js'
 
-/** These fields apply only to the scope that has them. */
+/** The config fields that are never inherited: an alias applies only to the subject or context that sets it. */
 const ALIASES = ['alias', 'aliasForDeks']
 
-/** Returns the fields of a config that narrower scopes inherit, without those that `isLeftOut` names. */
+/** Returns the fields of a config that subjects and contexts can inherit. Omits those for which `isLeftOut` is true. */
 export function inheritedFields(config: object, isLeftOut: (name: string, value: unknown) => boolean): Fields {
   const fields = Object.entries(config).filter(([name, value]) => value != null && !ALIASES.includes(name))
   return Object.fromEntries(fields.filter(([name, value]) => !isLeftOut(name, value)))
 }
 
-/** Reads the settings that a subject or a context would lose if it got a config with only a level. */
+/** Returns the inherited settings that a subject or context would lose if we set only its compatibility level. */
 export async function readInherited(registry: RegistryAccess, subject: string | null): Promise<Fields> {
   const read = (query: string) => callRegistry<object>(registry, 'GET', configPath(subject) + query).catch(nullFor(404))
   const own = await read('')
-  // Without a config of its own, the default context reports the registry's default level instead of status 404.
+  // A subject or context with its own config inherits nothing. We cannot tell this for the default context: if it has
+  // no config, the registry returns its default level instead of status 404.
   if (own !== null && qualify(subject ?? '') !== '') return {}
   const effective = (await read('?defaultToGlobal=true')) ?? {}
   return inheritedFields(effective, name => name === 'compatibilityLevel' || Object.hasOwn(own ?? {}, name))

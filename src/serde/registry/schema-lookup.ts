@@ -32,7 +32,9 @@ export class SchemaCache {
   readonly #entries = new Map<string, { readonly schema: ParsedSchema; readonly length: number }>()
   #length = 0
 
-  /** Parses a schema. With the name of an `encryptionRule`, the result decodes but refuses to encode. */
+  /**
+   * Parses a schema. If `encryptionRule` is given, the returned schema can decode records, but refuses to encode them.
+   */
   async parse(
     type: SchemaType,
     text: string,

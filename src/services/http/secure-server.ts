@@ -13,7 +13,10 @@ const STORES_POLL_MS = 5
 const CLIENT_AUTHS = ['none', 'requested', 'required'] as const
 
 export interface ServerTls {
-  /** The value at the start. A dynamic change can raise it, but not lower it: the console may have no other login. */
+  /**
+   * The value of `ssl.client.auth` at startup. A dynamic config can make it stricter, but never weaker than this,
+   * because client certificates may be the console's only authentication.
+   */
   readonly clientAuth: TlsSettings['clientAuth']
   /** Returns the TLS settings, or null until the key stores are open. A reload creates a new object. */
   settings(): TlsSettings | null
@@ -58,7 +61,7 @@ export function createSecureServer(
     if (settings === null || settings === applied?.settings) return
     server.setSecureContext(buildTlsOptions(settings))
     clientAuth = CLIENT_AUTHS.findLast(each => each === tls.clientAuth || each === settings.clientAuth)!
-    // Node.js has no method for this, but reads the property for each new connection.
+    // Node.js has no method to change `requestCert`, but it reads this property for each new connection.
     Object.assign(server, { requestCert: clientAuth !== 'none' })
     applied = { settings, verifier: new PeerVerifier({ ...settings, clientAuth }) }
   }

@@ -7,7 +7,7 @@ import { readConfigChanges, readNewMode } from './rest/bodies.js'
 import { BodyField } from './rest/fields.js'
 import { Input } from './rest/input.js'
 
-/** The action of each route that changes the registry. A route that is missing here is logged by its pattern. */
+/** The action name in the audit log for each route that changes the registry. Other routes are logged by pattern. */
 const ACTIONS: Readonly<Record<string, string>> = {
   'POST /subjects/:subject/versions': 'RegisterSchema',
   'POST /subjects/:subject/versions/:version/tags': 'TagSchema',
@@ -22,7 +22,7 @@ const ACTIONS: Readonly<Record<string, string>> = {
 const READING = /^(GET |POST \/compatibility\/|POST \/subjects\/:subject$|POST \/$)/
 const FLAGS = ['permanent', 'force', 'recursive']
 
-/** Wraps a route so that it writes to the audit log, unless it only reads. */
+/** Wraps a route so that each request is written to the audit log. Returns a read-only route unchanged. */
 export function withAudit(
   route: Route,
   log: Pick<AuditLog, 'write'>,
@@ -50,7 +50,10 @@ export function withAudit(
   return { ...route, handle }
 }
 
-/** Names the subject that a request changes. Settings belong to an alias itself; other requests go through it. */
+/**
+ * Describes the subject that a request changes, for the audit log. If the subject is an alias, a request under
+ * /subjects changes the subject behind it, but a config or mode request changes the alias itself.
+ */
 function describeTarget(pattern: string, request: HttpRequest, state: RegistryState) {
   const { subject, context, version } = request.params
   const resolved = pattern.includes(' /subjects/') ? subjectBehindAlias(request, state) : null
@@ -63,7 +66,7 @@ function describeTarget(pattern: string, request: HttpRequest, state: RegistrySt
   return { object: subject ? `subject ${resolved ?? subject}` : 'registry', details }
 }
 
-/** Returns null if the subject of the request is no alias. */
+/** Returns the subject that the alias in the request stands for, or null if the request names no alias. */
 function subjectBehindAlias(request: HttpRequest, state: RegistryState): string | null {
   try {
     const input = new Input(request, state)
@@ -76,14 +79,14 @@ function subjectBehindAlias(request: HttpRequest, state: RegistryState): string 
 
 /** Lists what a successful request has set or removed. */
 async function describeValues(pattern: string, request: HttpRequest, { body }: HttpResponse): Promise<string[]> {
-  // The response to a change of settings also has the settings that were left alone, so read the request.
+  // Take the changed settings from the request, because the response also lists the unchanged ones.
   if (pattern.startsWith('PUT /config/')) {
     return Object.entries(readConfigChanges(new BodyField(await request.json()))).map(([name, value]) =>
       settingText(name === 'compatibilityLevel' ? 'compatibility' : name, value),
     )
   }
   if (pattern.startsWith('PUT /mode/')) return [settingText('mode', readNewMode(new BodyField(await request.json())))]
-  // The response to a deletion has the old values, which would read like new ones.
+  // Log no values for a deletion. Its response has the old values, which readers of the log would take for new ones.
   if (pattern.startsWith('DELETE ') || typeof body !== 'string' || !body.startsWith('{')) return []
   const { id, version } = JSON.parse(body)
   return pairs([

@@ -14,7 +14,10 @@ import { REGISTRY_JSON } from './rest/media-types.js'
 export class RegistryServer {
   readonly #parts: ServiceParts
   readonly #runs = new Map<Broker, { readonly registry: Registry; readonly router: Router }>()
-  /** The users of requests, keyed by the request's signal. In-process requests bring theirs, and need no login. */
+  /**
+   * The caller of each request, keyed by the request's AbortSignal. An in-process request sets its caller in advance,
+   * and so skips authentication.
+   */
   readonly #callers = new WeakMap<AbortSignal, Caller>()
   #server: HttpServer | null = null
 

@@ -1,4 +1,4 @@
-/** Notices mistakes of producers that a test usually misses, because they lose data only under faults. */
+/** Detects producer mistakes that tests usually miss, because the mistakes do harm only when something fails. */
 import { BATCH_HEADER_BYTES, producerId, recordsCount } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { entryOf } from '../../base/lists.js'
@@ -7,9 +7,9 @@ import { type ClientRequest, passes, type RequestFilter, readRequestBody } from 
 import type { TracedTopicNames } from './topic-names.js'
 import { shortened } from './trace-text.js'
 
-/** We follow this many combinations of client id and topic. */
+/** The maximum number of writers that we track. A writer is a combination of client id and topic. */
 const WRITERS_MAX = 1000
-/** The first batches are kept, so that their keys can be compared when the trace is read. */
+/** Limits the batches that we keep as samples. Their keys are compared when the trace is read. */
 const SAMPLE_BYTES_MAX = { ofWriter: 2 * 1024 * 1024, ofAll: 8 * 1024 * 1024 }
 const SAMPLES_MAX = 10_000
 const KEYS_MAX = 100_000
@@ -18,7 +18,7 @@ const INFLATED_BYTES_MAX = 16 * 1024 * 1024
 /** Tells whether a Produce request has got an error, or has lost its connection before the response. */
 export type HasFailed = () => boolean
 
-/** What the clients with one client id write to one topic. */
+/** What we know about the writes of one client id to one topic. */
 interface Writer {
   readonly clientId: string | null
   readonly topic: string
@@ -34,9 +34,9 @@ interface Sample {
   /** Tells apart producers that have the same client id. */
   readonly producerId: number
   readonly partition: number
-  /** The number of partitions at that time. A key may rightly move when the number changes. */
+  /** The topic's partition count when the batch was written. If it changes, a key may move to another partition. */
   readonly partitions: number
-  /** The batch as Latin-1, because a small Buffer would pin its whole slab. */
+  /** The batch as a Latin-1 string. A small Buffer would keep the whole of Node's shared pool slab in memory. */
   readonly batch: string
 }
 
@@ -119,7 +119,10 @@ export class ProducerWarnings {
   }
 }
 
-/** A batch counts as a retry if it follows a failed one, and has at least as many records. */
+/**
+ * Remembers a batch, and sets `writer.hasRetried` if the batch looks like a retry: the previous batch for the partition
+ * has failed, and this one has at least as many records.
+ */
 function noteRetry(writer: Writer, partition: number, hasFailed: HasFailed, count: number): void {
   const before = writer.latest.get(partition)
   writer.latest.set(partition, { hasFailed, count })
@@ -132,7 +135,7 @@ function keysOf({ batch }: Sample): string[] {
     const records = readRecords(Buffer.from(batch, 'latin1'), 0, INFLATED_BYTES_MAX)
     return [...records].flatMap(({ key }) => (key === null ? [] : Buffer.from(key).toString('latin1')))
   } catch {
-    // The broker has refused this batch too, or it is too large.
+    // The batch is corrupt, so the broker has rejected it too, or it is too large to decompress here.
     return []
   }
 }

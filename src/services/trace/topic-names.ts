@@ -19,7 +19,7 @@ export class TracedTopicNames {
     return this.#deleted.get(topicId)
   }
 
-  /** The number of partitions that a node knows of a topic; 0 if it does not know the topic. */
+  /** Returns a topic's partition count in the metadata of a node, or 0 if the node does not know the topic. */
   partitionsOf(nodeId: number, name: string): number {
     return this.#images.get(nodeId)?.().topics.byName(name)?.partitions.length ?? 0
   }

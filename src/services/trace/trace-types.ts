@@ -53,7 +53,10 @@ export interface Trace {
   readonly rebalances: readonly TracedRebalance[]
   /** The number of older entries that are no longer kept, whether or not they match the options. */
   readonly dropped: number
-  /** Mistakes of producers: `acks` below all, retries without idempotence, and a key in several partitions. */
+  /**
+   * Warnings about producers: `acks` other than all, retries without idempotence, and a key that was written to several
+   * partitions.
+   */
   readonly warnings: readonly string[]
   /** The requests, rebalances and warnings as human-readable lines. The format may change. */
   readonly text: string

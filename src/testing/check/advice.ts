@@ -1,23 +1,23 @@
-/** Recognizes a client library by its requests, and says how its users avoid what the check has found. */
+/** Recognizes the client library from its requests, and gives advice on how to fix what the check has found. */
 import type { Trial } from './trial.js'
 
 interface Client {
   readonly name: string
   /** Matches a software name, a default client id or an assignor of the client. */
   readonly sign: RegExp
-  /** How to commit a record only after it is finished. */
+  /** Advice on how to commit a record's offset only after the record is finished. */
   readonly commit: string
-  /** True if the client's default, a commit every 5 s, covers the record that is in work. */
+  /** True if the client commits every 5 s by default, and such a commit includes the record that is being processed. */
   readonly commitsInBackground?: boolean
-  /** What to change if records are lost at a shutdown or rebalance. */
+  /** Advice for records that are lost at a shutdown or rebalance. */
   readonly stop?: string
-  /** How to resume at the committed offset. */
+  /** Advice on how to resume at the committed offset. */
   readonly resume?: string
 }
 
 const STORE_LATER = 'stores an offset when it hands out the record, and commits it in the background.'
 
-/** Frameworks come before the clients that they use. */
+/** The known client libraries. The first match wins, so a framework must come before the client that it is built on. */
 const CLIENTS: readonly Client[] = [
   {
     name: 'FastStream',
@@ -99,7 +99,7 @@ const CLIENTS: readonly Client[] = [
   },
 ]
 
-/** A commit that follows a longer pause is taken for that of a timer. */
+/** If a commit comes at least this long after the previous one, we assume that an auto-commit timer sent it. */
 const TIMER_MS_MIN = 1000
 
 const GENERAL = {
@@ -149,7 +149,10 @@ export function adviceFor(trial: Trial): string[] {
   ].filter(text => text !== false)
 }
 
-/** Puts first what the circumstances of the loss suggest, because the settings of the client may be right already. */
+/**
+ * Returns the advice for lost records. Advice that follows from how the records were lost comes before the general
+ * advice on client configs, because those may be right already.
+ */
 function adviceForLoss({ ledger, watch, plan, earlyCommit }: Trial): string[] {
   const client = recognize(watch.signs)
   const passings = [...ledger.open].flatMap(({ passed }) => passed ?? [])

@@ -31,7 +31,7 @@ export interface CheckPlan extends CheckOptions {
   readonly graceMs: Millis
 }
 
-/** Throws TypeError if an option is invalid. */
+/** Validates the options of a check, and fills in the defaults. Throws TypeError if an option is invalid. */
 export function planOf(options: CheckOptions): CheckPlan {
   const place = new Place(['check'])
   place.fields(options, FIELDS)
@@ -81,8 +81,9 @@ export function chance(seed: number, decision: string): number {
 }
 
 /**
- * Shuffles the scenarios. 'commit-crash' stays first, because it finds most losses. 'work-crash' follows it, because
- * its many restarts are quick only while the consumer has little to repeat.
+ * Validates the scenario names, and shuffles them by the seed. Two scenarios have a fixed place. 'commit-crash' runs
+ * first, because it finds most losses. 'work-crash' runs second, because it restarts the consumer many times, and a
+ * restart is quick only while the consumer has few records to process again.
  */
 function orderOf(given: unknown, seed: number, place: Place): CheckScenario[] {
   const usual = SCENARIO_NAMES.filter(name => name !== 'sigterm' || process.platform !== 'win32')

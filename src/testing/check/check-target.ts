@@ -8,7 +8,7 @@ export interface CheckTarget {
   readonly inside: Controls
 }
 
-/** Thrown if the check cannot go on, although the consumer has made no mistake that the check could prove. */
+/** Ends a check with the verdict 'not shown': the check cannot continue, but has not proved a bug in the consumer. */
 export class NotShown extends Error {}
 
 /** Adds the method `check` to a broker or cluster. Its code is loaded on first use. */

@@ -10,34 +10,46 @@ export interface CheckOptions {
   readonly topic: string
   readonly group: string
 
-  /** A file to which the consumer appends the key of each finished record, as a line. Older lines are ignored. */
+  /**
+   * A file to which the consumer appends one line with the key of each finished record. Lines from before the check are
+   * ignored.
+   */
   readonly done?: string | undefined
-  /** A topic to which the consumer writes a record with the key of each finished record. */
+  /** An output topic. For each finished record, the consumer writes a record with the same key to this topic. */
   readonly output?: string | undefined
   /** Returns the keys of all finished records, oldest first. A key appears twice if it was finished twice. */
   readonly finished?: (() => Iterable<string | number> | Promise<Iterable<string | number>>) | undefined
-  /** Retry and dead-letter topics. A record counts as finished once one of them has its key. */
+  /** Retry and dead letter topics. A record counts as finished once a record with its key appears in one of them. */
   readonly deadLetters?: readonly string[] | undefined
 
-  /** The records to write: a list, which is reused with new keys, or a function that returns the record at an index. */
+  /**
+   * The records to write: a list, or a function that returns the record at an index. When the check has used up a list,
+   * it writes the list again with new keys.
+   */
   readonly records?: readonly RecordToProduce[] | ((index: number) => RecordToProduce) | undefined
-  /** Lets the generated records share this many keys, to check their order. The consumer then reports 'KEY OFFSET'. */
+  /**
+   * The number of distinct keys in the generated records. Set it to check the order of records with the same key. The
+   * consumer must then report each finished record as 'KEY OFFSET'.
+   */
   readonly keys?: number | undefined
-  /** The number of partitions of `topic`. Default: as the topic has, or 3 for a new one. */
+  /** The number of partitions of `topic`. Default: an existing topic keeps its number, and a new topic gets 3. */
   readonly partitions?: number | undefined
   /** The scenarios to run. Default: all. */
   readonly scenarios?: readonly CheckScenario[] | undefined
-  /** Chooses the order of the scenarios and the moments of the crashes. Default: a random number. */
+  /** The random seed for the order of the scenarios and the timing of the crashes. Default: a random number. */
   readonly seed?: number | undefined
   /** Fails the check if a record is finished twice. */
   readonly exactlyOnce?: boolean | undefined
-  /** How long to wait for a start, a commit or the next record: milliseconds, or text such as '1min'. Default: 40 s. */
+  /**
+   * How long to wait for the consumer to start, to commit, or to finish its next record: milliseconds, or text such as
+   * '1min'. Default: 40 s.
+   */
   readonly timeout?: number | string | undefined
   /** How long an idle consumer may take to finish a record that it has already committed. Default: 3 s. */
   readonly grace?: number | string | undefined
   /** Variables that are added to the environment of the command. */
   readonly env?: Readonly<Record<string, string>> | undefined
-  /** The working directory of the command. A relative `done` is in this directory too. */
+  /** The working directory of the command. A relative path in `done` is resolved against it. */
   readonly cwd?: string | undefined
   /** Called with a line of text for each step. */
   readonly onProgress?: ((line: string) => void) | undefined
@@ -45,7 +57,7 @@ export interface CheckOptions {
   readonly signal?: { readonly aborted: boolean; readonly reason?: unknown } | undefined
 }
 
-/** 'not shown' means that a scenario did not happen, so the check proves nothing about it. */
+/** The verdict 'not shown' means that the check could not carry out a scenario, and so proves nothing about it. */
 export type CheckVerdict = 'pass' | 'fail' | 'not shown'
 
 export interface CheckFinding {
@@ -61,7 +73,7 @@ export interface CheckFinding {
 export interface CheckedScenario {
   readonly name: CheckScenario
   readonly verdict: CheckVerdict
-  /** What the check did, or why it could not. */
+  /** What the check did in this scenario, or why it could not carry out the scenario. */
   readonly note: string
 }
 
@@ -79,10 +91,10 @@ export interface CheckReport {
   /** What to change in the consumer. */
   readonly advice: readonly string[]
   readonly warnings: readonly string[]
-  /** The last output of the command. */
+  /** The end of the command's output. */
   readonly output: string
   readonly durationMs: number
-  /** The report for people. The format may change. */
+  /** The report as human-readable text. The format may change. */
   readonly text: string
 }
 

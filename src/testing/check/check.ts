@@ -13,7 +13,9 @@ import { Missed, SCENARIOS, warmUp, workAwhile } from './scenarios.js'
 import { Interrupted, Trial } from './trial.js'
 
 const PARTITIONS = 3
-/** The check ends when all records are finished, and the consumer has reported no repeat for this time. */
+/**
+ * After the last record is finished, the check waits for duplicates until the consumer has been quiet for this long.
+ */
 const QUIET_MS = 500
 
 const SURVIVED =
@@ -42,11 +44,11 @@ async function createTopics(plan: CheckPlan, { kafka, inside }: CheckTarget): Pr
   await kafka.createTopics(unique([...deadLetters, ...(output === undefined ? [] : [output])]))
 }
 
-/** Runs the scenarios one after the other, and decides which records are lost. It stops at the first loss or stall. */
+/** Runs the scenarios in order, and decides which records are lost. The check ends at the first loss or stall. */
 class Check {
   readonly trial: Trial
   readonly #outcomes = new Map<CheckScenario, Outcome>()
-  /** What the consumer had reported before the check began. */
+  /** The lines that the consumer had already reported as finished before the check began. */
   #oldLines: ReadonlySet<string> = new Set()
   #isWarm = false
 
@@ -76,7 +78,10 @@ class Check {
     return reportOf(trial, this.#outcomes, now() - startedAt)
   }
 
-  /** Runs a scenario. If a crash at an early commit interrupts it and loses nothing, the scenario starts again. */
+  /**
+   * Runs a scenario. If the consumer commits an unfinished record, the check kills it, which interrupts the scenario.
+   * If that crash loses no record, the scenario starts again.
+   */
   async #runScenario(name: CheckScenario, isLast: boolean): Promise<void> {
     const { trial } = this
     const { ledger } = trial
@@ -135,7 +140,8 @@ class Check {
     const { ledger, plan } = trial
     trial.isFeeding = false
     const startedAt = now()
-    // A consumer that has survived an early commit saves its records, and may look at them only now and then.
+    // If the consumer has lost nothing in a crash after an early commit, it has its own durable queue. It may poll that
+    // queue only now and then, so it gets a longer grace period.
     const graceMs = Math.max(plan.graceMs, 3 * ledger.fastestMs, trial.warnings.has(SURVIVED) ? plan.timeoutMs / 2 : 0)
     const isSettled = async (): Promise<boolean> => {
       const quietMs = now() - Math.max(trial.reportedAt, startedAt)
@@ -149,7 +155,10 @@ class Check {
     await this.#judge(`no progress for ${plan.timeoutMs / 1000} s`)
   }
 
-  /** Lists the unfinished records that the group will not get again. We ask the broker, as it may refuse a commit. */
+  /**
+   * Lists the unfinished records that the group will not receive again. We read the committed offsets from the broker,
+   * because the broker may have rejected a commit that we saw.
+   */
   async #undeliverable(): Promise<Entry[]> {
     const { ledger, plan, target } = this.trial
     const offsets = (await target.kafka.offsets(plan.group, { timeout: '30s' })).filter(
@@ -176,7 +185,10 @@ class Check {
     }
   }
 
-  /** Describes why the records may only seem unfinished; null if the consumer is to blame. */
+  /**
+   * Looks for a mistake in the setup of the check that makes finished records seem unfinished. Returns a description of
+   * the mistake, or null if the consumer really has not finished them.
+   */
   async #findMistakeInSetup(open: readonly Entry[]): Promise<string | null> {
     const { ledger, finished, target, plan } = this.trial
     const records = counted(open.length, 'unfinished record')

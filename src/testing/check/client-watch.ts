@@ -12,13 +12,17 @@ export interface CommittedRange {
   readonly text: string
 }
 
-/** A request that matters to a check. */
+/** The facts about a client request that the check needs. */
 export interface SeenRequest {
   readonly isFetch: boolean
   readonly isProduce: boolean
-  /** What the request commits for the topic and group. It is empty for other requests. */
+  /**
+   * The offsets that the request commits for the checked topic and group. Empty if the request is not such a commit.
+   */
   readonly ranges: readonly CommittedRange[]
-  /** The partitions that the client fetches for the first time since `fetched` was cleared, with their offsets. */
+  /**
+   * The partition and offset of each first fetch, that is, for partitions that were not yet in `ClientWatch.fetched`.
+   */
   readonly starts: readonly (readonly [partition: number, offset: number])[]
 }
 
@@ -28,11 +32,11 @@ const NAMES_MAX = 100
 export class ClientWatch {
   /** The names by which the client library can be recognized: client ids, software names and assignors. */
   readonly signs = new Set<string>()
-  /** The groups and topics that clients use, to explain a wrong name. */
+  /** The groups and topics that clients have used. Error messages list them, in case the user gave a wrong name. */
   readonly groups = new Set<string>()
   readonly topics = new Set<string>()
   readonly fetched = new Set<number>()
-  /** The connections on which a group was named, by group. */
+  /** For each group id, the connections that have sent a request with that id. */
   readonly connections = new Map<string, Set<ServerConnection>>()
   /** The connections on which records were written. */
   readonly writers = new Set<ServerConnection>()
@@ -42,7 +46,9 @@ export class ClientWatch {
   isShareGroup = false
   readonly #group: string
   readonly #topic: { readonly name: string; readonly id: string }
-  /** The offsets in open transactions. They are committed only when the transaction is. */
+  /**
+   * The offsets in each open transaction, by transactional id. They count as committed when the transaction commits.
+   */
   readonly #pending = new Map<string, CommittedRange[]>()
 
   constructor(group: string, topic: { readonly name: string; readonly id: string }) {
@@ -105,7 +111,10 @@ export class ClientWatch {
   }
 }
 
-/** Lists what a share consumer accepts or rejects. A released record is delivered again, so that is no commit. */
+/**
+ * Lists the offsets that a share consumer accepts or rejects, which the check treats as committed. Released records are
+ * left out, because they are delivered again.
+ */
 function acknowledged({ partitionIndex: partition, acknowledgementBatches }: ApiBody): CommittedRange[] {
   return acknowledgementBatches.flatMap(({ firstOffset, lastOffset, acknowledgeTypes: types }: ApiBody) =>
     types.flatMap((type: number, index: number) => {

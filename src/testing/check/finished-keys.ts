@@ -5,11 +5,14 @@ import { pause } from '../../runtime/node/real-time.js'
 import type { CheckPlan } from './check-plan.js'
 import type { CheckTarget } from './check-target.js'
 
-/** A *line* is the key of a finished record, or its key, a space and its offset. */
+/**
+ * A source of the consumer's reports. Each report is a *line*: the key of a finished record, optionally followed by a
+ * space and the record's offset.
+ */
 export interface FinishedKeys {
   /** Where the lines come from, for messages. */
   readonly name: string
-  /** True once a file has lost lines, because the consumer does not open it for appending. */
+  /** True once the file has become shorter, which means that the consumer overwrites it instead of appending. */
   hasShrunk?: boolean
   /** Returns the lines that were added since the previous call. */
   next(): Promise<string[]>
@@ -70,7 +73,8 @@ export function fromTopics(topics: readonly string[], { kafka, inside }: CheckTa
         found.push(records.map(record => ({ ...record, place })))
       }
     }
-    // Advance only now, because a failed read must not drop the records of the other partitions.
+    // Advance the positions only after all reads have succeeded. Otherwise one failed read would lose the records that
+    // were read from the other partitions.
     return found.flat().map(({ key, headers, place, offset }) => {
       if (!uncommitted) positions.set(place, offset + 1)
       return headers?.offset ? `${key} ${headers.offset}` : `${key}`
@@ -97,7 +101,10 @@ function fromFunction(finished: NonNullable<CheckPlan['finished']>): FinishedKey
   return { name: 'the result of finished()', next }
 }
 
-/** Repeats a failing query for a few seconds, because a frozen consumer may hold a lock of its database. */
+/**
+ * Runs `query`, and retries it for a few seconds if it fails. The check may have paused the consumer while the consumer
+ * holds a lock in its database.
+ */
 async function patiently<T>(query: () => T | Promise<T>): Promise<T> {
   for (let retries = 0; ; retries++) {
     try {

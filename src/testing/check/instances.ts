@@ -57,8 +57,8 @@ export class Instances {
   }
 
   /**
-   * Does at once what Kafka does when the timeouts of dead instances expire: it removes their members from all groups,
-   * and aborts their transactions. If an instance still runs, it is evicted too, and joins again.
+   * Cleans up after killed instances without waiting for Kafka's timeouts: removes their members from all groups, and
+   * aborts their transactions. An instance that is still running is evicted too, and joins the group again.
    */
   async expire(): Promise<void> {
     const { connections, producers } = this.#watch
@@ -70,7 +70,8 @@ export class Instances {
           'group, and run the consumer itself, not a container or service that outlives the command',
       )
     }
-    // The command may have more groups, such as one for retries. A group that stays connected belongs to the test.
+    // The command may use other groups too, such as one for retries, so wait briefly for their connections to close. A
+    // group that stays connected belongs to the test itself, and is left alone.
     await poll(OTHER_GROUPS_MS_MAX, 5, () => [...connections.keys()].every(isGone))
     for (const [transactionalId, { closed }] of producers) {
       if (!closed && this.running.length > 0) continue

@@ -13,12 +13,16 @@ export interface Entry extends RecordPosition {
   readonly writtenAt: Millis
   /** Set once the consumer has moved past the record without finishing it. Kafka will not deliver it again. */
   passed?: Passing
-  /** True if the record was the next of its partition when the consumer crashed, so its work may have begun. */
+  /** True if this was the oldest unfinished record of its partition at a crash, so processing may have begun. */
   wasInterrupted?: boolean
 }
 
 export interface Passing {
-  /** 'dropped' is a commit of an interrupted record, which the restarted consumer probably took for a duplicate. */
+  /**
+   * How the consumer moved past the record. 'early': it committed the record before finishing it. 'dropped': a crash
+   * interrupted the record, and the restarted consumer committed it, probably taking it for a duplicate. 'skipped': the
+   * restarted consumer began to fetch after the record.
+   */
   readonly kind: 'early' | 'dropped' | 'skipped'
   readonly scenario: CheckScenario
   readonly cause: string
@@ -30,7 +34,7 @@ const FINDINGS_MAX = 1000
 export class Ledger {
   readonly counts = { written: 0, lost: 0, repeated: 0, 'out of order': 0, stalled: 0 }
   readonly findings: CheckFinding[] = []
-  /** The kinds of findings of each scenario, including the findings that are not listed. */
+  /** The kinds of findings in each scenario. This includes the findings that `findings` omits because of its limit. */
   readonly kinds = new Map<CheckScenario, Set<CheckFinding['kind']>>()
   /** The unfinished records, oldest first. */
   readonly open = new Set<Entry>()
@@ -43,15 +47,18 @@ export class Ledger {
   fastestMs = Infinity
   hasFinishedCopy = false
   hasSkipped = false
-  /** True if the consumer starts at the end of a partition without a commit. */
+  /** True if the consumer starts at the log end offset when a partition has no committed offset. */
   startsAtEnd = false
-  /** The first line that names no record of this check. */
+  /** The first line from the consumer that matches no record of this check. */
   strangeLine: string | null = null
-  /** Describes the first record that was finished before an older one of its partition, with another key. */
+  /**
+   * Describes the first time that the consumer finished a record before an older one in the same partition. The two
+   * records have different keys, so this is only a warning.
+   */
   overtaking: string | null = null
   readonly #byKey = new Map<string, Entry[]>()
   readonly #repeated = new Set<Entry>()
-  /** The records that are finished only in that a retry or dead-letter topic has them. */
+  /** The records that count as finished only because they have appeared in a retry or dead letter topic. */
   readonly #handedOver = new Set<Entry>()
   readonly #commits = new Map<number, string>()
   #fault: { readonly text: string; readonly commits: ReadonlyMap<number, string> } | null = null
@@ -60,7 +67,7 @@ export class Ledger {
     this.scenario = scenario
   }
 
-  /** The unfinished records that the consumer has yet to get or to work on. */
+  /** The unfinished records that the consumer has not committed or skipped yet. */
   get backlog(): Entry[] {
     return [...this.open].filter(entry => entry.passed === undefined)
   }
@@ -72,17 +79,20 @@ export class Ledger {
     this.counts.written++
   }
 
-  /** Remembers what the check has just done, as the cause of later repeats. */
+  /** Remembers the fault that the check has just injected, so that later duplicates can name it as their cause. */
   onFault(text: string): void {
     this.#fault = { text, commits: new Map(this.#commits) }
   }
 
-  /** Remembers which records may have been in work when the consumer was killed. */
+  /** Marks the records that the consumer may have been processing when it was killed. */
   onCrash(): void {
     for (const [oldest] of groupBy(this.backlog, entry => entry.partition).values()) oldest!.wasInterrupted = true
   }
 
-  /** Returns the record that a line names. Throws NotShown if several records have its key. */
+  /**
+   * Returns the record that a reported line refers to. Throws NotShown if the line has no offset, and several records
+   * have its key.
+   */
   entryOf(line: string): Entry | undefined {
     const entries = this.#byKey.get(line)
     if (entries === undefined) {
@@ -96,7 +106,7 @@ export class Ledger {
     )
   }
 
-  /** Records that the consumer has reported a line. */
+  /** Marks the record that a line refers to as finished. Reports a duplicate if the record was finished already. */
   finish(line: string, nowMs: Millis): void {
     const entry = this.entryOf(line)
     if (entry === undefined) this.strangeLine ??= line
@@ -109,7 +119,10 @@ export class Ledger {
     }
   }
 
-  /** Records that a retry or dead-letter topic has a line. The consumer may still finish its record later. */
+  /**
+   * Marks a record as finished because it has appeared in a retry or dead letter topic. If the consumer later finishes
+   * the record itself, that is not a duplicate.
+   */
   handOver(line: string): void {
     const entry = this.entryOf(line)
     if (entry === undefined || !this.open.delete(entry)) return
@@ -147,13 +160,16 @@ export class Ledger {
     })
   }
 
-  /** Applies the first fetch of a new process, which should begin at or before the oldest unfinished record. */
+  /**
+   * Notes the offset at which a new consumer process starts to fetch a partition. Unfinished records before that offset
+   * have been skipped.
+   */
   resume(partition: number, offset: number): void {
     const commit = this.#commits.get(partition)
     const cause = `the restarted consumer began at offset ${offset}; its last commit was ${commit}`
     for (const entry of this.#within(partition, 0, offset)) {
       if (commit === undefined) {
-        // A group without an offset may be meant to start at the end, so the record does not count.
+        // Without a committed offset, starting at the end may be intended. So the record does not count as lost.
         this.startsAtEnd = true
         this.open.delete(entry)
       } else {

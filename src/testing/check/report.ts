@@ -6,7 +6,7 @@ import { adviceFor, recognize } from './advice.js'
 import type { CheckedScenario, CheckFinding, CheckReport, CheckScenario } from './check-types.js'
 import type { Trial } from './trial.js'
 
-/** What became of a scenario, apart from its findings. */
+/** Whether a scenario was carried out, with a note for the report. Its findings are in the `Ledger`. */
 export interface Outcome {
   readonly hasHappened: boolean
   readonly note: string
@@ -20,7 +20,7 @@ const STARTS_AT_END =
 const NOT_RUN = 'not run'
 const FINDINGS_SHOWN = 3
 const OUTPUT_LINES_SHOWN = 15
-/** A check that takes longer says why. */
+/** If a check takes longer than this, its report explains what it waited for. */
 const USUAL_MS_MAX = 60_000
 const BUSY_LAG_MS = 2
 
@@ -51,7 +51,7 @@ export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outc
 function warningsOf({ warnings, ledger, target, waits, watch, lagMs }: Trial, durationMs: Millis): string[] {
   const all = [...warnings, ...target.kafka.trace({ api: 'Produce' }).warnings]
   if (ledger.startsAtEnd) all.push(STARTS_AT_END)
-  // A share group promises no order.
+  // Do not warn about the order for a share group, which does not guarantee any.
   if (ledger.overtaking !== null && !watch.isShareGroup) {
     const advice = 'To check the order within a key, let the records share a few keys (--keys).'
     all.push(`The consumer finished ${ledger.overtaking}. ${advice}`)
@@ -67,7 +67,7 @@ function warningsOf({ warnings, ledger, target, waits, watch, lagMs }: Trial, du
 
 function textOf(report: Omit<CheckReport, 'text'>, topic: string): string {
   const { verdict, counts, findings, scenarios } = report
-  // The scenarios that did not run would only hide the cause.
+  // Leave out the scenarios that did not run, so that the one that ended the check stands out.
   const rows = scenarios.filter(({ note }) => note !== NOT_RUN)
   const blocks = [rows.map(each => `${each.verdict.padEnd(9)}  ${each.name.padEnd(14)}  ${each.note}`)]
   for (const kind of KINDS.filter(each => counts[each] > 0)) {

@@ -1,4 +1,7 @@
-/** What a check does to a busy consumer. A scenario returns what it has done, or throws Missed. */
+/**
+ * The scenarios of a check. Each injects faults while the consumer is busy, and returns a note on what it has done. It
+ * throws Missed if it could not be carried out.
+ */
 import { listed, shown } from '../../base/place.js'
 import { now, pause } from '../../runtime/node/real-time.js'
 import { counted } from '../../runtime/text.js'
@@ -7,25 +10,31 @@ import { NotShown } from './check-target.js'
 import type { CheckScenario } from './check-types.js'
 import type { Trial } from './trial.js'
 
-/** Thrown if a scenario did not happen. The other scenarios still run. */
+/** Thrown if a scenario could not be carried out. The other scenarios still run. */
 export class Missed extends Error {}
 
-/** Clients commit in the background every 5 s by default, even if the application also commits. We watch two turns. */
+/**
+ * How long we watch commits before the crash. Clients auto-commit every 5 s by default, even if the application also
+ * commits, and this time covers two such commits.
+ */
 const COMMITS_WATCHED_MS = 11_000
 const COMMITS_WATCHED = { min: 3, max: 8 }
 const WORK_CRASHES = { min: 2, max: 5 }
-/** The accepted chance that all tries miss the right moment. */
+/** The highest acceptable probability that every crash of a scenario misses the moment at which it aims. */
 const MISS_CHANCE_MAX = 0.001
-/** If a record takes less time, it is often finished while an early commit is still on its way to the broker. */
+/**
+ * The shortest processing time per record at which we can detect an early commit. A faster consumer often finishes the
+ * record while the commit is still on its way to the broker.
+ */
 const RECORD_MS_MIN = 25
 /** How long a consumer may take to end after SIGTERM. `docker stop` allows the same. */
 const STOP_MS_MAX = 10_000
 const DOWNTIME_MS = 500
-/** A scenario repeats its faults for this time, so a consumer that starts quickly gets more of them. */
+/** A scenario repeats its faults for this long, so a consumer that restarts quickly gets more faults. */
 const REPEAT_MS = 4000
-/** The records that are added for each stop, so that the next process begins with a large batch. */
+/** The number of extra records that we write before a restart, so that the new process begins with a large batch. */
 const BURST = 12
-/** How long we look for the best moment of a crash. Then any moment will do. */
+/** How often and how long we poll for the best moment to crash the consumer. After the timeout, we crash it anyway. */
 const AIMING = { tickMs: 1, timeoutMs: 3000 }
 const FRESH_MS = 5
 const FEW_COMMITS =
@@ -42,11 +51,12 @@ export const SCENARIOS: Readonly<Record<CheckScenario, (trial: Trial) => Promise
   'lost-response': loseResponses,
 }
 
-/** Starts the consumer, and waits until it has committed each partition. */
+/** Starts the consumer, and waits until it has committed an offset for each partition that has records. */
 export async function warmUp(trial: Trial): Promise<void> {
   const { plan, watch, ledger, target } = trial
   const { partitions } = target.inside.topic(plan.topic)!
-  // A share group ignores the client's auto.offset.reset. For other groups, the first record shows where they start.
+  // A share group ignores the client's auto.offset.reset, so set the group config. For other groups, we write one
+  // record before the consumer starts, to see whether it starts at the beginning or the end.
   await target.kafka.configureGroup(plan.group, { 'share.auto.offset.reset': 'earliest' })
   await trial.write(1)
   await trial.instances.launch()
@@ -76,7 +86,8 @@ export async function workAwhile(trial: Trial): Promise<void> {
 
 async function crashDuringCommit(trial: Trial): Promise<string> {
   const { instances, ledger } = trial
-  // A consumer that finishes records out of order may run ahead in only a few of its commits.
+  // Watch more commits if the consumer finishes records out of order, because then only a few of its commits may cover
+  // an unfinished record.
   const needed = () => (ledger.overtaking === null ? triesNeeded(trial, COMMITS_WATCHED) : COMMITS_WATCHED.max)
   const isDue = () => trial.commitCount + 1 >= needed() && now() - trial.startedAt >= COMMITS_WATCHED_MS
   trial.strike = ({ ranges }) => (ranges.length > 0 && isDue() ? 'crash' : null)
@@ -96,8 +107,10 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
 }
 
 /**
- * We miss the right moment if the consumer has moved on before we have frozen or killed it. On the way, about three
- * threads must wake up, and each is as late as we are. So on a busy machine, we try more often than `min`.
+ * Returns how many attempts a scenario needs, between `min` and `max`. A busy machine needs more.
+ *
+ * An attempt misses if the consumer moves on before our signal pauses or kills it. About three threads must wake up
+ * before the signal takes effect, and we assume that each wakes up as late as this process does (`lagMs`).
  */
 function triesNeeded({ lagMs, ledger }: Trial, { min, max }: typeof WORK_CRASHES): number {
   const missChance = Math.min(0.9, (3 * lagMs) / Math.min(ledger.fastestMs, 2 * RECORD_MS_MIN))
@@ -111,21 +124,28 @@ function tooFast(): Missed {
   )
 }
 
-/** Consumers that remove duplicates lose or repeat a record only if they crash at the right point of its work. */
+/**
+ * Crashes the consumer repeatedly while it processes a record. A consumer that deduplicates records loses or repeats
+ * one only if it crashes at a particular step, so we aim at the middle and, with `exactlyOnce`, at the end.
+ */
 async function crashDuringWork(trial: Trial): Promise<string> {
   const aims = trial.plan.exactlyOnce ? [untilMiddleOfWork, untilEndOfWork] : [untilMiddleOfWork]
   const startedAt = now()
   let crashes = 0
   while (crashes < triesNeeded(trial, WORK_CRASHES) * aims.length || now() - startedAt < REPEAT_MS) {
     await trial.restart(await aims[crashes++ % aims.length]!(trial))
-    // A share group gives up a record after a few deliveries, so there no record may be caught in crash after crash.
+    // A share group gives up on a record after a few delivery attempts. So let a share consumer finish its whole
+    // backlog between crashes, to keep them from hitting the same record again and again.
     await trial.recover(trial.watch.isShareGroup ? trial.ledger.backlog : [])
   }
   await crashBeforeCommit(trial)
   return `killed ${crashes} times during its work, and once before the commit`
 }
 
-/** Waits until the consumer has neither reported nor committed for a part of the time that a record takes. */
+/**
+ * Waits until the consumer is probably in the middle of a record: 25% to 45% of a record's processing time has passed
+ * since its last report or commit. Returns a description of the crash that follows.
+ */
 async function untilMiddleOfWork(trial: Trial): Promise<string> {
   const { ledger, plan } = trial
   await trial.nextReport()
@@ -141,7 +161,10 @@ async function untilMiddleOfWork(trial: Trial): Promise<string> {
   return 'a crash during its work'
 }
 
-/** Waits for a report that is only a moment old, or crashes the consumer when its output arrives. */
+/**
+ * Waits until the consumer has just reported a record as finished. If it reports to an output topic, it is crashed as
+ * soon as its Produce request arrives. Returns a description of the crash.
+ */
 async function untilEndOfWork(trial: Trial): Promise<string> {
   trial.strike = ({ isProduce }) => (isProduce && trial.plan.output !== undefined ? 'crash' : null)
   const isFresh = () => trial.instances.running.length === 0 || now() - trial.reportedAfter < FRESH_MS
@@ -155,7 +178,8 @@ async function crashBeforeCommit(trial: Trial): Promise<void> {
   const { instances, ledger } = trial
   const startedAt = now()
   trial.strike = ({ ranges }) => (ranges.length > 0 ? 'crash before' : null)
-  // A consumer that commits rarely is nearly always between work and commit, so we need not wait for its commit.
+  // Wait only 500 ms for a commit. A consumer that commits more rarely nearly always has finished but uncommitted
+  // records, so it can be crashed at any moment.
   const isDue = () => instances.running.length === 0 || (ledger.finishedSinceCommit > 0 && now() - startedAt > 500)
   if (!(await trial.until('work', isDue))) throw new Missed(`${within(trial)}, no record was finished or committed`)
   await trial.restart('a crash between work and commit')
@@ -164,7 +188,8 @@ async function crashBeforeCommit(trial: Trial): Promise<void> {
 async function rebalance(trial: Trial): Promise<string> {
   const { instances, plan, target } = trial
   if (!trial.watch.hasMembers) throw new Missed('the consumer assigns its partitions itself, and never joins the group')
-  // The second instance may rightly start at the end of a partition without a commit.
+  // Wait until each partition has a committed offset. Otherwise the second instance may start at the end of the log,
+  // which would not be a bug.
   await trial.until('commits', () => trial.ledger.uncommitted.size === 0)
   trial.ledger.onFault('a rebalance')
   await instances.launch()
@@ -179,7 +204,10 @@ async function rebalance(trial: Trial): Promise<string> {
   return instances.running.length === 2 ? 'a second instance joined' : 'a second instance took over; the first ended'
 }
 
-/** Stops the consumer at any moment, and then twice at the start of a batch, where a careless shutdown loses most. */
+/**
+ * Stops the consumer with SIGTERM up to three times. The first stop comes at an arbitrary moment. The others come at
+ * the start of a batch, where a careless shutdown loses the most records.
+ */
 async function sigterm(trial: Trial): Promise<string> {
   const { instances } = trial
   const isStopped = () => instances.running.every(({ outcome }) => outcome !== null)
@@ -218,7 +246,7 @@ async function loseResponses(trial: Trial): Promise<string> {
     return hits.includes(true) || (isProduce && left.delete('write')) ? 'lose response' : null
   }
   await trial.until('commits', () => left.size === 0)
-  // A consumer may write only now and then, for example to a dead-letter topic.
+  // Only the commit and the fetch are required. A consumer may rarely produce, for example only dead letters.
   if (left.has('commit') || left.has('fetch')) throw new Missed(`${within(trial)}, no ${[...left][0]} was seen`)
   return `lost the response to ${kinds.flatMap(kind => (left.has(kind) ? [] : `a ${kind}`)).join(', ')}`
 }

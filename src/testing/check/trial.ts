@@ -14,20 +14,29 @@ import { Ledger } from './ledger.js'
 import { type WorkRecord, workloadOf } from './workload.js'
 
 const TICK_MS = 10
-/** The backlog is about a second of work, within these limits. It is filled at most once per `FEED_MS`. */
+/**
+ * We keep about one second's worth of records waiting for the consumer, within these limits. The backlog is refilled at
+ * most once per `FEED_MS`.
+ */
 const BACKLOG = { min: 8, max: 60 }
 const FEED_MS = 100
-/** A write to a replicated topic can take this long. */
+/** The delay that we add to the consumer's writes. A write to a replicated topic can really take this long. */
 const WRITE_MS = 50
 const RECORDS_MAX = 1_000_000
-/** A frozen consumer continues after this time, because `finished()` may be waiting for a lock that it holds. */
+/**
+ * The longest time for which we pause the consumer. The user's `finished()` may be waiting for a lock that the paused
+ * consumer holds.
+ */
 const FROZEN_MS_MAX = 2000
-/** A consumer with a durable queue of its own may commit early without a loss. It is crashed only this often. */
+/**
+ * How many times at most we crash the consumer for committing an unfinished record. A consumer with its own durable
+ * queue may do that all the time without losing records.
+ */
 const EARLY_CRASHES_MAX = 2
-/** A consumer has stalled if it exits this often without finishing a record. */
+/** The consumer counts as stalled if it exits more than this many times in a row without finishing a record. */
 const EXITS_MAX = 3
 
-/** Ends a scenario early, because the consumer was killed at a commit that ran ahead of its work, or has stalled. */
+/** Ends a scenario early, because the consumer has stalled, or was killed for committing an unfinished record. */
 export class Interrupted extends Error {
   readonly isStall: boolean
 
@@ -42,10 +51,16 @@ interface UntilOptions {
   readonly tickMs?: Millis
 }
 
-/** What a scenario does to a request. 'crash' lets the broker process it, and 'crash before' does not. */
+/**
+ * The fault that a scenario injects at a request. 'crash' kills the consumer, and the broker still processes the
+ * request. 'crash before' kills the consumer, and the broker drops the request.
+ */
 export type Blow = 'crash' | 'crash before' | 'lose response' | null
 
-/** Keeps the consumer running and busy, and gives the scenarios their means: waiting, crashing and recovering. */
+/**
+ * Keeps the consumer running and supplied with records. Scenarios use it to wait, to crash the consumer, and to let it
+ * recover.
+ */
 export class Trial {
   readonly plan: CheckPlan
   readonly target: CheckTarget
@@ -54,20 +69,25 @@ export class Trial {
   readonly instances: Instances
   readonly finished: FinishedKeys
   readonly warnings = new Set<string>()
-  /** The time spent waiting, by what was awaited. */
+  /** The total time spent waiting, keyed by the description that was passed to `until`. */
   readonly waits = new Map<string, Millis>()
-  /** Called for each request, before the broker processes it. */
+  /** Chooses the fault for each request, before the broker processes the request. The running scenario sets it. */
   strike: (request: SeenRequest) => Blow = () => null
   isFeeding = false
   isSupervising = true
-  /** Whether a commit that runs ahead of the work crashes the consumer. */
+  /** Whether we kill the consumer when it commits an unfinished record. */
   isTrapSet = false
   commitCount = 0
   /** When the latest commit was examined, or a new process began to fetch. */
   committedAt = now()
-  /** The latest early commit: how many unfinished records it covered, and the time since the commit or start before. */
+  /**
+   * The latest commit that covered unfinished records. `count` is the number of those records. `gapMs` is the time
+   * since the previous commit, or since the process began to fetch.
+   */
   earlyCommit: { readonly count: number; readonly gapMs: Millis } | null = null
-  /** The consumer's latest line was written between these two times. */
+  /**
+   * The consumer wrote its latest report between `reportedAfter` and `reportedAt`. We poll, so we know no exact time.
+   */
   reportedAfter = 0
   reportedAt = 0
   /** When the consumer first fetched all partitions; 0 before that. */
@@ -86,7 +106,7 @@ export class Trial {
   #fedAt = 0
   /** The number of records that were committed but unfinished at the last restart. They may be lost. */
   #openAtRestart = 0
-  /** When each record of the last second was finished. */
+  /** The times at which records were finished during the last second. */
   #finishTimes: Millis[] = []
 
   constructor(plan: CheckPlan, target: CheckTarget) {
@@ -100,7 +120,7 @@ export class Trial {
     this.#recordAt = workloadOf(plan)
   }
 
-  /** How late this process wakes up on average. It grows when the machine is busy. */
+  /** The average delay of this process's timers. It grows when the machine is busy. */
   get lagMs(): Millis {
     return this.#lag.totalMs / Math.max(1, this.#lag.count)
   }
@@ -123,7 +143,7 @@ export class Trial {
     }
   }
 
-  /** Waits until the consumer reports a line. Throws Interrupted if it stalls. */
+  /** Waits until the consumer reports a finished record. Throws Interrupted if the consumer stalls. */
   async nextReport(): Promise<void> {
     const { reportedAt } = this
     if (!(await this.until('the consumer to start', () => this.reportedAt > reportedAt))) throw this.#stall()
@@ -156,12 +176,15 @@ export class Trial {
     return new Interrupted(`no progress for ${this.plan.timeoutMs / 1000} s`, true)
   }
 
-  /** Writes more records than the backlog needs. */
+  /** Writes `count` records in addition to those that keep the backlog filled. */
   write(count: number): Promise<void> {
     return this.#inTurn(() => this.#write(count))
   }
 
-  /** Delays writes to the output topic until the next restart, so that a commit that does not await them is early. */
+  /**
+   * Delays writes to the output topic until the next restart. If the consumer commits without awaiting its writes, the
+   * commit then arrives before the output, and the check detects it.
+   */
   slowDownOutput(): void {
     const { output: topic } = this.plan
     if (topic !== undefined) this.#faults.push(this.target.kafka.fault({ api: 'Produce', topic, delay: WRITE_MS }))
@@ -182,7 +205,8 @@ export class Trial {
     const seen = this.watch.read(request, frame, connection)
     const isAlive = this.instances.running.length > 0
     const blow = isAlive ? this.strike(seen) : null
-    // Freeze the consumer first. Its next record may be finished a millisecond later, and would hide an early commit.
+    // Pause the consumer before we examine its commit. Otherwise it could finish a committed record a millisecond
+    // later, and we would not notice that the commit came too early.
     const mustFreeze = isAlive && (seen.ranges.length > 0 || blow === 'crash' || blow === 'crash before')
     const thaw = mustFreeze ? this.#freeze() : null
     if (blow === 'crash' || blow === 'crash before') this.instances.kill()
@@ -197,7 +221,7 @@ export class Trial {
     })
   }
 
-  /** Stops the processes of the consumer. The returned function lets them continue. */
+  /** Pauses the consumer's processes with SIGSTOP. Returns a function that resumes them. */
   #freeze(): () => void {
     if (this.#freezes++ === 0) this.instances.signal('SIGSTOP')
     let isFrozen = true
@@ -210,7 +234,10 @@ export class Trial {
     return thaw
   }
 
-  /** Compares a request with what is finished. Kills the consumer and throws if its commit runs ahead. */
+  /**
+   * Applies the commits and first fetches of a request to the ledger. If a commit covers unfinished records and
+   * `isTrapSet` is true, this method kills the consumer and throws Interrupted.
+   */
   async #examine({ ranges, starts }: SeenRequest, wasAlive: boolean): Promise<void> {
     const { ledger } = this
     if (starts.length > 0) for (const tree of this.instances.running) tree.survey()
@@ -219,7 +246,7 @@ export class Trial {
       await this.#collect()
       pending = [...((await this.finished.pending?.()) ?? []), ...(await this.#deadLetters.pending!())]
     } catch (error) {
-      // Topics cannot be read while the broker restarts. A later commit covers the same records.
+      // Skip this request, because topics cannot be read while the broker restarts. A later commit covers its records.
       if (error instanceof OperationError || error instanceof TimeoutError) return
       throw error
     }
@@ -237,7 +264,7 @@ export class Trial {
     this.#earlyCrashes++
     this.isTrapSet = false
     this.instances.kill()
-    // Writes without a response may never reach the log, for example if their machine fails.
+    // Drop the writes that the broker has not acknowledged yet, as a failure of the consumer's machine could.
     for (const connection of this.watch.writers) connection.close()
     throw new Interrupted(`killed at a commit that covered ${counted(early.length, 'unfinished record')}`, false)
   }
@@ -278,7 +305,8 @@ export class Trial {
     const wanted = Math.min(Math.max(this.#finishTimes.length, BACKLOG.min), BACKLOG.max)
     const length = wanted - ledger.backlog.length
     if (length < wanted / 2) return
-    // A consumer that commits early has no backlog, but must not get records faster than it finishes them.
+    // Also limit the unfinished records. A consumer that commits early seems to have no backlog, and would otherwise
+    // get records faster than it finishes them.
     if (ledger.open.size - this.#openAtRestart < BACKLOG.max) await this.#write(length)
   }
 

@@ -1,4 +1,4 @@
-/** The records that a check writes. It needs as many as the consumer can finish, so the supply has no end. */
+/** Generates the records that a check writes. The supply is endless, because a fast consumer needs many records. */
 import { isUtf8 } from 'node:buffer'
 import { randomBytes } from 'node:crypto'
 import { murmur2 } from '../../base/hashes.js'
@@ -9,7 +9,7 @@ import type { CheckPlan } from './check-plan.js'
 export interface WorkRecord {
   readonly key: string
   readonly record: RecordToProduce
-  /** True if the record is one of the user's list with a new key. */
+  /** True if the record is a copy of one in the user's `records` list, with a new key. */
   readonly isCopy: boolean
 }
 
@@ -18,7 +18,7 @@ const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 
 /** Returns a function that makes the record at an index. Throws TypeError for a key that cannot be a line of text. */
 export function workloadOf({ records, keys = Infinity }: CheckPlan): (index: number) => WorkRecord {
-  // The keys differ from those of earlier checks, which a consumer that removes duplicates may remember.
+  // Use new keys in each check, because a consumer that deduplicates records may remember the keys of earlier checks.
   const prefix = randomBytes(3).toString('hex')
   const keyed = (given: RecordToProduce, index: number): WorkRecord => {
     const place = new Place(['check', 'records', index])
@@ -47,7 +47,9 @@ export function workloadOf({ records, keys = Infinity }: CheckPlan): (index: num
   }
 }
 
-/** Derives a key that has the same form, because the consumer may parse it. */
+/**
+ * Derives a new key of the same form as `key` (number, UUID or other text), because the consumer may parse its keys.
+ */
 function newKey(key: string, round: number, step: bigint): string {
   if (NUMBER.test(key)) return String(BigInt(key) + BigInt(round) * step)
   if (!UUID.test(key)) return `${key}~${round}`
@@ -55,7 +57,10 @@ function newKey(key: string, round: number, step: bigint): string {
   return start.toString(16).padStart(8, '0') + key.slice(8)
 }
 
-/** Gives a record a new key. Fields of its value that equal the key change too, because they are usually its id. */
+/**
+ * Copies a record with a new key. Fields of the value that equal the old key get the new key too, because they usually
+ * hold the record's id.
+ */
 function copyOf({ key: old, record }: WorkRecord, key: string): WorkRecord {
   const replace = (content: unknown): unknown => {
     if (typeof content === 'string') return content === old ? key : content
@@ -64,7 +69,7 @@ function copyOf({ key: old, record }: WorkRecord, key: string): WorkRecord {
     if (kindOf(content) !== 'Object') return content
     return Object.fromEntries(Object.entries(content as object).map(([name, field]) => [name, replace(field)]))
   }
-  // JSON text is changed as text, so that large numbers keep their digits.
+  // Edit JSON without parsing it, because JSON.parse would round large numbers.
   const replaceInJson = (json: string): string =>
     json.replace(/("(?:[^"\\]|\\.)*"|[\d.eE+-]+)(\s*:)?/g, (token, content: string, colon?: string) => {
       if (colon !== undefined) return token

@@ -111,7 +111,7 @@ export class Controls {
     return createBroker(config, this.#traffic.portsOf(nodeId, this.lifecycle.portsOf(config, ports), quorumVoters))
   }
 
-  /** Shows each request of a client to `watcher`, until the returned function is called. */
+  /** Calls `watcher` for each client request. Returns a function that stops the calls. */
   watch(watcher: RequestWatcher): () => void {
     return this.#traffic.watch(watcher)
   }

@@ -47,7 +47,7 @@ export class Auditor {
   readonly listed = new Map<string, Audited>()
   /** The command that has last written or deleted each key. */
   readonly #commands = new Map<string, Command>()
-  /** When each command has last done that. */
+  /** When each command last wrote or deleted an object. */
   readonly #changedAtMs = new Map<Command, number>()
   readonly #damage = new Map<string, Damage>()
   /** Damage from before this time was followed by a full backup. */
@@ -189,11 +189,12 @@ export class Auditor {
     if (wrong !== undefined) throw new Violation('reported', wrong)
   }
 
-  /** A backup that continues another one tells which records the source has deleted in between. */
+  /** Checks that an incremental backup reports the records that the source deleted before any backup had saved them. */
   #expectDeletionsReported({ told }: Restored, command: Command): void {
     const base = [...this.#everListed.values()].at(-1)
     if (base === undefined || !base.command.isWhole || !command.isWhole || command.isFull || command.allowsGaps) return
-    // Another command may have saved those records, or made this one start from nothing.
+    // Skip the check if a third command has changed the store meanwhile. That command may have saved the deleted
+    // records, or forced this backup to start from scratch.
     const isAlone = ([other, atMs]: [Command, number]) =>
       other === command || other === base.command || atMs < base.command.startedMs
     if (![...this.#changedAtMs].every(isAlone) || this.#damage.size > 0 || base.restored.told.problemDetails.length > 0)
@@ -231,7 +232,8 @@ export class Auditor {
         throw new Violation('last copy', `only ${gone.id} had offset ${row.offset} of ${log.name}`)
       }
     }
-    // A backup that could not see all groups either cannot tell whether one was hidden or deleted afterwards.
+    // If groups were already hidden from the removed backup, skip those that are hidden now. A later backup cannot tell
+    // whether such a group is still hidden or has been deleted.
     const wasRestricted = isReported(gone.restored.told.problemDetails, 'source-hides-groups', {})
     for (const { id, commits } of this.#cluster.userGroups) {
       if (wasRestricted && !this.#cluster.showsGroup(id)) continue

@@ -26,7 +26,10 @@ export interface Batch {
   /** An emptied marker is one whose record compaction has removed. */
   readonly kind: 'plain' | 'transactional' | 'COMMIT' | 'ABORT' | 'emptied marker'
   readonly rows: readonly Row[]
-  /** A message of Kafka 0.10 has no producer and no leader epoch. Only a compressed one has several records. */
+  /**
+   * Set for the message format of Kafka 0.10, which has no producer id and no leader epoch. Such a message holds
+   * several records only if it is compressed.
+   */
   readonly format?: 'magic 1' | 'magic 1, compressed'
 }
 
@@ -70,7 +73,7 @@ export function rowsFrom(batches: readonly Batch[], startOffset: number): Row[] 
   return found
 }
 
-/** Finds the batch that has an offset. */
+/** Returns the batch that contains `offset`, or undefined if there is none. */
 export function findBatch<B extends Batch>(batches: readonly B[], offset: number): B | undefined {
   let [low, high] = [0, batches.length]
   while (low < high) {
@@ -81,7 +84,10 @@ export function findBatch<B extends Batch>(batches: readonly B[], offset: number
   return (batches[low]?.baseOffset ?? Infinity) <= offset ? batches[low] : undefined
 }
 
-/** Compaction keeps the offsets of a batch, but an old message has only those of its remaining records. */
+/**
+ * Returns whether `batch` has the offset range of `original`. Compaction preserves the range of a batch, but a message
+ * with magic 1 shrinks to the offsets of its remaining records.
+ */
 export function hasOffsetsOf(batch: Batch, original: Batch): boolean {
   if (original.format !== undefined)
     return batch.baseOffset >= original.baseOffset && batch.endOffset <= original.endOffset
@@ -118,7 +124,10 @@ function build(batch: Batch): Buffer {
   })
 }
 
-/** A compressed message has the offset of its last record. The offsets of its records are relative. */
+/**
+ * Encodes a batch as messages with magic 1. A compressed message has the offset of its last record, and the records
+ * inside it have relative offsets.
+ */
 function buildOld({ format, timestamp, rows }: Batch): Buffer {
   const encodeFrom = (firstOffset: number) =>
     Buffer.concat(

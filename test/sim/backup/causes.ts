@@ -9,7 +9,7 @@ import { Violation } from './world.js'
 export interface Run {
   readonly startedMs: number
   readonly hasGroups: boolean
-  /** Whether the process has frozen or loses connections, so that any request may fail. */
+  /** Whether the backup process was frozen or has an unreliable network, so that any of its requests may fail. */
   isImpaired: boolean
 }
 

@@ -50,7 +50,10 @@ export class GroupComparison {
     }
   }
 
-  /** If the groups could not be read, their offsets may be old or absent. But they skip no record. */
+  /**
+   * Checks a group's offsets if the backup has reported that it could not read the groups. The restored offsets may
+   * then be old or absent, but must not be ahead of what the group has committed.
+   */
   #expectEarlierCommits({ id, commits }: SourceGroup): void {
     for (const [name, found] of this.#restored.groups.get(id)?.commits ?? []) {
       const history = [...commits].flatMap(([log, timeline]) => (log.name === name ? timeline.since(0) : []))

@@ -38,7 +38,7 @@ export class TopicComparison {
   readonly #restored: Restored
   readonly #request: Request
   readonly #timeMs: number
-  /** All have a cause in the model. */
+  /** The problems that the backup has reported. Each is already known to have a cause in the model. */
   readonly #problems: readonly Problem[]
 
   constructor(cluster: SourceCluster, restored: Restored, request: Request) {
@@ -129,8 +129,9 @@ export class TopicComparison {
   }
 
   /**
-   * An unreadable partition is reported to be as in the previous backup. Without topic ids, only its records could tell
-   * that the topic was created again since, so it may be a partition of an earlier topic with that name.
+   * Lists the logs from which the backup of an unreadable partition may stem. Such a partition keeps its content from
+   * the previous backup. If the source has no topic ids, the backup cannot notice that the topic was recreated since
+   * then, so the content may be that of an earlier topic with the same name.
    */
   #listStaleVersions(log: SourceLog): SourceLog[] {
     if (!this.#cluster.isOld) return [log]
@@ -138,7 +139,10 @@ export class TopicComparison {
     return topics.flatMap(topic => topic?.logs[log.partition] ?? [])
   }
 
-  /** An earlier backup may have skipped an unreadable segment, which the problem of the whole partition now covers. */
+  /**
+   * Checks that the restore of an unreadable partition has no gap before its own end. Offsets that were once unreadable
+   * are exempt: an earlier backup may have skipped them, and now only the whole partition is reported.
+   */
   #expectCompleteToItsEnd({ log, branch, restored: { batches, start, rows } }: Match): void {
     const isDue = (row: Row) => !log.cleaned.has(row) && !log.isMissing(row.offset) && !log.wasUnreadable(row.offset)
     const lost = listRowsWithin(branch, batches, start).find(row => !rows.has(row.offset) && isDue(row))

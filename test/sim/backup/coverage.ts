@@ -2,7 +2,7 @@ import { CHANGE_NAMES } from './source/activity.js'
 import { FAULT_NAMES } from './source/faults.js'
 import { HABITS } from './source/habits.js'
 
-/** What the habits of the source do. The simulator of mirrors counts these too. */
+/** The events that the source's habits cause (see `HABITS`). The mirror simulator counts these too. */
 export const HABIT_OCCURRENCES = [
   ...HABITS.map(name => `habit: ${name}` as const),
   ...FAULT_NAMES.map(name => `source: ${name}` as const),

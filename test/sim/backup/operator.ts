@@ -48,7 +48,7 @@ const SELECTIONS: readonly Flags[] = [
   { exclude: ['archive'] },
   { without: ['groups'] },
 ]
-/** These problems stay while a source stands still. */
+/** The kinds of problems that a backup may still report after the source has become idle. */
 const LASTING: readonly ProblemKind[] = [
   'records-missing',
   'source-hides-topics',
@@ -281,8 +281,9 @@ export class Operator {
   }
 
   /**
-   * The user gets all permissions, and accepts the missing segments. The first backup after that may still report
-   * records that were deleted unsaved. The second has no excuse, so the chain must have repaired itself without --full.
+   * Checks that incremental backups recover after the faults. The operator grants all permissions, and accepts the
+   * missing segments. The first backup after that may still report records that were deleted before they were saved.
+   * The second must report no problem. We use --full only if objects in the store are damaged.
    */
   async #recover(): Promise<void> {
     const commands = this.#commands

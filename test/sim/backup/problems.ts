@@ -1,6 +1,6 @@
 /**
- * What the checkers of backups and mirrors know about reported problems. A problem is matched by its kind and its
- * subject. It must have a cause in the model, and only then it excuses anything.
+ * Matches reported problems for the checkers of backups and mirrors. A problem is identified by its kind and its
+ * subject, such as a partition or group. It can excuse missing data only if it has a real cause in the model.
  */
 import type { Problem, ProblemKind } from '#src/tools/transfer/report.js'
 import { type Batch, findBatch, findMarkers, type Row, rowsFrom } from './batches.js'
@@ -16,7 +16,10 @@ interface Subject {
   readonly producerId?: number
 }
 
-/** A problem that names a topic but no partition is about all of its partitions. */
+/**
+ * Returns whether `problems` has one of this kind about `subject`, and about `offset` if that is given. A problem that
+ * names a topic but no partition applies to all partitions of the topic.
+ */
 export function isReported(problems: readonly Problem[], kind: ProblemKind, subject: Subject = {}, offset?: number) {
   return problems.some(
     one =>
@@ -30,8 +33,11 @@ export function isReported(problems: readonly Problem[], kind: ProblemKind, subj
 }
 
 /**
- * A copy may have the first records of a segment that has vanished since. Then a transaction may lack only its marker.
- * Or the copy lacks only the last offset, which the manual describes as the gap of a transaction on Redpanda.
+ * Returns whether the loss of an offset in a missing segment is reported, or need not be.
+ *
+ * A backup or mirror may have copied the start of the segment before it vanished. A transaction may then lack only its
+ * marker, so a report of the marker's offset counts too. The segment's last offset needs no report in a log with
+ * transactions, because a gap of one offset looks like the start of a transaction on Redpanda.
  */
 export function isMissingReported(problems: readonly Problem[], log: SourceLog, offset: number): boolean {
   const isLast = log.missing.some(({ endOffset }) => endOffset === offset + 1)
@@ -40,19 +46,22 @@ export function isMissingReported(problems: readonly Problem[], log: SourceLog, 
   return [offset, marker?.baseOffset ?? offset].some(one => isReported(problems, 'records-missing', log, one))
 }
 
-/** A kind that `causes` lacks never has a cause. */
+/** Describes the first problem that has no cause in the model. A kind that is absent from `causes` never has one. */
 export function findFalseAlarm(problems: readonly Problem[], causes: Causes): string | undefined {
   const found = problems.find(problem => !causes[problem.kind]?.(problem))
   return found && `${found.kind} has no cause: ${found.text}`
 }
 
-/** The logs that a problem may be about, of all topics that have had the name. */
+/** Lists the logs that a problem may refer to, including those of deleted topics with the same name. */
 export function listLogs(cluster: SourceCluster, { topic = '', partition }: Subject): SourceLog[] {
   const versions = cluster.names.get(topic)?.since(0) ?? [cluster.topic(topic)]
   return versions.flatMap(one => one?.logs ?? []).filter(log => log.partition === (partition ?? log.partition))
 }
 
-/** The causes that are the same for backups and mirrors. They count if the source has had them since this time. */
+/**
+ * Returns the causes of problems that backups and mirrors have in common. Hidden topics and groups count as a cause if
+ * they were hidden at any time since `sinceMs`.
+ */
 export function listSourceCauses(cluster: SourceCluster, sinceMs: number): Causes {
   const accesses = () => cluster.access.since(sinceMs)
   return {
@@ -73,7 +82,10 @@ function overlaps(gap: SourceLog['missing'][number], { startOffset = 0, endOffse
   return gap.startOffset < endOffset && gap.endOffset > startOffset
 }
 
-/** No reader can tell a loss from the gaps of a topic that is no longer compacted. */
+/**
+ * Returns whether a log has been compacted, but its topic has at times had a cleanup policy without `compact`. A reader
+ * then cannot tell the gaps of compaction from lost records.
+ */
 export function hasGapsWithoutPolicy(cluster: SourceCluster, log: SourceLog): boolean {
   const topic = cluster.names
     .get(log.topic)!
@@ -82,7 +94,7 @@ export function hasGapsWithoutPolicy(cluster: SourceCluster, log: SourceLog): bo
   return log.cleanedMs > 0 && topic.options.since(0).some(options => !options['cleanup.policy']?.includes('compact'))
 }
 
-/** Says what is wrong if the source hides something that was to be copied, and no problem tells so. */
+/** Returns a failure message if the source hides a topic or group that should be copied, and no problem reports it. */
 export function findSilentlyHidden(
   cluster: SourceCluster,
   problems: readonly Problem[],
@@ -108,7 +120,10 @@ export function findSilentlyHidden(
   return group && `nothing tells that group ${group.id} is hidden`
 }
 
-/** The records that a copy must have below its own end, if it ends early: plain ones, and those with its COMMIT markers. */
+/**
+ * Lists the records that a backup or mirrored topic must have, even if it ends before the source's log does: the
+ * non-transactional records before its end, and the records of the transactions whose COMMIT marker it has.
+ */
 export function listRowsWithin(branch: readonly SourceBatch[], copied: readonly Batch[], start: number): Row[] {
   const end = copied.findLast(({ kind, rows }) => kind === 'COMMIT' || rows.length > 0)?.endOffset ?? 0
   const commits = new Set(copied.flatMap(({ kind, baseOffset }) => (kind === 'COMMIT' ? baseOffset : [])))

@@ -3,7 +3,10 @@ import { EPISODES, Operator } from './operator.js'
 import { drawHabits, HABITS, isHabit } from './source/habits.js'
 import { BackupWorld } from './world.js'
 
-/** An episode of the operator has a short story. The others have the whole story, with one habit or none. */
+/**
+ * The values of --episode. An episode from `EPISODES` runs only a first backup and that episode. The other values run
+ * the operator's whole sequence, against a source with the named habit or with none.
+ */
 export const RUN_EPISODES = [...EPISODES, ...HABITS, 'no-habits'] as const
 export type RunEpisode = (typeof RUN_EPISODES)[number]
 

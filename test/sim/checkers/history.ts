@@ -55,7 +55,7 @@ export class PartitionHistory {
   disasters = 0
   /** Records below this offset may be deleted by DeleteRecords or, if Infinity, by retention. */
   deletedEnd = 0
-  /** The part of that which DeleteRecords has asked for. */
+  /** The highest offset that DeleteRecords has asked for. Unlike `deletedEnd`, it ignores retention. */
   requestedEnd = 0
   /** The epoch of the leader elected by the last disaster. */
   #soundEpoch = -1

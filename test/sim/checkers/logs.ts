@@ -23,11 +23,11 @@ export interface LoggedBatch {
 }
 
 export interface LogFile {
-  /** Where it is once its log is the current one. */
+  /** The file's path. For a future replica, this is the path that the file gets when the replica becomes current. */
   readonly path: string
-  /** A fault has deleted the file or changed its size. The other fields describe what the node has written. */
+  /** Set if a fault has deleted the file or changed its size. The other fields still describe what the node wrote. */
   loss: 'deleted' | 'resized' | null
-  /** No process has the deleted file open any more. */
+  /** True once the file is deleted and no process has it open any more. */
   isGone?: boolean
   readonly baseOffset: number
   size: number
@@ -72,7 +72,7 @@ export class NodeLog {
     return last
   }
 
-  /** Drops the batches at the end whose bytes a fault has removed. */
+  /** Forgets the batches at the end of the log whose bytes a fault has removed. */
   forgetLostTail(contentOf: (file: LogFile) => Buffer): void {
     for (const file of this.files.values()) file.isGone = file.loss === 'deleted'
     for (const file of this.inOrder().reverse()) {
@@ -249,13 +249,13 @@ export class LogWatcher {
     return futures.get(partition)?.get(this.directoryOf(nodeId, partition))
   }
 
-  /** What a node has written to the segment with this path. */
+  /** Returns what a node has written to the segment with this path. */
   segmentAt(nodeId: number, path: string): LogFile | undefined {
     const place = placeOf(path)
     return place === null ? undefined : this.#fileIfAny(nodeId, place)
   }
 
-  /** The batches of all histories of a partition that begin in a range of offsets. */
+  /** Returns every batch ever written to a partition with a base offset in [from, to), including truncated batches. */
   writtenBetween(partition: string, from: number, to: number): LoggedBatch[] {
     const offsets = this.#seen.get(partition)
     return [...(offsets ?? [])].flatMap(([offset, batches]) => (offset >= from && offset < to ? batches : []))
@@ -308,7 +308,7 @@ export class LogWatcher {
     if (change.kind === 'sync' && this.#fileIfAny(nodeId, place) === undefined) return
     const file = this.#file(nodeId, place)
     if (change.kind === 'create') {
-      // The file takes the place of one that a fault has deleted.
+      // If a fault had deleted this file, it now exists again, but without its old content.
       if (file.loss !== null) file.loss = 'resized'
     } else if (change.kind === 'sync') {
       file.synced = Math.max(file.synced, Math.min(change.size, file.size))
@@ -317,7 +317,7 @@ export class LogWatcher {
       const cut = cutTo(file, change.size)
       if (cut.length > 0 && !isFuture) this.events.cutOff(nodeId, partition, cut)
     } else {
-      // The node has opened the file after a fault had cut it.
+      // If a fault had shortened the file before the node opened it, the node appends at the shorter length.
       if (file.loss === 'resized' && change.position < file.size) cutTo(file, change.position)
       if (change.position !== file.size) return
       this.#append(nodeId, place, file, change.bytes, !(isFuture && this.isCompacted(partition)))
@@ -355,7 +355,7 @@ export class LogWatcher {
     this.#rescans.set(nodeId, this.rescansOf(nodeId) + 1)
     for (const path of directories) if (disk.exists(path)) this.#scanFolder(nodeId, disk, path)
 
-    // The disk does not tell what was in the bytes that a fault has removed.
+    // The scan cannot see the batches whose bytes a fault has removed, so keep our earlier description of those files.
     for (const file of files.filter(({ loss }) => loss !== null)) {
       const place = placeOf(file.path)!
       if (file.loss === 'resized' && this.#fileIfAny(nodeId, place)?.batches.length === file.batches.length) continue
@@ -381,7 +381,7 @@ export class LogWatcher {
     // Compaction removes records from batches.
     this.#append(nodeId, place, file, bytes, !this.isCompacted(place.partition))
     file.synced = file.size
-    // A repair may put the records of deleted segments into an earlier one.
+    // A repair may have put the records of deleted segments into this earlier segment. If so, forget those segments.
     const lastOffset = file.batches.at(-1)?.lastOffset ?? -1
     for (const { baseOffset, loss } of log.inOrder()) {
       if (loss === 'deleted' && baseOffset > file.baseOffset && baseOffset <= lastOffset) log.files.delete(baseOffset)
@@ -530,12 +530,13 @@ export class LogWatcher {
     if (place !== null) {
       const log = this.#held(nodeId, place).get(place.directory)
       log?.files.delete(place.baseOffset)
-      // The disk reports nothing when retention removes a segment that a fault had deleted.
+      // Also forget earlier segments that a fault had deleted. When retention drops them, there is no file left to
+      // delete, so the disk reports no change.
       const earlier = log?.inOrder().filter(({ baseOffset }) => baseOffset < place.baseOffset) ?? []
       const isPruned = this.#tieredTopics.has(splitPartition(place.partition)[0]) && isRetention
       if (isPruned && earlier.every(({ loss }) => loss === 'deleted'))
         for (const { baseOffset } of earlier) log?.files.delete(baseOffset)
-      // Neither does it when recovery cuts the log before such a segment.
+      // Likewise, forget deleted segments at the end of the log. The disk reports no change when recovery drops them.
       for (const file of isRetention ? [] : (log?.inOrder().reverse() ?? [])) {
         if (file.loss !== 'deleted' || file.isGone !== true) break
         log?.files.delete(file.baseOffset)
@@ -549,7 +550,7 @@ export class LogWatcher {
   }
 }
 
-/** Returns the batches that no longer fit. */
+/** Truncates our description of a file to `size` bytes. Returns the batches that were cut off. */
 function cutTo(file: LogFile, size: number): LoggedBatch[] {
   file.size = size
   file.synced = Math.min(file.synced, size)

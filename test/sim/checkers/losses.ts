@@ -98,8 +98,11 @@ export class LossChecker {
   }
 
   /**
-   * `forget` drops the records that a fault has removed from the end of a log. Each had another copy then. But a process
-   * goes on writing to a deleted segment, and may have been the only replica in sync.
+   * Calls `forget`, which drops the records that a fault has removed from the end of a log, and notes if their last
+   * copy is gone.
+   *
+   * At the time of the fault, each record also existed on another replica. But a process keeps writing to a deleted
+   * segment, and if it was the only in-sync replica, those later records exist nowhere else.
    */
   shortened(nodeId: number, name: string, forget: () => void): void {
     const { logs } = this.#world
@@ -113,7 +116,7 @@ export class LossChecker {
     this.#world.note('sim', `no copy of ${name} is left from offset ${survivingEnd} on`)
   }
 
-  /** A fault has damaged these batches of a node, so it cannot set them aside. */
+  /** Notes that a fault has damaged these batches, so their node is no longer expected to preserve them. */
   scarred(batches: readonly LoggedBatch[]): void {
     this.#setAside.scarred(batches)
   }
@@ -200,7 +203,10 @@ function findTear(before: NodeLog, after: NodeLog | undefined): number {
   return Infinity
 }
 
-/** Retention may delete a segment that was never synced. A power failure can bring it back, with a torn last batch. */
+/**
+ * Returns the offset of a torn batch that has reappeared before the start of the log, or Infinity if there is none.
+ * This happens if retention deletes a segment that was never synced, and a power failure undoes the deletion.
+ */
 function findRevivedTear(before: NodeLog, after: NodeLog | undefined): number {
   const firstOffset = before.inOrder()[0]?.baseOffset ?? 0
   const torn = after?.inOrder().find(({ baseOffset, rest }) => baseOffset < firstOffset && rest.length > 0)

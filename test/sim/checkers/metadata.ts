@@ -70,7 +70,7 @@ export class MetadataTruth {
   #damagedNode = -1
   /** The node whose quorum-state a fault has damaged. */
   #forgetfulNode = -1
-  /** What faults have put into quorum-state files, after the id of the node. */
+  /** The contents that faults have put into quorum-state files, as `<node id> <content>`. */
   readonly #forgedVotes = new Set<string>()
 
   constructor(
@@ -192,13 +192,19 @@ export class MetadataTruth {
     this.#damagedNode = nodeId
   }
 
-  /** The node may forget its epoch with this file. It still must not vote twice in any epoch. */
+  /**
+   * Notes that a fault has damaged a node's quorum-state file. The node may now forget its epoch, but it still must not
+   * vote twice in any epoch.
+   */
   voteDamaged(nodeId: number, text: string): void {
     this.#forgedVotes.add(`${nodeId} ${text}`)
     this.#forgetfulNode = nodeId
   }
 
-  /** A node truncated a batch. A damaged log may drop committed ones, but must not lead without them. */
+  /**
+   * Checks a batch that a node has truncated from its metadata log. A committed batch may be truncated only if a
+   * snapshot covers it, or if a fault has damaged the node's log. That node must not lead until it has the batch again.
+   */
   cutOff(nodeId: number, batch: LoggedBatch): void {
     this.#coverage.count('metadata log truncated')
     if (this.#committedEpoch.get(batch.baseOffset) !== batch.leaderEpoch || nodeId === this.#damagedNode) return
@@ -264,7 +270,7 @@ export class MetadataTruth {
     }
   }
 
-  /** A node has made its quorum-state file durable. */
+  /** Checks the epoch, leader and vote in a quorum-state file that a node has just made durable. */
   voted(nodeId: number, text: string): void {
     if (this.#forgedVotes.has(`${nodeId} ${text}`)) return
     const state = JSON.parse(text) as { leaderId: number; leaderEpoch: number; votedId: number }

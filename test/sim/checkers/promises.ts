@@ -127,7 +127,8 @@ export class PromiseChecker {
         if (errorCode !== ErrorCode.NONE || name === null) continue
         if (records !== null) {
           const bytes = Buffer.from(records.buffer, records.byteOffset, records.length)
-          // A node sends what a fault has put into its segment until it finds the damage.
+          // Check only the intact batches of a damaged replica: a node serves damaged bytes until it detects the
+          // damage.
           logs.served(node.id, name, damage.isScarred(node.id, name) ? logs.scars.intactPart(bytes) : bytes)
         }
         // A follower passes on what its leader has committed, and a majority of the voters may lack their leader.

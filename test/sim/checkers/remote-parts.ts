@@ -31,7 +31,8 @@ export async function findForgotten(
     const epoch = epochs.findLast(([, first]) => first <= baseOffset)?.[0]
     if (epoch !== leaderEpoch)
       return `node ${node.id} has epoch ${epoch} for ${baseOffset} of ${name}, not ${leaderEpoch}`
-    // Only a snapshot knows the producers of remote records, and uploads pass its loss on to the other replicas.
+    // Skip the producer check if a producer snapshot was damaged. Only snapshots record the producers of tiered
+    // records, and other replicas get their snapshots from tiered storage, so the loss can spread to them.
     if (damage.hasDamagedSnapshot(name)) continue
     if (producerId < 0 || activeProducers.some(each => each.producerId === producerId)) continue
     return `node ${node.id} does not know producer ${producerId}, who wrote offset ${baseOffset} of ${name}`

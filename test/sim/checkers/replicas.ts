@@ -56,8 +56,8 @@ export class ReplicaChecker {
   }
 
   /**
-   * A stopped node has a damaged segment, so its log may be shorter than the controller believes. The node can tell the
-   * controller only when it registers again. From then on, it gets no excuse.
+   * Notes that a stopped node has a damaged segment, so its log may be shorter than the controller believes. The checks
+   * tolerate this only until the node registers again, which is its first chance to tell the controller.
    */
   mayLoseTail(nodeId: number, partition: string): void {
     this.#endedDamaged.set(`${nodeId} ${partition}`, this.#brokerEpoch(nodeId))

@@ -14,7 +14,7 @@ interface GivenUp {
 export class SetAsideChecker {
   readonly #world: World
   readonly #givenUp: GivenUp[] = []
-  /** The batches that a fault has damaged. A repair writes new ones, which count again. */
+  /** The batches that a fault has damaged. A repair writes new batch objects, which are not in this set. */
   readonly #scarred = new WeakSet<LoggedBatch>()
 
   constructor(world: World) {
@@ -27,12 +27,15 @@ export class SetAsideChecker {
       this.#givenUp.push({ nodeId, partition, batches })
   }
 
-  /** A node need not keep batches that a fault has damaged, whether before their loss was accepted or after. */
+  /** Exempts damaged batches from the check. It does not matter whether the damage came before or after `givenUp`. */
   scarred(batches: readonly LoggedBatch[]): void {
     for (const found of batches) this.#scarred.add(found)
   }
 
-  /** A lost disk, or the deletion of old records, has taken these batches from a node. */
+  /**
+   * Stops expecting a node to keep the batches that match `isGone`, after the loss of a disk or a deletion of old
+   * records.
+   */
   release(nodeId: number, isGone: (partition: string, found: LoggedBatch) => boolean): void {
     for (const one of this.#givenUp) {
       if (one.nodeId === nodeId) one.batches = one.batches.filter(found => !isGone(one.partition, found))

@@ -55,7 +55,7 @@ export class TierChecker {
       if (log === undefined) continue
       if (log.logStartOffset > history.deletedEnd) this.#expectExpired(watched, log)
       if (log.localStartOffset === watched.localStart || !log.areEpochsLoaded) continue
-      // A replica that has lost its first segments is judged once it believes its start again.
+      // Skip a replica that suspects that it has lost its first segments. We check it once its start is confirmed.
       if (log.state.integrity.isStartDoubted) continue
       const missing = this.findUncopied(history, log, watched.localStart, log.localStartOffset)
       if (missing !== null) {
@@ -134,7 +134,8 @@ export class TierChecker {
     const epochs = log.epochEntries()
     for (const { baseOffset, lastOffset, leaderEpoch } of copied) {
       if (baseOffset > offset || lastOffset < offset) continue
-      // A replica with a damaged checkpoint lacks the remote epochs for a while. `findForgotten` demands their return.
+      // In runs with damage, accept a missing leader epoch: a replica with a damaged checkpoint lacks the epochs of
+      // tiered records for a while. `findForgotten` checks that it gets them back.
       const lost = this.#world.plan.damage === null ? undefined : leaderEpoch
       if ((epochs.findLast(([, first]) => first <= offset)?.[0] ?? lost) === leaderEpoch) offset = lastOffset + 1
     }

@@ -163,7 +163,7 @@ export class SimAdmin {
     }
     const partition = random.below(topic.partitions)
     const isNeeded = (id: number) => this.#world.damage.isNeeded(id, `${topic.name}-${partition}`)
-    // The replicas that stay could all be damaged in the same place.
+    // Do not remove a replica that a repair may need, because all remaining replicas could have the same damage.
     if (ids.some(id => !replicas.includes(id) && isNeeded(id))) return
     await this.#reassignTo(topic.name, partition, replicas, 'reassignment')
   }

@@ -7,9 +7,11 @@ import { Violation } from '../checkers/history.js'
 import type { World } from '../world.js'
 
 /**
- * What a consumer with `check.crcs` does, if it also checks that offsets follow each other. Returns false if it drops
- * the response and fetches again. That is allowed only for a replica of which a fault has damaged a segment, because
- * consumers may get damaged bytes until the damage is found.
+ * Validates a fetch response like a consumer with `check.crcs`, and also checks that its offsets have no gaps. Returns
+ * false if the consumer must drop the response and fetch again.
+ *
+ * Only a replica with a damaged segment may send a bad response, because a broker serves damaged bytes until it detects
+ * the damage.
  */
 export function isUsable(world: World, host: string, apiKey: number, request: unknown, response: unknown): boolean {
   const nodeId = world.nodes.find(({ hostName }) => hostName === host)?.id ?? -1
@@ -30,7 +32,10 @@ export function isUsable(world: World, host: string, apiKey: number, request: un
   )
 }
 
-/** The simulated consumers fetch one partition at a time, and none that is compacted. */
+/**
+ * Validates a Fetch response. It assumes that the simulated consumers fetch one partition at a time, and never a
+ * compacted one.
+ */
 function isUsableFetch(world: World, nodeId: number, { topics }: FetchRequest, { responses }: FetchResponse): boolean {
   const data = responses[0]?.partitions[0]
   if (data === undefined || !topics[0]!.topic) return true
@@ -52,7 +57,7 @@ function isUsableFetch(world: World, nodeId: number, { topics }: FetchRequest, {
   return !hasGap
 }
 
-/** The end of the batches that follow each other without a gap from `offset` on. */
+/** Returns the end offset of the batches that follow each other without a gap, starting at `offset`. */
 function endOfRun(bytes: Buffer, offset: number): number {
   let end = offset
   for (const at of batchPositions(bytes)) {

@@ -35,7 +35,7 @@ export class ClusterClient {
   readonly #brokers = new Map<number, Address>()
   readonly #topics = new Map<string, readonly PartitionPlace[]>()
   requestTimeoutMs: Millis = 15_000
-  /** Checks the records in a response. If they are damaged, the request fails as after a broken connection. */
+  /** Validates the records in a response. If it returns false, the request fails as if the connection had broken. */
   isUsable: ((host: string, apiKey: number, request: unknown, response: unknown) => boolean) | null = null
 
   constructor(

@@ -11,28 +11,28 @@ import type { World } from '../world.js'
 import { isOffsetIndexOf, isTimeIndexOf, liveOffsets } from './file-contents.js'
 import { isIntactIn } from './scars.js'
 
-/** How many elections may happen between a fault and the next start. */
+/** The most leader elections that we expect between a fault and the damaged node's next start. */
 const LATER_EPOCHS = 8
 const NONE = Buffer.alloc(0)
 /** The faults that can take unsynced records from a disk. */
 const POWER_FAULTS = ['power', 'power after a kill', 'crash during a stall', 'crash during an upload']
 
 /**
- * Knows which files the faults have damaged, and decides which damage the cluster can survive.
+ * Tracks which files the faults have damaged, and decides which damage the cluster can survive.
  *
- * The log watcher goes on describing each log as its node has written it, so the other checkers ask as much of a
- * damaged replica as of any other. Only records at the end of a log leave that description: when their bytes are gone,
- * and no process remembers them.
+ * `LogWatcher` keeps describing each log as its node wrote it, so the other checkers expect the same of a damaged
+ * replica as of a healthy one. The only exception is the end of a log: records there are forgotten once their bytes are
+ * gone and the process that wrote them has ended.
  */
 export class DamageChecker {
   readonly #world: World
-  /** The replicas, as `<node> <partition>`, of which a fault has ever damaged a file or failed an I/O operation. */
+  /** The replicas, as `<node> <partition>`, that have ever had a damaged file or an injected I/O error. */
   readonly #harmed = new Set<string>()
-  /** The replicas of which a fault has ever damaged a segment. */
+  /** The replicas, as `<node> <partition>`, that have ever had a damaged segment. */
   readonly #scarred = new Set<string>()
   /** The files, as `<node> <path>`, that a fault has ever damaged. */
   readonly #damagedPaths = new Set<string>()
-  /** The process of the metadata node that ran when a fault last damaged a metadata file. */
+  /** The incarnation of the process that was running when a fault last damaged one of its metadata files. */
   #damagedUnder = -1
 
   constructor(world: World) {
@@ -47,14 +47,20 @@ export class DamageChecker {
     return this.#harmed.has(`${this.#world.plan.damage?.metadataNode} ${METADATA_PARTITION}`)
   }
 
-  /** Raft needs a majority that remembers each committed record, so no other voter may have lost its disk. */
+  /**
+   * Returns whether a fault may destroy metadata on this node. That requires all other nodes to be voters with their
+   * original disks, because Raft needs a majority that remembers each committed record.
+   */
   mayLoseMetadata(nodeId: number): boolean {
     const { truth, nodes, plan } = this.#world
     const others = nodes.slice(0, plan.nodes).filter(({ id }) => id !== nodeId)
     return others.every(node => truth.isVoter(node))
   }
 
-  /** Whether another replica has a damaged segment now, for whose repair it may need the disk of this node. */
+  /**
+   * Returns whether another node has a damaged segment now, and may need this node's replica to repair it. If `only` is
+   * given, only that partition counts.
+   */
   isNeeded(nodeId: number, only?: string): boolean {
     return [...this.#scarred].some(key => {
       const [id, partition] = key.split(' ') as [string, string]
@@ -63,19 +69,23 @@ export class DamageChecker {
     })
   }
 
-  /** Whether each batch that this content of a file would damage has a safe copy on another node. */
+  /**
+   * Returns whether the cluster can survive if the file at `path` gets this content, or is deleted (null). Each batch
+   * that would be damaged must have a safe copy on another node.
+   */
   isSurvivable(node: SimNode, path: string, content: Buffer | null): boolean {
     const { logs } = this.#world
     const file = logs.segmentAt(node.id, path)
     const partition = partitionOf(path)
     const threatened = this.#threatenedBy(node, path, content ?? NONE)
-    // A wrong topic id costs a replica its later records too, so two of them could cost all copies of those.
+    // Allow a wrong topic id on only one replica at a time. Such a replica also discards the records that it gets
+    // later, so with two of them, all copies of those records could be lost.
     const hasWrongId = (other: SimNode) => other !== node && this.keptEnd(other.id, partition) === 0
     if (path.endsWith(partitionMetadataName) && this.#world.nodes.some(hasWrongId)) return false
     if (file === undefined && threatened.length === 0) return true
     if (content !== null && this.#fakesDivergence(node, path, content)) return false
     const keepers = this.#keepersOf(partition).filter(other => other !== node)
-    // A process goes on writing to a deleted segment, so those later records need another copy too.
+    // A process keeps writing to a deleted segment, and those records are lost. So one replica must keep its last file.
     const isWritingToNothing = ({ id }: SimNode) => logs.log(id, partition)?.inOrder().at(-1)?.loss === 'deleted'
     if (content === null && file !== undefined && keepers.every(isWritingToNothing)) return false
 
@@ -84,8 +94,9 @@ export class DamageChecker {
   }
 
   /**
-   * Whether a batch of the last segment gets a leader epoch that may really have existed. If a power failure makes it
-   * the last one, nothing tells this log from one that has diverged, so the election waits for a person.
+   * Returns whether the damage gives a batch in the last segment a higher leader epoch that could really exist. If a
+   * power failure then made it the last batch, the log would look like one that has diverged, and the leader election
+   * would wait for an operator.
    */
   #fakesDivergence({ id }: SimNode, path: string, content: Buffer): boolean {
     const { logs, truth } = this.#world
@@ -99,14 +110,17 @@ export class DamageChecker {
     })
   }
 
-  /** The batches that a node cannot supply with this content of a file, now or after its next start. */
+  /**
+   * Returns the batches that a node could no longer serve if the file had this content, now or after its next start.
+   */
   #threatenedBy({ id }: SimNode, path: string, content: Buffer): LoggedBatch[] {
     const { logs } = this.#world
     const log = logs.log(id, partitionOf(path))
     if (path.endsWith(partitionMetadataName)) return log?.batches() ?? []
     const file = logs.segmentAt(id, path)
     const hit = file?.batches.filter(found => !isIntactIn(content, found)) ?? []
-    // After a power failure, recovery may take any damage for a torn write, and set the rest of the log aside.
+    // After a power failure, recovery may take the damage for a torn write, and drop all later batches from the log
+    // too.
     return hit.length > 0 && this.#hasPowerFailures ? [...log!.batchesFrom(hit[0]!.baseOffset)] : hit
   }
 
@@ -115,8 +129,9 @@ export class DamageChecker {
   }
 
   /**
-   * The offset from which a damaged replica may set its records aside after a power failure. Nothing tells damage in the
-   * last segment from a torn write, or a log without its topic id from that of an earlier topic.
+   * Returns the offset from which a damaged replica may discard its records at its next start, or Infinity if it must
+   * keep all. After a power failure, the node cannot tell damage in the last segment from a torn write. It also cannot
+   * tell a log with a damaged topic id from the log of an earlier topic with the same name.
    */
   keptEnd(nodeId: number, partition: string): number {
     const { logs, nodes, truth } = this.#world
@@ -132,7 +147,7 @@ export class DamageChecker {
     return last.batches.find(found => !isIntactIn(bytes, found))?.baseOffset ?? Infinity
   }
 
-  /** The replicas that are not about to leave. */
+  /** Returns the nodes that will keep their replica of a partition: it is not being reassigned or decommissioned. */
   #keepersOf(partition: string): SimNode[] {
     const { truth, nodes, plan } = this.#world
     if (partition === METADATA_PARTITION) return nodes.filter(node => truth.isVoter(node))
@@ -143,7 +158,7 @@ export class DamageChecker {
     return nodes.filter(({ id, isAway }) => staying?.includes(id) && !isAway && id !== plan.balance?.doomedNode)
   }
 
-  /** The intact batches of a replica that no power failure can take. */
+  /** Returns the intact batches of a replica that would also survive a power failure. */
   #safeBatches(node: SimNode, partition: string): Set<string> {
     const log = this.#world.logs.log(node.id, partition)
     const damaged = this.isScarred(node.id, partition) ? this.#findDamagedBatch(node, partition) : undefined
@@ -156,7 +171,7 @@ export class DamageChecker {
     return new Set(intact.map(identify))
   }
 
-  /** Gives a file another content, or deletes it, behind the back of its node. */
+  /** Overwrites a file with `content`, or deletes it if `content` is null. The node is not told. */
   inflict(node: SimNode, path: string, content: Buffer | null, harm: string): void {
     const { logs } = this.#world
     const { id, disk } = node
@@ -167,7 +182,8 @@ export class DamageChecker {
     const offsets = hit.length === 0 ? '' : `, offsets ${hit[0]!.baseOffset} to ${hit.at(-1)!.lastOffset} are damaged`
     const at = content === null ? 0 : before.findIndex((byte, index) => byte !== content[index])
     this.#world.note(`n${id}`, `damage: ${path} ${harm} at byte ${at} of ${before.length}${offsets}`)
-    // The system may write a file back at any time. That spares the simulator damage that a power failure undoes.
+    // Flush the file first, as the operating system may do at any time. Then a power failure cannot undo the damage,
+    // and the simulator need not model that case.
     for (const change of disk.writeBack(path)) this.#world.onDiskChange(node, change)
     disk.corrupt(path, content)
     this.#harmed.add(`${id} ${partition}`)
@@ -184,7 +200,10 @@ export class DamageChecker {
     if (!node.isRunning) this.processEnded(node)
   }
 
-  /** What the process remembered of its deleted and cut segments is gone now. */
+  /**
+   * Updates the checkers when a node's process has ended. Until then, the process still knew the records of the
+   * segments that faults had deleted or shortened.
+   */
   processEnded(node: SimNode): void {
     const { logs, losses, replicas } = this.#world
     if (this.#scarred.size === 0) return
@@ -196,8 +215,9 @@ export class DamageChecker {
   }
 
   /**
-   * A node stops if it needs metadata that a fault has damaged under it. It also stops instead of overwriting the bytes
-   * by which a fault has lengthened its active segment. Its next start must repair the file.
+   * Returns whether damage justifies a node's exit. A node may exit if it needs a metadata file that was damaged while
+   * it ran. It may also exit if a fault has lengthened its active segment, to avoid overwriting the added bytes. In
+   * both cases, its next start must repair the file.
    */
   excusesExit({ id, incarnation }: SimNode, why: string): boolean {
     const [, size, expected, path] = /the file has (\d+) bytes instead of (\d+), '([^']+\.log)'/.exec(why) ?? []
@@ -207,13 +227,13 @@ export class DamageChecker {
     return isHit && why.startsWith('failed: ') && why.includes(METADATA_PARTITION)
   }
 
-  /** `what` describes an operation that got an injected error, and includes its path. */
+  /** Notes an injected I/O error. `what` describes the failed operation, and includes its path. */
   ioFailed(nodeId: number, what: string): void {
     const partition = /\/([^/ ]+-\d+)[/.]/.exec(what)?.[1]
     if (partition !== undefined) this.#harmed.add(`${nodeId} ${partition}`)
   }
 
-  /** A node has logged that it found damage. */
+  /** Is called when a node logs that it has found damage. Fails the run if no fault explains the report. */
   alarmed(nodeId: number, fields: { partition?: unknown }): void {
     const partition = String(fields.partition ?? METADATA_PARTITION)
     this.#world.coverage.count('damage: found by a node')
@@ -221,7 +241,10 @@ export class DamageChecker {
     this.#world.fail(new Violation(`no false alarm: node ${nodeId} finds damage: ${JSON.stringify(fields)}`))
   }
 
-  /** A replica that was away while the others removed tombstones replaces its segments as if they were damaged. */
+  /**
+   * Returns whether a replica may have been offline while compaction removed tombstones on the others. Such a replica
+   * replaces its segments as if they were damaged, which is not a false alarm.
+   */
   #mayMissTombstones(partition: string): boolean {
     const { logs, truth, plan, scheduler } = this.#world
     const configs = truth.image.configs.of(ResourceType.TOPIC, splitPartition(partition)[0])
@@ -229,14 +252,15 @@ export class DamageChecker {
     return logs.isCompacted(partition) && Number(keptMs ?? Infinity) < scheduler.now
   }
 
-  /** The first batch from the log start offset on that is not in its file as it was written. */
+  /** Returns the first batch at or after the log start offset whose bytes on disk differ from what the node wrote. */
   #findDamagedBatch(node: SimNode, partition: string): LoggedBatch | undefined {
     const running = node.logOf(...splitPartition(partition))
     const start = running?.logStartOffset ?? 0
     const isUploaded = ({ lastOffset }: LoggedBatch): boolean =>
       lastOffset < (running?.localStartOffset ?? 0) && (lastOffset < start || this.#isCopied(partition, lastOffset))
     for (const file of this.#world.logs.log(node.id, partition)?.inOrder() ?? []) {
-      // The disk reports nothing when local retention removes an uploaded segment that a fault had deleted.
+      // Skip a deleted segment that is uploaded and below the local log start. Local retention has dropped it, but the
+      // disk reported no change, because the file was already gone.
       if (file.loss === 'deleted' && file.batches.every(isUploaded)) continue
       const bytes = contentOf(node, file)
       const damaged = file.batches.find(found => found.lastOffset >= start && !isIntactIn(bytes, found))
@@ -285,7 +309,8 @@ export class DamageChecker {
 
     for (const file of log.inOrder().slice(0, -1)) {
       const read = (suffix: string) => contentOf(node, { path: file.path.replace(/log$/, suffix) })
-      // Only indexes that a fault has changed, because a node may leave those that a power failure has shortened.
+      // Check only the indexes that a fault has damaged. A node need not rebuild one that a power failure has
+      // shortened.
       const isHit = (suffix: string) => this.#damagedPaths.has(`${node.id} ${file.path.replace(/log$/, suffix)}`)
       if (isHit('index') && !isOffsetIndexOf(file, read('index'))) return `${file.path} has a wrong index`
       if (isHit('timeindex') && !isTimeIndexOf(file, read('timeindex'))) return `${file.path} has a wrong time index`
@@ -300,7 +325,10 @@ export class DamageChecker {
     return next < log.end ? `offset ${next} is missing` : null
   }
 
-  /** A hole in a compacted log looks like compaction, but two logs with the same end must have the same values. */
+  /**
+   * Compares the latest record of each key in two replicas of a compacted log, if they have the same end offset.
+   * Returns the difference, or null. This finds lost records, whose gaps would otherwise look like compaction.
+   */
   #findOtherKeys(node: SimNode, partition: string, otherId: number): string | null {
     const { logs, nodes } = this.#world
     const [log, other] = [logs.log(node.id, partition), logs.log(otherId, partition)]
@@ -321,12 +349,12 @@ export class DamageChecker {
   }
 }
 
-/** The bytes that a file has on the disk now. */
+/** Returns the bytes that a file has on the disk now. A missing file has none. */
 function contentOf({ disk }: SimNode, { path }: Pick<LogFile, 'path'>): Buffer {
   return disk.exists(path) ? disk.lookedAt(() => disk.readFile(path)) : NONE
 }
 
-/** The name of the folder of a file. */
+/** Returns the partition to which a file belongs, which is the name of its directory. */
 function partitionOf(path: string): string {
   const folder = parentOf(path)
   return folder.slice(folder.lastIndexOf('/') + 1)

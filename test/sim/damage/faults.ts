@@ -8,7 +8,10 @@ import type { DamagePlan, FileKind, Harm } from './plan.js'
 
 const YEAR_MS = 365 * 86_400_000
 const ATTEMPTS = 5
-/** The bytes of a batch that its checksum does not cover: base offset, length and leader epoch. */
+/**
+ * The positions in a batch that its checksum does not cover: in the base offset, the length and the leader epoch. A
+ * position that is listed several times is chosen more often.
+ */
 const UNCHECKED_BYTES = [0, 4, 6, 7, 7, 7, 8, 10, 11, 11, 12, 15, 15]
 
 const NAMES: Record<Exclude<FileKind, 'metadata file'>, RegExp> = {
@@ -28,7 +31,7 @@ interface Change {
   readonly content: Buffer | null
 }
 
-/** Damages files and moves clocks by years. No record is damaged unless another replica keeps it. */
+/** Damages files and moves clocks by years. A record is damaged only if another replica has an intact copy. */
 export class DamageFaults {
   readonly #world: World
   readonly #plan: DamagePlan
@@ -55,7 +58,10 @@ export class DamageFaults {
     this.#resetClock?.()
   }
 
-  /** Few nodes are down at any moment, so they are preferred, and some are stopped for the purpose. */
+  /**
+   * Injects one fault on a random node. Few nodes are down at any moment, so we prefer those, and sometimes stop a node
+   * in order to damage its files while it is down.
+   */
   #one(): void {
     const random = this.#random
     const nodes = this.#world.nodes.filter(({ isAway }) => !isAway)
@@ -114,7 +120,7 @@ export class DamageFaults {
       return list(`${config.node.metadataLogDir}/${METADATA_PARTITION}`).filter(path => METADATA_NAMES.test(path))
     }
 
-    // The files of the recreated topic do not tell which of the topics with its name they belong to.
+    // Skip the topic that gets recreated, because its files do not show which incarnation of the topic they belong to.
     const isReplica = (name: string) => /-\d+$/.test(name) && name !== METADATA_PARTITION && !logs.isRecreated(name)
     return config.node.logDirs
       .flatMap(list)
@@ -122,14 +128,15 @@ export class DamageFaults {
       .filter(path => NAMES[kind].test(path))
   }
 
-  /** Returns no change if the harm does not fit the file. */
+  /** Returns random file changes that inflict `harm` on a file, or none if that harm is not possible for the file. */
   #draw(node: SimNode, harm: Harm, path: string, paths: readonly string[]): Change[] {
     if (harm === 'deleted') return [{ path, content: null }]
     const random = this.#random
     const read = (file: string) => node.disk.lookedAt(() => node.disk.readFile(file))
     const bytes = read(path)
     if (harm === 'swapped') {
-      // The active segment of another partition would be a valid log, which only a comparison of replicas could expose.
+      // Swap a segment only with one of the same partition. The active segment of another partition would look like a
+      // valid log, and only a comparison of the replicas could detect the swap.
       const isLike = (other: string) =>
         !path.endsWith('.log') || (other.endsWith('.log') && parentOf(other) === parentOf(path))
       const other = random.pick(paths.filter(isLike))

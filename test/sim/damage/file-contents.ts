@@ -28,8 +28,8 @@ export function isTimeIndexOf({ baseOffset, batches }: LogFile, index: Buffer): 
 }
 
 /**
- * The offsets of the last value of each key, which compaction does not change. Transactional records are left out,
- * because compaction removes the aborted ones.
+ * Returns the offset of the latest value of each key. Compaction does not change this list. Transactional records are
+ * left out, because compaction removes the aborted ones.
  */
 export function liveOffsets(segments: readonly Buffer[]): number[] {
   const offsets = new Map<string, number>()

@@ -1,7 +1,7 @@
 import type { Millis } from '#src/runtime/ports.js'
 import { SeededRandom } from '../../support/random.js'
 
-/** The kinds of files that faults damage. All but the last are outside of the metadata log. */
+/** The kinds of files that faults damage. Only 'metadata file' belongs to the metadata log. */
 export const FILE_KINDS = [
   'segment',
   'index',
@@ -17,11 +17,11 @@ export type FileKind = (typeof FILE_KINDS)[number]
 export const HARMS = ['bit flipped', 'block zeroed', 'deleted', 'cut', 'swapped'] as const
 export type Harm = (typeof HARMS)[number]
 
-/** What happens in a run in which disks and clocks lie. */
+/** The plan for a run in which files are damaged and clocks are wrong. */
 export interface DamagePlan {
   /** The mean time between two attempts to damage a file, ms. */
   readonly intervalMs: Millis
-  /** Each kind is listed as often as its weight says. */
+  /** The kinds of files to damage. A kind that is listed several times is chosen more often. */
   readonly kinds: readonly FileKind[]
   readonly harms: readonly Harm[]
   /** The only node whose metadata log is damaged. */
@@ -36,8 +36,9 @@ interface DrawnDamage {
 }
 
 /**
- * It has its own generator, so that the rest of a seed's plan is the same with and without damage. If the seed decides
- * against damage, the scrubber may still run often: it must find nothing.
+ * Chooses the damage plan for a seed. It uses its own random number generator, so that the rest of the seed's plan is
+ * the same with and without damage. Some runs without damage also run the scrubber often, to check that it raises no
+ * false alarm.
  */
 export function drawDamage(seed: number, nodes: number, isWanted: boolean | null): DrawnDamage {
   const random = new SeededRandom(Math.imul(seed + 43, 0x9e3779b1) >>> 0)
@@ -59,7 +60,7 @@ export function drawDamage(seed: number, nodes: number, isWanted: boolean | null
     metadataNode: 1 + random.below(nodes),
     movesClocks: random.below(2) === 0,
   }
-  // Closed segments and frequent retention checks give the faults something to hit.
+  // Roll segments often, so that there are closed segments to damage. Frequent retention checks expose wrong clocks.
   const rolling = random.below(4) > 0 ? ([['log.roll.ms', '2000']] as const) : []
   const compacting = [
     ['log.cleaner.backoff.ms', '1000'],

@@ -3,10 +3,13 @@ import { splitPartition } from '../checkers/logs.js'
 import { WALL_ZERO } from '../process.js'
 import type { World } from '../world.js'
 
-/** Judges the log start offsets of topics without tiered storage by the true time, in runs with damage. */
+/**
+ * Checks that retention deletes no record too early, measured by the simulator's true time. It applies to runs with
+ * damage and without tiered storage.
+ */
 export class RetentionChecker {
   readonly #world: World
-  /** The highest log start offset that has been justified, by partition. */
+  /** For each partition, the highest log start offset that has been checked so far. */
   readonly #starts = new Map<string, number>()
 
   constructor(world: World) {
@@ -17,18 +20,19 @@ export class RetentionChecker {
   check(nodeId: number, name: string): void {
     const { plan, nodes, history, logs, losses, scheduler } = this.#world
     const known = history.partitions.get(name)
-    // Without damage, clocks are set by minutes on several nodes at once, so there is no majority with the true time.
+    // Skip runs without damage. They shift the clocks of several nodes by minutes, so no majority has the true time.
     if (plan.damage === null || plan.tiered !== null || known === undefined) return
     const node = nodes[nodeId - 1]!
     const log = node.logOf(...splitPartition(name))
-    // Nobody acts on a doubted start. It is judged once it is settled, and all replicas must be equal in the end.
+    // Ignore a log start offset that a repair may still lower, because nothing relies on it yet. We check it once it is
+    // settled, and the final checks require all replicas to be equal.
     const start = log === undefined || log.state.integrity.mayStartEarlier ? 0 : log.logStartOffset
     const from = Math.max(this.#starts.get(name) ?? 0, known.requestedEnd)
     if (start <= from) return
 
     const configs = plan.topics.find(topic => topic.name === known.topic)?.configs
     const retentionMs = Number(configs?.find(config => config.name === 'retention.ms')?.value ?? Infinity)
-    // No clock that is right is further ahead than this.
+    // This is the latest time that a correct clock can show, allowing for normal offset and drift.
     const nowMs = WALL_ZERO + 1000 + Math.max(scheduler.now, node.process!.busyUntil) * 1.001
     const young = logs
       .writtenBetween(name, from, start)

@@ -10,7 +10,7 @@ function batchOf(baseOffset: number, value = 'a'): Buffer {
   return Buffer.from(buildBatch({ baseOffset, records: [{ timestamp: 1, key: null, value: Buffer.from(value) }] }))
 }
 
-/** A segment of two batches, in the second of which a fault has flipped one bit. */
+/** Builds a segment with two batches, and flips one bit in the given byte of the second batch. */
 function flipped(byte: number) {
   const [first, second] = [batchOf(0), batchOf(1)]
   const before = Buffer.concat([first, second])

@@ -2,26 +2,31 @@ import * as batch from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
 import type { LoggedBatch } from '../checkers/logs.js'
 
-/** The bytes of a batch up to the end of its checksum. */
+/** The length of a batch's head: the bytes from its start to the end of its checksum field. */
 const HEAD_BYTES = 21
 
-/** The start of a segment before and after a fault, up to the end of the last batch that the fault has changed. */
+/** The bytes of a segment before and after a fault, from the start of the file to the end of the last damaged batch. */
 interface Scar {
   readonly before: Buffer
   readonly after: Buffer
 }
 
 /**
- * Remembers what faults have done to segments, so that the checkers can tell that from what a node has written. A scar
- * is recognized by its content, because a power failure may undo a repair.
+ * Remembers how faults have changed segments, so that the checkers can tell these changes ("scars") from a node's own
+ * writes. A scar is recognized by its bytes and never forgotten, because a power failure may undo a repair.
  */
 export class Scars {
-  /** By node and path, oldest first. */
+  /** The scars of each file, keyed by `<node> <path>`, oldest first. */
   readonly #scars = new Map<string, Scar[]>()
-  /** The heads of the batches that faults have changed. Their checksums may still be right. */
+  /**
+   * The batch heads that faults have changed outside the checksum's range. Such a batch may still pass its CRC check.
+   */
   readonly #forgedHeads = new Set<string>()
 
-  /** A fault has changed `batches`, which are in order. Missing bytes count as zeros, as after the next append. */
+  /**
+   * Records that a fault has changed a segment from `before` to `content`. `batches` are the damaged batches, in order.
+   * If the file was shortened, we pad it with zeros, as the node's next append would.
+   */
   add(nodeId: number, path: string, before: Buffer, content: Buffer, batches: readonly LoggedBatch[]): void {
     const length = Math.min(before.length, batches.at(-1)?.end ?? 0)
     if (length === 0) return
@@ -36,7 +41,7 @@ export class Scars {
     }
   }
 
-  /** The content of a segment as its node has written it. */
+  /** Returns the content of a segment as its node wrote it, by reverting the changes that faults have made. */
   undo(nodeId: number, path: string, content: Buffer): Buffer {
     let bytes = content
     for (const { before, after } of this.#scars.get(`${nodeId} ${path}`)?.toReversed() ?? []) {
@@ -47,7 +52,7 @@ export class Scars {
     return bytes
   }
 
-  /** The batches at the start of these bytes that are whole, and that no fault has changed. */
+  /** Returns the leading batches of `bytes`, up to the first one that is incomplete or damaged. */
   intactPart(bytes: Buffer): Buffer {
     let at = 0
     while (isWholeAt(bytes, at) && !this.#forgedHeads.has(headAt(bytes, at))) at += batch.sizeInBytes(bytes, at)

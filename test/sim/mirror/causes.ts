@@ -19,14 +19,20 @@ export function expectCauses(
   if (wrong !== undefined) throw new Violation(`each problem has a cause: ${wrong}`)
 }
 
-/** A mirror deletes no offsets, so the target keeps those that the source has deleted. */
+/**
+ * Returns whether the source has ever deleted this committed offset. A mirror does not delete offsets, so the group is
+ * then ahead in the target.
+ */
 function hasLostOffset(cluster: SourceCluster, { group = '', topic, partition }: Problem): boolean {
   return [...(cluster.groups.get(group)?.commits ?? [])].some(
     ([log, timeline]) => log.topic === topic && log.partition === partition && timeline.since(0).includes(null, 1),
   )
 }
 
-/** A transaction whose marker the source has lost stays open in its log, although its coordinator has ended it. */
+/**
+ * Returns whether a producer had an open transaction in this log at any time since `sinceMs`. If the source has lost
+ * the marker, the transaction stays open in the log, although its coordinator has ended it.
+ */
 function wasOpen(log: SourceLog, producerId: number | undefined, sinceMs: number): boolean {
   return log.branch.since(sinceMs).some(branch => {
     const markers = findMarkers(branch)
@@ -59,16 +65,16 @@ function listCauses(world: MirrorWorld, source: Source, checkpointMs: number): C
     'partition-unreadable': problem => isAway() || anyLog(isTroubled)(problem),
     'partition-stopped': mayStop,
     'partition-behind': problem => mayBeBehind() || mayStop(problem) || wasLost(problem),
-    // A promotion that completes an interrupted one cannot know that the source was quiet.
+    // A promotion that resumes an interrupted one cannot know that the source's producers had stopped.
     'records-after-checkpoint': () => mayBeBehind() || world.hadInterruptedPromotion,
     'records-lost-in-target': problem => wasLost(problem) || wasDeleted(problem),
     'topic-left-out': problem => mayStop(problem) || wasDeleted(problem),
     'topic-unfinished': problem => mayStop(problem) || source.mayBeUnfinished(problem.topic!),
     'topic-not-copied': problem =>
       world.mayHaveTargetFaults || mayStop(problem) || wasDeleted(problem) || !cluster.showsTopic(problem.topic ?? ''),
-    // Without topic ids, a compacted topic may have been created again.
+    // Without topic ids, the mirror cannot rule out that a compacted topic was deleted and recreated.
     'unproven-tombstones': problem => hasGaps(problem) || (cluster.isOld && mayStop(problem)),
-    // A mirror that copies lost offsets again cannot know whether compaction has run meanwhile.
+    // If the target has lost records and the mirror copies them again, the source may have compacted them meanwhile.
     'unproven-values': problem =>
       mayBeBehind() && (hasGaps(problem) || (wasLost(problem) && anyLog(wasCompacted)(problem))),
     'transaction-open': ({ producerId }) => cluster.logs.some(log => wasOpen(log, producerId, checkpointMs)),

@@ -77,7 +77,7 @@ export class GroupComparison {
       // An offset after the end of the log moves back, but not before a record.
       const { offset } = history[at]!
       const repeats = [...copy.rows.values()].some(row => row.offset >= found.offset && row.offset < offset)
-      // If the source has deleted the offset meanwhile, the mirror does not move it forward again.
+      // The group may repeat records if the source has deleted its offset, because the mirror then stops advancing it.
       if ((repeats && !recent.includes(null)) || found.offset > offset)
         throw new Violation(`groups continue: ${subject}, not ${offset}`)
     }

@@ -42,7 +42,7 @@ export interface Match {
 }
 
 export class TopicComparison {
-  /** By the name of the partition. A partition that may end early has no entry. */
+  /** The matching source logs for each mirrored partition, by name. Partitions that may be incomplete have no entry. */
   readonly matches = new Map<string, Match[]>()
   /** The transactions of which the target shows something. */
   readonly #shown = new Set<Transaction>()
@@ -201,7 +201,10 @@ export class TopicComparison {
     return isReplaced
   }
 
-  /** Whatever else a promotion reports, "caught up" means that the copy has all that a consumer of the source could get. */
+  /**
+   * Checks a partition that the promotion reports as caught up: the target must have every record that a consumer of
+   * the source could read, even if the promotion also reports problems.
+   */
   #expectNoLag({ topic: name, partition }: TopicPartition, copy: Reading): void {
     const topic = this.#source.cluster.topic(name)
     const log = topic?.logs[partition]
@@ -214,7 +217,9 @@ export class TopicComparison {
     if (lacking !== undefined) throw new Violation(`caught up means no lag: ${log.name} lacks offset ${lacking.offset}`)
   }
 
-  /** A copy that may end early still has no gap of its own. */
+  /**
+   * Checks a mirrored partition that may end before the source's log does: it must lack no record before its own end.
+   */
   #expectCompleteToItsEnd(match: Match): void {
     const { log, branch, copy } = match
     const due = listRowsWithin(branch, copy.batches.filter(isCopied), Math.max(copy.start, log.start.value))
@@ -223,7 +228,10 @@ export class TopicComparison {
       throw new Violation(`a promotion misses nothing: ${log.name} lacks offset ${lost.offset} before its end`)
   }
 
-  /** Whether the copy lacks a record without a reason. A record of a missing segment must be reported. */
+  /**
+   * Returns whether the target lacks a record that neither compaction nor a missing source segment explains. For a
+   * missing segment, it also checks that the promotion has reported the loss.
+   */
   #isLost(match: Match, row: Row): boolean {
     const { log, copy } = match
     if (copy.rows.has(row.offset) || log.cleaned.has(row) || this.#mayCompact(match, row)) return false
@@ -231,11 +239,14 @@ export class TopicComparison {
     return !log.isMissing(row.offset)
   }
 
-  /** Once a partition is being copied, each record must reach the target before the source deletes it, or be reported. */
+  /**
+   * Checks that the promotion reports the records that the source deleted before they reached the target. Records from
+   * before the first mirrored batch are exempt.
+   */
   #expectDeletionsReported({ log, branch }: Match): void {
     const arrivals = this.#world.arrivals.get(log.name) ?? []
     const first = arrivals.find(isCopied)
-    // With several versions of a log or of its copy, the arrivals may belong to any of them.
+    // Skip a log that was truncated or recreated: we cannot tell which of its versions the arrived batches belong to.
     const hasVersions = log.branch.since(0).length > 1 || this.#source.listVersions(log.topic).length > 1
     if (first === undefined || hasVersions || this.#world.deletedAtMs.has(log.topic)) return
     if (log.topic.endsWith('-repartition') || this.#world.lostAtMs.has(log.name)) return

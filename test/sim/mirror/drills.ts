@@ -1,4 +1,7 @@
-/** Checks of a running mirror. They begin when all faults have ended, and the mirror has a new checkpoint. */
+/**
+ * Drills test a running mirror in one specific situation. They begin when all faults have ended and the mirror has
+ * written a new checkpoint.
+ */
 import type { SeededRandom } from '../../support/random.js'
 import type { SourceLog } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
@@ -6,7 +9,10 @@ import type { Mirrors } from './mirrors.js'
 import type { Source } from './source.js'
 import { LIVENESS_MS, type MirrorWorld } from './world.js'
 
-/** The status is read this long after a hold-up has begun: before and after the mirror calls it a problem. */
+/**
+ * How long after blocking a partition we read the mirror's status. The first time is before the mirror reports the
+ * delay as a problem, and the second is after.
+ */
 const HOLD_UP_MS = [3000, 11_000]
 const NAMING_MS = 3000
 const STREAM_MS = 10_000
@@ -25,7 +31,7 @@ export class Drills {
     this.#random = world.target.randomOf('drills')
   }
 
-  /** Whether the habits of the source call for a drill in this run. */
+  /** Decides at random whether this run has a drill. A drill is possible only if one fits the source's habits. */
   drawIsWanted(): boolean {
     return this.#list().length > 0 && this.#random.below(2) === 0
   }
@@ -50,7 +56,7 @@ export class Drills {
     return this.#random.pick(source.selectedLogs.filter(log => isFit(log) && !source.mayStop(log)))
   }
 
-  /** One partition gets a record that the mirror cannot fetch. The status must name that partition. */
+  /** Writes a record that the mirror cannot fetch, and checks that the mirror's status names the blocked partition. */
   async #holdUp(isOffline: boolean): Promise<void> {
     const world = this.#world
     const { activity, cluster } = this.#source
@@ -64,7 +70,7 @@ export class Drills {
 
     const sinceMs = world.nowMs + this.#random.pick(HOLD_UP_MS)
     const isNamed = () => {
-      // The end of an earlier outage may bring the partition back.
+      // The drill is void if the partition is online again, which the end of an earlier outage can cause.
       if (isOffline && log.isOnline) return true
       const { reportedMs, waitsFor, problemDetails } = this.#mirrors.status!
       const named = [...waitsFor, ...problemDetails].filter(
@@ -76,11 +82,14 @@ export class Drills {
     }
     if (!(await world.waitAtMost(sinceMs - world.nowMs + NAMING_MS, isNamed)))
       throw new Violation(`what holds up a checkpoint is named: the status does not name ${log.name}`)
-    // Otherwise the promotion finds the partition still held up.
+    // Sometimes end the fault now. In the other runs, the partition is still blocked during the promotion.
     if (this.#random.below(3) === 0) this.#source.heal()
   }
 
-  /** Each fetch finds new transactions or old messages. Their gaps and formats must not prevent checkpoints. */
+  /**
+   * Keeps writing transactions or messages with magic 1, so that every fetch returns some. Checks that the mirror still
+   * writes a checkpoint, despite the offset gaps and the old format.
+   */
   async #stream(topic: string): Promise<void> {
     const world = this.#world
     const log = this.#pickLog(one => one.topic === topic)
@@ -90,7 +99,8 @@ export class Drills {
     for (let serial = 0; this.#mirrors.status!.checkpointMs! < sinceMs; await world.sleep(2)) {
       if (world.nowMs > sinceMs + STREAM_MS)
         throw new Violation(`checkpoints go on: there is none within ${STREAM_MS} ms while ${log.name} gets records`)
-      // The stream waits for the mirror, whose link may be slow. Its epochs make the ends of its transactions provable.
+      // Write only when the mirror has fetched everything, because its link may be slow. Each transaction gets a new
+      // producer epoch, which lets the mirror prove that the previous transaction has ended.
       if (!this.#source.hasServedAll(log)) continue
       const transaction = log.isOld ? null : this.#source.cluster.beginTransaction(STREAM_PRODUCER_ID, serial)
       log.write([{ key: `stream${serial++}`, value: 's' }], transaction)

@@ -32,7 +32,10 @@ interface Choices extends Partial<Pick<MirrorPlan, 'ending' | 'mishaps'>> {
 
 const CALM = { nodes: 1, faults: [] }
 export const SASL_PORT = 9094
-/** The commands and the node are anonymous, and may do anything. Alice logs in. */
+/**
+ * Broker configs for a target with ACLs. The commands and the node connect as ANONYMOUS, which is a super user. Alice
+ * authenticates with SASL.
+ */
 const WITH_ACLS = {
   listeners: `PLAINTEXT://node1:9092,CONTROLLER://node1:9093,SASL_PLAINTEXT://node1:${SASL_PORT}`,
   'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT',
@@ -42,12 +45,12 @@ const WITH_ACLS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
 }
-/** One in this many seeds is a move in stages. */
+/** One in this many seeds simulates a migration in stages (staged.ts). */
 const STAGED_ONE_IN = 25
 
 /**
- * An episode replaces some choices of the seed, so that a few seeds find a mutant. restore.ts has no mirror at all.
- * Each habit of the source has an episode with a calm target.
+ * An episode fixes some of the seed's random choices, so that a few seeds are enough to find a mutant. Each habit of
+ * the source has an episode whose target has no faults. The episode `restore` runs restore.ts, without a mirror.
  */
 export const EPISODES = {
   ...(Object.fromEntries(HABITS.map(habit => [habit, CALM])) as Record<Habit, typeof CALM>),
@@ -68,7 +71,7 @@ export type Episode = keyof typeof EPISODES
 export interface MirrorPlan {
   readonly mishaps: readonly (typeof MISHAPS)[number][]
   readonly habits: ReadonlySet<Habit>
-  /** If a trial consumer reads a copy: what the operator then gives as --group-offsets. */
+  /** Set if a trial consumer reads a mirrored topic. `groupOffsets` is the operator's value for --group-offsets. */
   readonly trial: { readonly groupOffsets: 'source' | 'target' | undefined } | null
   readonly target: Plan
   readonly ending: (typeof ENDINGS)[number]

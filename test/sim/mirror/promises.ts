@@ -38,11 +38,14 @@ export class Promises {
     if (told.isCaughtUp) world.count('promotion: caught up')
   }
 
-  /** Each problem and each doubt of the promotion has a cause in the model, and what the source hides is a problem. */
+  /**
+   * Checks that each problem and each uncertainty that the promotion reports has a cause in the model, and that the
+   * promotion reports the topics and groups that the source hides.
+   */
   expectHonest(): void {
     const { cluster } = this.#source
     const { missingDetails, unprovenProducers, hasExactOffsets, checkpointMs } = this.#told
-    // With --group-offsets, the groups that are ahead are listed, but are no problem.
+    // With --group-offsets, groups that are ahead in the target are not reported as problems, but still need a cause.
     const ahead = this.#told.groupsAhead.map(one => ({ ...one, kind: 'group-ahead' as const, text: one.group }))
     expectCauses(this.#world, this.#source, [...missingDetails, ...ahead], checkpointMs ?? Infinity)
     if (checkpointMs === null) return
@@ -59,7 +62,9 @@ export class Promises {
     if (wrong !== undefined) throw new Violation(`what a copy lacks is reported: ${wrong}`)
   }
 
-  /** The copy lacks a record that the source has lost or deleted. */
+  /**
+   * Checks that the promotion has reported a record that the target lacks because the source has lost or deleted it.
+   */
   expectReported(kind: 'records-missing' | 'records-deleted', log: SourceLog, offset: number): void {
     this.#world.count(kind === 'records-missing' ? 'check: missing record reported' : 'check: deleted record reported')
     const problems = this.#told.missingDetails
@@ -81,7 +86,10 @@ export class Promises {
     return !this.#excuse('excused: a disaster has hit the groups', [OFFSETS_TOPIC, SHARE_TOPIC].some(isLost))
   }
 
-  /** A promotion must notice what the target has lost before it began. */
+  /**
+   * Returns whether data loss in the target excuses a partition from the checks. A loss from before the promotion began
+   * is an excuse only if the promotion has reported it.
+   */
   isDamaged(one: TopicPartition): boolean {
     const world = this.#world
     const isLate = (world.lostAtMs.get(nameOf(one)) ?? 0) > world.confirmedMs
@@ -89,7 +97,10 @@ export class Promises {
     return this.#excuse('excused: a disaster has hit a copy', world.isDamaged(nameOf(one)) && (isLate || isTold))
   }
 
-  /** The target has lost this record or its marker, and the source has deleted it before it was copied again. */
+  /**
+   * Returns whether the target has lost this record or its marker, and the source deleted it before the mirror could
+   * copy it again. The promotion must have reported the deletion.
+   */
   isLostOnBothSides(log: SourceLog, offset: number): boolean {
     const marker = findMarkers(log.branch.value).get(findBatch(log.branch.value, offset)!)
     const isTold = [offset, marker?.baseOffset ?? offset].some(one =>
@@ -121,7 +132,10 @@ export class Promises {
     return this.#excuse('excused: a tombstone was missed', isTold && this.#source.dropsTombstones(log.topic))
   }
 
-  /** Among the gaps of transactions, a mirror cannot recognize a value that compaction has just removed. */
+  /**
+   * Returns whether the target may lack values that the source has just compacted away. The mirror cannot tell their
+   * gaps from those that transactions leave, so this is excused if an unplanned promotion reports it.
+   */
   mayLackValues(log: SourceLog): boolean {
     const hasCause = !this.#isPlanned && log.cleanedMs >= this.timeMs
     return this.#excuse('excused: a value is unproven', hasCause && this.#says('unproven-values', log))

@@ -177,7 +177,9 @@ export class Source {
     )
   }
 
-  /** Whether no mirror has had the time to copy a topic, since the topic was created or its copy was deleted. */
+  /**
+   * Returns whether no mirror has had time to copy a topic since it was created, or since it was deleted in the target.
+   */
   mayBeUnfinished(name: string): boolean {
     const { repairedMs, deletedAtMs } = this.#world
     return Math.max(this.listVersions(name)[0]!.logs[0]!.createdMs, deletedAtMs.get(name) ?? 0) >= repairedMs
@@ -190,7 +192,10 @@ export class Source {
     )
   }
 
-  /** Whether the records of a transaction are gone, and nobody can tell that its marker is still there. */
+  /**
+   * Returns whether the records of a transaction are gone from the source's log, so that a mirror cannot be sure that
+   * the transaction's marker still exists.
+   */
   #mayHaveLostMarker(log: SourceLog): boolean {
     const { topic, branch, cleaned, leaderEpoch } = log
     if (branch.value.some(({ kind, baseOffset }) => kind === 'transactional' && log.isMissing(baseOffset))) return true

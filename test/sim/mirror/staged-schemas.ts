@@ -1,4 +1,6 @@
-/** The two schema registries of a move in stages. That of the source is a model, and that of the target is real code. */
+/**
+ * The two schema registries in a staged migration. The source's registry is a model, and the target's is the real code.
+ */
 import { Pace } from '#src/base/pace.js'
 import type { Client } from '#src/kafka-client/client.js'
 import { REAL_TIME } from '#src/runtime/node/real-time.js'
@@ -16,7 +18,7 @@ import type { SourceLog } from '../backup/source/log.js'
 import { Violation } from '../checkers/history.js'
 
 export class Registries {
-  /** By id: the schema that a client of either registry has got it for. */
+  /** The schema for each id that either registry has returned to a client. */
   readonly #schemas = new Map<number, string>()
   readonly #log: SourceLog
   #sourceId = 0
@@ -26,7 +28,7 @@ export class Registries {
     this.#log = cluster.createTopic('_schemas', 1, { 'cleanup.policy': 'compact' }).logs[0]!
   }
 
-  /** Like Confluent's registry, the source's gives out the next id. */
+  /** Registers a new schema in the source. Like Confluent's registry, the model assigns the next id in sequence. */
   registerInSource(): void {
     const { subject, schema } = this.#newSchema()
     const id = ++this.#sourceId
@@ -35,7 +37,10 @@ export class Registries {
     this.#remember(id, schema)
   }
 
-  /** The registry's own code chooses the id. The records are appended only if nobody else has written meanwhile. */
+  /**
+   * Registers a new schema in the target, where the real registry code chooses the id. If someone else writes to the
+   * schemas topic meanwhile, the attempt is repeated.
+   */
   async registerInTarget(target: Client): Promise<void> {
     const wanted = this.#newSchema()
     const writer = await openSchemasWriter(target, REAL_TIME)
@@ -49,7 +54,7 @@ export class Registries {
     this.#remember(find()!.id, wanted.schema)
   }
 
-  /** Each id that a record may have means the same in the target as where it was given out. */
+  /** Checks that each id that either registry has assigned resolves to the same schema in the target. */
   async expectAllInTarget(target: Client): Promise<void> {
     const { reader } = await openSchemasWriter(target, REAL_TIME)
     await reader.read()
@@ -71,7 +76,10 @@ export class Registries {
   }
 }
 
-/** Parsing loads modules, which takes real time. So call this once before a run. */
+/**
+ * Runs the registry's code that decides how to register a schema. The first call loads modules, which takes real time,
+ * so call it once before the simulation starts.
+ */
 export function decide(state: RegistryState, wanted: { readonly subject: string; readonly schema: string }) {
   const pace = new Pace({ now: () => 0, soon: queueMicrotask }, new AbortController().signal)
   const access = new Access(ALL_PERMISSIONS, pace)

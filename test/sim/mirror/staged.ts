@@ -1,6 +1,6 @@
 /*
- * A move in stages: two mirrors copy different topics with their ACLs, and are promoted one after the other. Both
- * clusters are in use in between, so their schema ids and producer ids must stay apart.
+ * Simulates a migration in stages: two mirrors copy different topics with their ACLs, and are promoted one after the
+ * other. Both clusters are in use between the promotions, so their schema ids and producer ids must not collide.
  */
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { buildBatch } from '#protocol/records/build.js'
@@ -33,15 +33,15 @@ import type { MirrorWorld } from './world.js'
 /** The topics of each mirror. Alice may read all topics but `secret`. */
 const STAGES = { billing: ['billing', 'secret'], orders: ['orders'] }
 const SECRET_VALUE = 'classified'
-/** No source has handed out more producer ids than this. */
+/** An upper bound for the producer ids that a source cluster can have assigned. */
 const SOURCE_PRODUCER_IDS = 2 ** 32
-/** These producers have their ids from the source. They are the first that the target would hand out too. */
+/** Producer ids that the source has assigned. A new target would assign the same ids first, so they could collide. */
 const OLD_PRODUCERS = [0, 1]
 const LINK = { latencyMs: 4, failOneIn: Infinity, fetchBytesMax: 2000 }
 
 type Stage = keyof typeof STAGES
 
-/** Loads the modules that the run would load in real time. */
+/** Loads lazily imported modules in advance, because loading them during the simulation would take real time. */
 export async function prepareStagedMove(): Promise<void> {
   await import('#src/security/sasl/node-sasl.js')
   await decide(new RegistryState(), { subject: 'first', schema: '"string"' })
@@ -84,7 +84,7 @@ export class StagedMove {
     const random = this.#random
     this.#registries.registerInSource()
     await world.startTarget()
-    // The node then has a block of producer ids from before the first mirror.
+    // In half of the runs, make the target reserve a block of producer ids before the first mirror starts.
     if (random.below(2) === 0) await this.#runCommand('early producer', target => newProducerId(target))
     void this.#produce()
     void this.#readAsAlice()
@@ -99,7 +99,10 @@ export class StagedMove {
     world.count('stages: move complete')
   }
 
-  /** Each record is in a transaction, so most are staged in the state topic of their mirror. */
+  /**
+   * Keeps producing to the source topics that have not moved yet. Each record is in a transaction, so that most records
+   * pass through the mirror's state topic.
+   */
   async #produce(): Promise<void> {
     const { cluster } = this.#source
     for (let serial = 0; this.#unmoved.size > 0; await this.#world.sleep(this.#random.below(100))) {
@@ -114,7 +117,7 @@ export class StagedMove {
     }
   }
 
-  /** Alice reads the start of each partition that she can see, again and again. */
+  /** Repeatedly reads the start of each partition that the user Alice can see. */
   async #readAsAlice(): Promise<void> {
     const world = this.#world
     const process = new SimProcess('alice', () => {})
@@ -203,7 +206,10 @@ export class StagedMove {
     })
   }
 
-  /** A batch that a broker takes for a duplicate is acknowledged with the offset of the other one. */
+  /**
+   * Produces one record to the target, and checks that it is appended. If producer ids collide, the broker takes the
+   * batch for a duplicate, and returns the offset of the earlier batch.
+   */
   async #send(target: Client, name: string, producerId: number): Promise<void> {
     const record = { timestamp: Math.floor(this.#world.nowMs), key: null, value: Buffer.from(String(producerId)) }
     const records = buildBatch({ producerId, producerEpoch: 0, baseSequence: 0, records: [record] })

@@ -1,4 +1,4 @@
-/** A trial consumer uses the id of a real group in the target, and so gets ahead of the source. */
+/** The group of a trial consumer. It exists in the source too, but consumes only in the target, where it gets ahead. */
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import type { Promotion } from '#src/tools/mirror/types.js'
 import { readTargetOffsets } from '#src/tools/transfer/group-offsets.js'
@@ -12,13 +12,16 @@ import type { MirrorWorld } from './world.js'
 export const TRIAL_GROUP = 'trial'
 const PARTITION = { topic: 'events', partition: 0 }
 
-/** In the source, the group stays at offset 0. */
+/** Creates the trial group in the source, where its committed offset stays at 0. */
 export function createTrialGroup(cluster: SourceCluster): void {
   const commit = { offset: 0, metadata: 'trial', transaction: null, inputs: [], outputs: [] }
   cluster.commit(cluster.createGroup(TRIAL_GROUP, 'classic'), cluster.topic(PARTITION.topic)!.logs[0]!, commit)
 }
 
-/** Commits the end of the copy, if the mirror has copied the group. The commit may fail, or be lost. */
+/**
+ * Commits the end offset of the mirrored partition for the trial group in the target, if the mirror has already copied
+ * the group. The commit may fail, or be lost.
+ */
 export async function runTrial(world: MirrorWorld): Promise<void> {
   const command = new Command(world, 'trial', async ({ target }) => {
     if ((await readTargetOffsets(target, { id: TRIAL_GROUP, type: 'classic' })).length === 0) return
@@ -33,12 +36,15 @@ export async function runTrial(world: MirrorWorld): Promise<void> {
   await world.expectSoon(() => (command.isActive ? 'the trial consumer hangs' : null))
 }
 
-/** The promotion lists exactly the groups that are ahead afterwards, and moves them back only if it is told so. */
+/**
+ * Checks that the promotion lists exactly the groups that remain ahead in the target, and that it resets their offsets
+ * only if the operator has asked for that.
+ */
 export function expectGroupsAheadListed(world: MirrorWorld, told: Promotion, offsets: TargetOffsets): void {
   const choice = world.mirrorPlan.trial?.groupOffsets
   const offset = [...offsets].find(([{ id }]) => id === TRIAL_GROUP)?.[1][0]?.offset ?? 0
   const expected = offset === 0 ? [] : [`${TRIAL_GROUP} events-0 ${offset} 0`]
-  // `expectCauses` checks the offsets that the source has deleted.
+  // Ignore groups that are ahead because the source has deleted their offsets. `expectCauses` checks those.
   const listed = told.groupsAhead
     .filter(one => one.group === TRIAL_GROUP || one.sourceOffset !== null)
     .map(one => `${one.group} ${one.topic}-${one.partition} ${one.offset} ${one.sourceOffset}`)

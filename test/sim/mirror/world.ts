@@ -27,7 +27,7 @@ export class MirrorWorld {
   readonly mirrorPlan: MirrorPlan
   /** When the operator first said yes to a promotion. */
   confirmedMs = Infinity
-  /** Whether a command has frozen, and whether a promotion has failed, frozen or been killed. */
+  /** Whether any command has been frozen, and whether any promotion has failed, been frozen or been killed. */
   hadFrozenCommand = false
   hadInterruptedPromotion = false
   /** Whether the operator passes --accept-unfinished, after a promotion has asked for that. */

@@ -1,4 +1,4 @@
-/** Bugs in the guards against damaged files and wrong clocks. */
+/** Mutants that break the protections against damaged files and wrong clocks. */
 import type { Mutant } from './mutants.js'
 
 const DAMAGE = { nodes: 3, damage: true, focus: ['--transactions', 'no', '--faults', 'kill', '--fault-ms', '6000'] }

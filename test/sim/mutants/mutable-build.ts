@@ -1,4 +1,4 @@
-/** Tries mutants in a temporary copy of the compiled code. */
+/** Applies each mutant (a deliberate bug) to a temporary copy of the compiled code, and checks that a test finds it. */
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
@@ -19,13 +19,13 @@ export interface Edit {
 export interface Trial {
   readonly name: string
   readonly edits: readonly Edit[]
-  /** The arguments of Node.js. */
+  /** The command-line arguments with which Node.js runs that program. */
   readonly args: readonly string[]
   /** Whether a line of the output reports the bug. */
   readonly isFound: (line: string) => boolean
 }
 
-/** Checks that each mutant is found. `repeat` returns the command that tries one again. */
+/** Checks that each mutant is detected. `repeat` returns the shell command that reruns the mutant with a given name. */
 export async function checkMutants(
   context: SuiteContext,
   repeat: (name: string) => string,

@@ -27,7 +27,7 @@ export interface Mutant extends Edit {
   readonly balance?: boolean
   /** Whether the runs have tiered storage. By default none has. */
   readonly tiered?: boolean
-  /** Whether files are damaged and clocks are moved by years. By default that happens in no run. */
+  /** Whether the runs damage files and move clocks by years. Default: false. */
   readonly damage?: boolean
   /** The operator's mistake; none by default. */
   readonly mistake?: string

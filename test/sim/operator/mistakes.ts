@@ -42,7 +42,9 @@ export const MISTAKES: readonly Mistake[] = [
   { name: 'forgotten-start', make: forgottenStart },
 ]
 
-/** No seed draws it, so that the kept seeds keep their mistakes. */
+/**
+ * This mistake runs only on request. Adding it to `MISTAKES` would change the mistakes that the regression seeds draw.
+ */
 const LONG_ABSENCE: Mistake = { name: 'long-absence', make: longAbsence }
 
 /** `wanted` is the name of a mistake, 'no', or null to let the seed decide. */

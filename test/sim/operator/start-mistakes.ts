@@ -58,7 +58,10 @@ export async function wrongAddresses(operator: Operator): Promise<void> {
   await operator.start(controllers)
 }
 
-/** A node stays down, and the others lose power. They must go on without it, unless it has only just left. */
+/**
+ * Stops one node, and then cuts the power of the others. After their restart, they must accept writes without the
+ * absent node, unless it was stopped only shortly before the power failure.
+ */
 export async function longAbsence(operator: Operator): Promise<void> {
   const { nodes, truth } = operator.world
   const [absent, second, third] = operator.pickControllers()

@@ -14,7 +14,10 @@ const KINDS: Readonly<Partial<Record<string, FieldType['kind']>>> = {
   'array object': 'structure',
 }
 
-/** A schema can define a list of itself, so the types of items end at this depth. PostgreSQL has the same limit. */
+/**
+ * The maximum nesting of lists for which we determine item types. A limit is needed because a schema can define a list
+ * of itself. PostgreSQL allows the same number of array dimensions.
+ */
 const DIMENSIONS_MAX = 6
 
 /** Returns the type of the field at `path`, or undefined if the schema leaves it open or ambiguous. */

@@ -26,7 +26,10 @@ const TIMESTAMP = new RegExp(`^(\\d{4})-(\\d\\d)-(\\d\\d)(?:[T ]${CLOCK} ?(?:${Z
 const COMPACT_DATE = /^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])(\d{4}|\d{6})?$/
 const DURATION =
   /^P(?!$)(?:(\d+)Y)?(?:(\d+)M)?(?:(\d+)W)?(?:(\d+)D)?(?:T(?!$)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)(?:[.,](\d+))?S)?)?$/
-/** Matches an interval of PostgreSQL, DuckDB or pandas, like `1 mon 2 days 03:00:00`, with the groups of DURATION. */
+/**
+ * Matches an interval as PostgreSQL, DuckDB or pandas write it, such as `1 mon 2 days 03:00:00`. The capture groups are
+ * the same as those of DURATION.
+ */
 const INTERVAL = new RegExp(
   `^(?!$)${['year', 'mon(?:th)?', 'week', 'day'].map(unit => `(?:(\\d+) ${unit}s? ?)?`).join('')}` +
     /(?:(\d+):([0-5]\d):([0-5]\d)(?:\.(\d+))?)?$/.source,
@@ -163,7 +166,10 @@ export function durationText(bytes: Buffer): string {
   return date === '' && time === '' ? 'PT0S' : `P${date}${time && `T${time}`}`
 }
 
-/** Encodes a duration or an SQL interval for Avro. Returns the bytes, an error message, or undefined for other text. */
+/**
+ * Encodes an ISO 8601 duration or an SQL interval as an Avro duration. Returns an error message if Avro cannot
+ * represent the value, and undefined if the text has neither format.
+ */
 export function durationBytes(text: string): Buffer | string | undefined {
   const match = DURATION.exec(text.trim()) ?? INTERVAL.exec(text.trim())
   if (match === null) return undefined

@@ -22,7 +22,10 @@ const RULE_FIELDS = [
   'disabled',
 ]
 
-/** Hashes a schema's content to its GUID, as a 16-byte binary string. It omits unknown fields, and may collide. */
+/**
+ * Computes a schema's GUID from its content, as a 16-byte binary string. Unknown fields are not hashed. Different
+ * schemas can have the same hash.
+ */
 export function hashContent({ schema, references, metadata, ruleSet }: SchemaContent): string {
   const hash = createHash('md5').update(schema)
   for (const { name, subject, version } of references) {
@@ -34,8 +37,8 @@ export function hashContent({ schema, references, metadata, ruleSet }: SchemaCon
 }
 
 /**
- * Returns the content as Ottla 0.10.0 read it: without encoding rules, `enableAt` and unknown fields. Records may name
- * the GUID of that content, and mirrors of that release have copied it.
+ * Returns a schema's content as Ottla 0.10.0 read it: without encoding rules, `enableAt` and unknown fields. We still
+ * need this form, because existing records may carry its GUID, and mirrors of 0.10.0 have copied schemas in this form.
  */
 export function withFormerContent<T extends SchemaContent>(content: T): T {
   const only = <V extends object>(value: V, names: readonly string[]) =>
@@ -67,7 +70,10 @@ export function digestOfGuid(guid: string): string {
   return /^[\da-f]{32}$/i.test(hex) ? Buffer.from(hex, 'hex').toString('binary') : ''
 }
 
-/** Compares what the GUID covers. Unknown fields do not count, or two schemas with different ids would share a GUID. */
+/**
+ * Returns whether two schemas are equal in all fields from which the GUID is computed. Unknown fields are ignored.
+ * Otherwise two schemas that differ only in those would get different ids, but the same GUID.
+ */
 export function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
   return (
     a.schemaType === b.schemaType &&

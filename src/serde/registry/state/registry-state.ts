@@ -123,15 +123,15 @@ export class RegistryState {
     return this.#indexes.get(context)?.idMax ?? 0
   }
 
-  /** The highest id of any context, without `reservedId`. */
+  /** The highest schema id that is used in any context. `reservedId` does not count. */
   get usedIdMax(): number {
     const reserved = contextOf(GLOBAL_SCOPE)
     return [...this.#indexes].reduce((most, [name, { idMax }]) => (name === reserved ? most : Math.max(most, idMax)), 0)
   }
 
   /**
-   * New schemas of all contexts get ids above this one. A mirror leaves the lower ids to its source, with a USED_ID
-   * record for GLOBAL_SCOPE.
+   * New schemas in all contexts get ids above this one. A mirror reserves the ids up to this one for its source
+   * registry, by writing a USED_ID record for GLOBAL_SCOPE.
    */
   get reservedId(): number {
     return this.idMax(contextOf(GLOBAL_SCOPE))
@@ -149,7 +149,7 @@ export class RegistryState {
     return this.#indexes.get(context)?.byDigest.get(digest) ?? []
   }
 
-  /** Returns the versions to which Ottla 0.10.0 gave this digest, and which have another one now. */
+  /** Returns the schema versions that had this digest in Ottla 0.10.0, and have a different digest now. */
   versionsWithFormerDigest(digest: string, context: string): Iterable<SchemaVersion> {
     return this.#indexes.get(context)?.byFormerDigest.get(digest) ?? []
   }
@@ -198,7 +198,7 @@ export class RegistryState {
     return this.#modes
   }
 
-  /** The newest record of each key whose type we do not know. */
+  /** The records of a type that we do not know. Only the newest record of each key is kept. */
   get unknownRecords(): ReadonlyMap<string, UnknownRecord> {
     return this.#unknownRecords
   }

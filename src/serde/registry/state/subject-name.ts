@@ -1,7 +1,7 @@
 /** Subject names. Outside the default context, they have the form `:.context:name`. `:.context:` names the context. */
 
 export const DEFAULT_CONTEXT = '.'
-/** The scope of the config and the mode that apply to every context without its own. It holds no schemas. */
+/** The name of the global context. Its config and mode apply to every context that has none. It holds no schemas. */
 export const GLOBAL_SCOPE = ':.__GLOBAL:'
 /** The wildcard for all contexts. It is valid only in the prefix of a search: `:*:name`. */
 export const ANY_CONTEXT = '*'

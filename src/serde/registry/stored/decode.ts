@@ -1,4 +1,4 @@
-/** Reads the records of Confluent's registry in any version, and those of Karapace. */
+/** Decodes the records of the schemas topic, as written by Karapace or by any version of Confluent's registry. */
 
 import { isObject } from '../../../base/objects.js'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
@@ -16,7 +16,7 @@ import {
 import { type Fields, isTooDeep, unknownFieldsOf } from './unknown-fields.js'
 
 const INT_MAX = 2 ** 31 - 1
-/** The fields of a value that repeat its key, or describe its place in the topic. They are not part of its content. */
+/** The fields of a record's value that only repeat its key, offset or timestamp. They are not part of the content. */
 const RECORD_FIELDS = ['subject', 'offset', 'ts']
 const SCHEMA_FIELDS = ['version', 'id', 'schemaType', 'references', 'metadata', 'ruleSet', 'schema', 'deleted', 'md5']
 
@@ -67,7 +67,7 @@ export function salvage(key: string, value: string, reason: string): Unreadable 
   return { type: 'UNREADABLE', reason, subject, id: id <= INT_MAX ? id : 'unknown' }
 }
 
-/** Returns null for a record without effect, and undefined for one of an unknown type. */
+/** Decodes a record of the schemas topic. Returns null if it has no effect, and undefined if its type is unknown. */
 function readRecord(key: Fields, value: Fields | null, timestamp: number): RegistryRecord | null | undefined {
   const type = key.keytype
   const subject = optional(key.subject, text) ?? null
@@ -167,7 +167,10 @@ function readRule(value: unknown): DataRule {
   })
 }
 
-/** Checks the fields listed in `readers`, and keeps the others as they are. Skips those that are null or missing. */
+/**
+ * Copies an object, and validates each field that has a reader in `readers`. Other fields are copied unchanged. Null
+ * fields are omitted.
+ */
 function pick<T>(value: unknown, readers: { readonly [K in keyof T]-?: Read<T[K]> }): T {
   const fields = object(value)
   const present = Object.entries<Read<unknown>>(readers).filter(([name]) => fields[name] != null)

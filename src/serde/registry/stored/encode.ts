@@ -146,7 +146,7 @@ function mapOf(map: object | undefined): object | undefined {
   return Object.keys(map ?? {}).length === 0 ? undefined : map
 }
 
-/** Returns the `known` fields that are filled, followed by the other fields of `source`. */
+/** Returns the non-empty fields of `known`, followed by the fields of `source` that `known` does not list. */
 function withUnknown(source: object, known: object): object {
   return { ...filled(known), ...unknownFieldsOf(source, Object.keys(known)) }
 }

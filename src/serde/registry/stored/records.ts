@@ -13,7 +13,10 @@ export const SCHEMAS_TOPIC_OPTIONS = {
 
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
 
-/** FORWARD, in which Confluent's registry passes writes on to another one, can be found in the topic but not set. */
+/**
+ * The modes of a registry. In FORWARD, Confluent's registry passes writes on to another registry. Ottla can read this
+ * mode from the schemas topic, but does not let users set it.
+ */
 export const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT', 'FORWARD'] as const
 export type RegistryMode = (typeof MODES)[number]
 

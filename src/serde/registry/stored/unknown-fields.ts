@@ -1,6 +1,9 @@
 /**
- * Newer registries add fields. We keep those that we do not know, because a client may depend on them, for example to
- * encrypt records. They stay among the known fields of their object, except in `SchemaValue.unknownFields`.
+ * Helpers for the fields that newer registries have added and that we do not know. We keep these fields, because a
+ * client may depend on them, for example to encrypt records.
+ *
+ * An unknown field stays in its object, beside the known fields. Only `SchemaValue` keeps them apart, in
+ * `unknownFields`.
  */
 
 export type Fields = Readonly<Record<string, unknown>>
@@ -13,7 +16,7 @@ export function unknownFieldsOf(object: object, known: readonly string[]): Field
   return Object.fromEntries(Object.entries(object).filter(([name, value]) => value != null && !known.includes(name)))
 }
 
-/** An empty list means the same as an absent field, because Confluent's registry does not store it. */
+/** Returns whether a value is an empty list. Confluent's registry does not store one, so we treat it as absent. */
 export function isEmptyList(value: unknown): boolean {
   return Array.isArray(value) && value.length === 0
 }

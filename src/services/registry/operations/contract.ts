@@ -85,7 +85,7 @@ export function withoutRules(ruleSet: RuleSet, names: readonly string[]): RuleSe
   return withRules(ruleSet, list => rulesExcept(ruleSet[list], names))
 }
 
-/** Returns a copy of a rule set with other lists of rules. */
+/** Returns a copy of a rule set in which each list of rules is replaced by the result of `rulesOf`. */
 function withRules(ruleSet: RuleSet, rulesOf: (list: RuleList) => readonly DataRule[] | undefined): RuleSet {
   return {
     ...Object.fromEntries(RULE_LISTS.map(list => [list, unlessEmpty(rulesOf(list))])),

@@ -76,7 +76,7 @@ export function batchOfTombstones(versions: Iterable<SchemaVersion>): RegistryRe
   return takeBatch(versions).map(({ subject, version }) => ({ type: 'SCHEMA', subject, version, value: null }))
 }
 
-/** Takes the first entries whose tombstones fill one batch. */
+/** Returns entries from the start of `entries`, until their tombstones fill one record batch. */
 export function takeBatch<T extends { readonly subject: string }>(entries: Iterable<T>): T[] {
   const taken: T[] = []
   let bytes = 0

@@ -28,8 +28,9 @@ function locate(state: RegistryState, id: number, hint: string): SchemaVersion |
 }
 
 /**
- * Finds a version by GUID. For a GUID that only Ottla 0.10.0 has handed out, it returns the schema as that release did.
- * Records with such a GUID were written without the encoding rules, so a deserializer must not apply them.
+ * Finds a schema version by GUID. If the GUID is one that only Ottla 0.10.0 computed, the schema is returned as 0.10.0
+ * returned it, without encoding rules. Records with that GUID were written without those rules, so a deserializer must
+ * not apply them.
  */
 export async function versionByGuid({ state, access }: RegistryCall, guid: string): Promise<SchemaVersion> {
   const digest = digestOfGuid(guid)

@@ -119,7 +119,10 @@ export async function findWithContract(
   return findCandidate(call, { ...completed, metadata: withoutVersion(completed.metadata) }, accepts)
 }
 
-/** Compares two schemas' rules. `enableAt` ALL is the default, and Ottla 0.10.0 did not store it. */
+/**
+ * Returns whether a new schema has the same rules as a stored version. A missing `enableAt` in the stored version
+ * matches ALL, because ALL is the default and Ottla 0.10.0 did not store the field.
+ */
 function matchesRules({ ruleSet = {} }: NewSchema, { ruleSet: stored = {} }: SchemaVersion): boolean {
   return isSameRuleSet(ruleSet, ruleSet.enableAt === 'ALL' ? { ...stored, enableAt: stored.enableAt ?? 'ALL' } : stored)
 }

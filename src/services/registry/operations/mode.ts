@@ -73,7 +73,10 @@ export async function deleteMode(
   }
 }
 
-/** Lists the subjects with their own mode, if `scope` is a context. Throws unless the caller may change them all. */
+/**
+ * Lists the subjects in the context `scope` that have their own mode. The list is empty if `scope` is a subject. Throws
+ * if the caller lacks ALTER_CONFIGS on any listed subject.
+ */
 async function subjectsWithMode({ state, access, pace }: RegistryCall, scope: string | null) {
   const { context, name } = splitSubject(scope ?? '')
   const found: { readonly subject: string }[] = []

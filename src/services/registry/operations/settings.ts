@@ -1,7 +1,6 @@
 /**
- * Resolves a subject's config and mode. As in Confluent's registry, settings are not merged: the subject's own entry
- * applies if it exists, then its context's entry, and then that of GLOBAL_SCOPE. The entry with the scope null is that
- * of the default context.
+ * Resolves a subject's config and mode. As in Confluent's registry, settings are not merged. The first entry that
+ * exists applies: the subject's, its context's, or that of GLOBAL_SCOPE. The default context's entry has the key null.
  */
 
 import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
@@ -18,7 +17,10 @@ function nearest<T>(entries: ReadonlyMap<string | null, T>, scope: string | null
   return entries.get(scope) ?? entries.get(qualify('', contextOf(scope ?? '')) || null) ?? entries.get(GLOBAL_SCOPE)
 }
 
-/** Whether a scope without an entry has the registry's defaults as its own settings, instead of having none. */
+/**
+ * Returns whether this scope reports the registry's defaults when nothing is set for it. Only the default context and
+ * the global context do.
+ */
 function hasDefaults(scope: string | null): boolean {
   return scope === null || scope === GLOBAL_SCOPE
 }
@@ -34,13 +36,16 @@ export function configOf({ state, defaultLevel }: RegistryCall, scope: string | 
   return { ...config, compatibilityLevel: config?.compatibilityLevel ?? defaultLevel }
 }
 
-/** READONLY_OVERRIDE on a context covers its subjects. On the default context or GLOBAL_SCOPE, it covers everything. */
+/**
+ * Returns whether READONLY_OVERRIDE applies to a scope. If a context has this mode, it applies to the context's
+ * subjects. If the default context or GLOBAL_SCOPE has it, it applies to the whole registry.
+ */
 function isOverridden({ modes }: RegistryState, scope: string | null): boolean {
   const scopes = [null, GLOBAL_SCOPE, qualify('', contextOf(scope ?? ''))]
   return scopes.some(one => modes.get(one) === 'READONLY_OVERRIDE')
 }
 
-/** Returns the mode that is set for exactly this scope, unless READONLY_OVERRIDE applies. */
+/** Returns the mode that is set for exactly this scope, or READONLY_OVERRIDE if that overrides it. */
 export function ownModeOf(state: RegistryState, scope: string | null): RegistryMode | undefined {
   if (isOverridden(state, scope)) return 'READONLY_OVERRIDE'
   return state.modes.get(scope) ?? (hasDefaults(scope) ? 'READWRITE' : undefined)

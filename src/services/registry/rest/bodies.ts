@@ -70,7 +70,8 @@ export function readTagging(body: BodyField): Tagging {
 /** Reads a config update. Absent fields are left out. A null field becomes undefined, which clears the setting. */
 export function readConfigChanges(body: BodyField): ConfigValue {
   if (body.get('aliasForDeks')?.string()) throw errors.unsupported('aliasForDeks, because it has no key registry')
-  // GET returns the level as `compatibilityLevel`. Clients send that name back, so it counts without `compatibility`.
+  // PUT calls the level `compatibility`, but GET calls it `compatibilityLevel`, and clients send that name back. So we
+  // accept `compatibilityLevel` if `compatibility` is absent.
   const levelName =
     body.has('compatibility') || !body.get('compatibilityLevel') ? 'compatibility' : 'compatibilityLevel'
   const changes: Record<string, unknown> = {}

@@ -73,7 +73,7 @@ export class BodyField {
     return Object.fromEntries(names.map(name => [name, read(this.#child(object[name], `.${name}`))]))
   }
 
-  /** Returns `known`, with the other fields of this object as they were sent, except nulls and empty lists. */
+  /** Returns `known` plus the fields of this object that `known` does not list. Nulls and empty lists are omitted. */
   withUnknown<T extends object>(known: T): T {
     const sent = Object.entries(unknownFieldsOf(this.#object(), Object.keys(known)))
     const unknown: Fields = Object.fromEntries(this.#counted(sent).filter(([, value]) => !isEmptyList(value)))

@@ -47,7 +47,7 @@ export class Input {
   validScope(): string | null {
     const scope = this.scope()
     if (scope === null || scope === GLOBAL_SCOPE) return scope
-    // The global context has no subjects, except those that Ottla 0.10.0 has let users register.
+    // Refuse new subjects in the global context. Ottla 0.10.0 allowed them, so existing ones must stay usable.
     const isImpossible = scope.startsWith(GLOBAL_SCOPE) && !this.#state.hasSubject(scope, true)
     if (isImpossible || !isValid(scope)) throw errors.invalidSubject(scope)
     return scope

@@ -32,7 +32,7 @@ export const RECORDS_FIELDS = [
   'uncommitted',
   ...DECODING_FIELDS,
 ]
-/** The calls that take a group id and options, with the names of their own options. */
+/** The controls that take a group id, each with the names of the options that are specific to it. */
 export const GROUP_FIELDS = {
   groupStable: ['members'],
   consumed: ['topics'],
@@ -42,7 +42,10 @@ export const GROUP_FIELDS = {
   rewind: ['topics', 'to'],
 } as const
 
-/** Creates the operation of a call, after checking that `options` has only `names` and the options of all waits. */
+/**
+ * Creates the `Operation` for a call to a control. Throws if `options` has a property that is neither in `names` nor
+ * one of `WaitOptions`.
+ */
 type Begin = (title: string, options: unknown, names: readonly string[], defaultMs: Millis) => Operation
 
 const at = (name: string): Place => new Place([name])

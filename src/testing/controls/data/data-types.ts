@@ -138,7 +138,7 @@ export interface ConsumedOptions extends WaitOptions {
   readonly topics?: readonly string[]
 }
 
-/** Selects the members that `evict` removes. Without `memberId` and `clientId`, it removes all. */
+/** Selects the members that `evict` removes. If neither `memberId` nor `clientId` is set, all members are removed. */
 export interface EvictOptions extends WaitOptions {
   /** Removes only the member with this id, as `groupStable` returns it. */
   readonly memberId?: string
@@ -165,7 +165,7 @@ export interface RewindOptions extends WaitOptions {
   readonly to?: string | number | { getTime(): number }
 }
 
-/** The settings of a group for the start option `groups`. */
+/** The definition of one group in the option `groups` of `startBroker` and `startCluster`. */
 export interface GroupDefinition {
   /** Group configs, for example `{ 'share.auto.offset.reset': 'earliest' }`. */
   readonly config?: Readonly<Record<string, string | number | boolean>>
@@ -215,7 +215,9 @@ export interface DataControls<Content = string> {
   evict(group: string, options?: EvictOptions): Promise<string[]>
   /** Starts a rebalance of a group that has members. `groupStable` waits for its end. */
   rebalance(group: string, options?: WaitOptions): Promise<void>
-  /** Reads a group's offsets and lag, ordered by topic and partition. A group that does not exist has none. */
+  /**
+   * Returns a group's offsets and lag, ordered by topic and partition. The list is empty if the group does not exist.
+   */
   offsets(group: string, options?: WaitOptions): Promise<GroupOffset[]>
   /**
    * Sets a group's offsets, by default to the start of its topics. Members are evicted, so running consumers join again

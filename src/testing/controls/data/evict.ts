@@ -14,10 +14,15 @@ export interface MemberFilter {
 
 type Member = Readonly<Record<keyof MemberFilter, string>>
 
-/** The length of the dash and the UUID that follow the client id in the id of a classic member. */
+/**
+ * The member id in a classic group is the client id, a dash and a UUID. This is the length of the dash and the UUID.
+ */
 const ID_SUFFIX_LENGTH = 37
 
-/** Removes members as if their sessions had expired, and returns their ids. Throws if a filter matches no member. */
+/**
+ * Removes members as if their sessions had expired, and returns their ids. Throws if the group has members, but none
+ * matches the filter.
+ */
 export async function evict(operation: Operation, groupId: string, filter: MemberFilter = {}): Promise<string[]> {
   const { memberId, clientId } = filter
   const matches = (one: Member) =>
@@ -54,7 +59,7 @@ function membersOf(group: Group): Member[] {
   const members = [...group.members.values()].sort(
     (a, b) => Number(a.joinTicket === null) - Number(b.joinTicket === null),
   )
-  // A client that has only been given its member id holds up a rebalance too.
+  // Include pending members, which have a member id but have not joined with it yet. They delay a rebalance too.
   const pending = [...group.pendingJoin.keys()].map(id => ({ memberId: id, clientId: id.slice(0, -ID_SUFFIX_LENGTH) }))
   return [...members, ...pending]
 }

@@ -4,7 +4,7 @@ import { type Mode, setConfig } from './create-topics.js'
 import type { Operation } from './operation.js'
 import { type InputTopic, parseConfig } from './topic-input.js'
 
-/** The checked configs of a group. */
+/** A group id with its validated group configs. */
 export type InputGroup = Pick<InputTopic, 'name' | 'config' | 'place'>
 
 const GROUP_BYTES_MAX = 0x7fff
@@ -25,7 +25,7 @@ export function parseGroups(given: unknown, place: Place): InputGroup[] {
   })
 }
 
-/** Sets the configs of groups, which need not exist. With 'apply', it returns when the nodes have them. */
+/** Sets group configs. The groups need not exist. In the mode 'apply', it waits until the nodes have the configs. */
 export async function configureGroups(operation: Operation, groups: readonly InputGroup[], mode: Mode): Promise<void> {
   for (const group of groups) {
     await operation.retry(() => setConfig(operation, ResourceType.GROUP, group, mode))

@@ -7,7 +7,7 @@ import { committedOffsets, describeGroup, shareLags } from './group-requests.js'
 import type { Operation } from './operation.js'
 import { type PartitionRequests, partitionsOf } from './partition-requests.js'
 
-/** Reads a group's offset and lag in each partition of its topics. A group that does not exist has none. */
+/** Returns a group's offset and lag in each partition of its topics. The list is empty if the group does not exist. */
 export function groupOffsets(operation: Operation, groupId: string): Promise<GroupOffset[]> {
   return operation.retry(async () => {
     const group = await describeGroup(operation, groupId)
@@ -15,7 +15,10 @@ export function groupOffsets(operation: Operation, groupId: string): Promise<Gro
   })
 }
 
-/** Lists all partitions of the topics that a group subscribes to or has offsets for. May throw NotYet. */
+/**
+ * Returns a group's offset and lag in each partition of the topics that it subscribes to or has offsets for. May throw
+ * NotYet.
+ */
 export async function readOffsets(operation: Operation, groupId: string, group: GroupView): Promise<GroupOffset[]> {
   const isShare = group.type === 'share'
   const known = await (isShare ? shareLags : committedOffsets)(operation, groupId)
@@ -33,7 +36,10 @@ export async function readOffsets(operation: Operation, groupId: string, group: 
   })
 }
 
-/** Loads the state as a partition leader does. The stored start offset alone is behind the latest acknowledgements. */
+/**
+ * Loads a share partition's state from the share coordinator, as a partition leader does. We need the whole state,
+ * because the stored start offset does not reflect the latest acknowledgements.
+ */
 async function readShareState({ operation, topic, index, name }: PartitionRequests, groupId: string) {
   const broker = operation.nodes.flatMap(({ parts }) => parts!.broker ?? [])[0]
   if (broker === undefined) throw operation.error('only a node with the role broker can read a share group')

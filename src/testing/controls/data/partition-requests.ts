@@ -36,7 +36,10 @@ export class PartitionRequests {
     return this.operation.led(this.topic, this.index)
   }
 
-  /** Requests the log start offset, the local start offset, the high watermark, or the offset for a time (or -1). */
+  /**
+   * Requests the log start offset, the local log start offset, the high watermark, or the first offset at or after a
+   * timestamp. Returns -1 if no record is that recent.
+   */
   async offset(which: keyof typeof TIMESTAMPS | number): Promise<number> {
     const timestamp = typeof which === 'number' ? which : TIMESTAMPS[which]
     const result = (await listFromLeader(this.operation, [this.led], timestamp))[0]!

@@ -6,7 +6,10 @@ import { existingTopic } from './create-topics.js'
 import type { Operation } from './operation.js'
 import type { TopicRecords } from './record-input.js'
 
-/** Predicts what a topic will do to records. Each message begins with its place in the seed or the arguments. */
+/**
+ * Returns warnings about what the topic's configs and partition count will do to these records. Each message begins
+ * with the location of the records in the seed file or the arguments.
+ */
 export async function findWarnings(
   operation: Operation,
   input: TopicRecords,
@@ -20,7 +23,7 @@ export async function findWarnings(
   const check = new ImportCheck({ topic, partitionCount, rules, remedies }, ({ kind, message }) => {
     warnings.push({ kind, message: (kind === 'partition' ? place : place.at(index)).describe(message) })
   })
-  // Use real time even with a virtual clock, because advances before the write do not age a record.
+  // Use real time even if the clock is virtual. Advancing that clock before the write does not make a record older.
   const wallTime = operation.node.parts!.ports.clock.wallTime()
   for (const record of records) {
     index = record.index

@@ -48,7 +48,7 @@ export function rewind(
   return operation.retry(async () => {
     const group = await describeGroup(operation, groupId)
     if (group === null) throw await missingGroupError(operation)
-    // Keep the topics of the first attempt, because an evicted member takes its subscription with it.
+    // Keep the topics that the first attempt found. After the eviction, a retry no longer sees the subscriptions.
     names ??= unique((await readOffsets(operation, groupId, group)).map(({ topic }) => topic))
     if (names.length === 0) throw operation.error('the group has neither offsets nor subscriptions; pass topics')
     const partitions = names.flatMap(name => partitionsOfTopic(operation, name))
@@ -68,7 +68,10 @@ function partitionsOfTopic(operation: Operation, name: string): PartitionRequest
   throw operation.error(`the topic ${name} does not exist${suggestion(name, topics.sortedNames())}`)
 }
 
-/** Finds the target in a partition. The result is within the log, as a consumer would else use `auto.offset.reset`. */
+/**
+ * Returns the offset of `target` in a partition, clamped to the log's start and end. With an offset out of range, the
+ * consumer would fall back to `auto.offset.reset`.
+ */
 async function findOffset(partition: PartitionRequests, target: RewindTarget): Promise<Committed> {
   const [start, end] = [await partition.offset('start'), await partition.offset('end')]
   const wanted = 'offset' in target ? target.offset : await partition.offset(target.timeMs)
@@ -86,7 +89,8 @@ async function commit(operation: Operation, groupId: string, offsets: Committed[
 async function alterStartOffsets(operation: Operation, groupId: string, offsets: Committed[]): Promise<ApiOutcome[]> {
   const request = buildAlterStartOffsets(groupId, offsets)
   const response = (await callCoordinator(operation, groupId, AlterShareGroupOffsets, request))!
-  // An evicted member may have gone on fetching, which keeps the old state in the memory of the leaders.
+  // Unload the group's state from the partition leaders. If an evicted member went on fetching, they still have the old
+  // state in memory.
   for (const { parts } of operation.nodes) parts!.broker?.shareDelivery.leader().unload(groupId)
   return [response, ...response.responses.flatMap(({ partitions }) => partitions)]
 }

@@ -8,7 +8,7 @@ import type { ActiveFault } from './fault-list.js'
 
 const POLL_MS = 2
 
-/** Implements `Fault.hit`. It rejects at once if the fault can no longer reach the count. */
+/** Implements `Fault.hit`. Rejects at once if the fault can no longer reach the requested number of hits. */
 export async function waitForHits(fault: ActiveFault, given: unknown = {}): Promise<void> {
   const options = new Place(['options']).fields(given, ['count', ...WAIT_FIELDS])
   const count = new Place(['count']).integer(options.count, 1) ?? 1

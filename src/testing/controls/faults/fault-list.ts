@@ -11,7 +11,7 @@ const NO_FAULTS: readonly ActiveFault[] = []
 export class ActiveFault {
   readonly rule: FaultRule
   hits = 0
-  /** The number of matching requests that have passed because of the option `skip`. */
+  /** The number of matching requests that the fault has let through because of the option `skip`. */
   skipped = 0
   isRemoved = false
   #random: number

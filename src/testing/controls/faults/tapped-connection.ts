@@ -16,7 +16,7 @@ import type { ActiveFault, FaultList } from './fault-list.js'
 import { type FaultPlan, NEW_SESSION, planFaults } from './fault-plan.js'
 import { SessionPartitions } from './session-partitions.js'
 
-/** Sees a request before the faults do, so a fault that it adds can hit the same request. */
+/** Is called for a request before faults are applied, so a fault that the watcher adds can hit that same request. */
 export type RequestWatcher = (request: ClientRequest, frame: Buffer, connection: ServerConnection) => void
 
 export interface TapParts extends TappedNode {

@@ -53,7 +53,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
     return this.#faults.add(parseFaultRule(options, this.#nodeIds))
   }
 
-  /** Shows each request of a client to `watcher`, until the returned function is called. */
+  /** Calls `watcher` for each client request. Returns a function that stops the calls. */
   watch(watcher: RequestWatcher): () => void {
     this.#watchers.add(watcher)
     return () => this.#watchers.delete(watcher)

@@ -36,7 +36,10 @@ export class Continuity {
     }
   }
 
-  /** Lets the producers from before the last restore begin an empty partition with any sequence number. */
+  /**
+   * Lets producers from before the last restore write to an empty partition with any sequence number, because the
+   * restore may have discarded their earlier records.
+   */
   admitOldProducers({ broker }: NodeParts): void {
     if (broker !== null) broker.replicas.firstSequences.exemptIdsBelow = this.#restoredProducerId
   }

@@ -40,7 +40,10 @@ export interface LifecycleControls {
 export interface NodeSwitch {
   /** Shuts the broker down, so that clients lose their connections and new ones are refused. Its data stays. */
   stop(): Promise<void>
-  /** Like `stop`, but without a shutdown, as with `kill -9`. Requests in progress get no response. */
+  /**
+   * Stops the broker abruptly, like `kill -9`. Unlike with `stop`, there is no clean shutdown, and requests in progress
+   * get no response.
+   */
   kill(): Promise<void>
   /** Starts the stopped broker with the same addresses and data. Resolves when it serves clients. */
   start(): Promise<void>

@@ -159,7 +159,9 @@ export class Lifecycle implements LifecycleControls {
       throw new TypeError('restore: allowed is the result of `await snapshot()` of the same broker or cluster')
     })
 
-  /** Stops or kills a standalone broker. It shares a queue with resets, so it cannot overlap with their restart. */
+  /**
+   * Stops or kills a standalone broker. The call is queued with resets, so it never runs while one restarts the broker.
+   */
   stopAlone(name: 'stop' | 'kill', stop: () => Promise<void>): Promise<void> {
     return this.#inOrder(name, () => {
       // Check for nodes in other processes now, because `reset` cannot detect them once this node is stopped.

@@ -77,7 +77,10 @@ export function saveFiles(disk: Reads, directories: readonly string[], bytesMax 
   return { folders: new Set(folders), files: new Map(saved.map(path => [path, readSaved(disk, path)])), bytes }
 }
 
-/** Voters forget their leader. Otherwise they would wait for it before each election, and slow down every reset. */
+/**
+ * Reads a file for a snapshot. In `quorum-state`, it clears the leader and the vote. Otherwise the restored voters
+ * would wait for their old leader before they start an election, which would slow down every reset.
+ */
 function readSaved(disk: Reads, path: string): Buffer {
   const content = disk.readFile(path)
   if (!path.endsWith('/quorum-state')) return content

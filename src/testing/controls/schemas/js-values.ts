@@ -40,7 +40,9 @@ function mapNumbers(json: Json, typed: unknown, convert: (number: JsonNumber, ty
   return Object.fromEntries([...json].map(([name, member]) => [name, mapNumbers(member, memberOf(name), convert)]))
 }
 
-/** The significant digits of a number, without its sign, point, exponent and outer zeros. */
+/**
+ * Returns the significant digits of a number, without its sign, decimal point, exponent, and leading or trailing zeros.
+ */
 export function digitsOf(number: string): string | undefined {
   return /[1-9](\d*[1-9])?/.exec(number.replace(/\.|e.*/gi, ''))?.[0]
 }

@@ -28,7 +28,7 @@ const AUTO: PartChoice = { decoding: 'auto' }
 /** A placeholder for schema ids, used until the schemas are registered. */
 const PLACEHOLDER_ID = 1
 
-/** The id and the schema with which the records of a version are encoded. */
+/** Returns the schema id and the schema with which the records of a schema version are encoded. */
 type WriterOf = (version: SeedVersion) => { readonly schemaId: number; readonly schema: ParsedSchema }
 
 /** Reads the schemas and encodes the records. Rejects with TypeError. */

@@ -5,18 +5,24 @@ const TOPICS = ['archive', 'events', 'table', 'jobs', 'scratch', 'app-changelog'
 const INTERNAL_TOPICS = ['__consumer_offsets', '__share_group_state']
 const GROUPS = ['app', 'old-readers', 'readers', 'workers', 'future-workers', 'trial', 'ottla-backup.model']
 
-/** What the ACLs of the source let the user of backups and mirrors describe. */
+/** What the source's ACLs allow the principal of backups and mirrors to describe. */
 export interface Access {
-  /** The names that have an ACL. Null stands for the wildcard. */
+  /** The topics and groups that the principal may describe. Null stands for a wildcard ACL. */
   readonly topics: readonly string[] | null
   readonly groups: readonly string[] | null
-  /** Describe on the cluster shows the ACLs, and the names of all groups. Null if the source has no authorizer. */
+  /**
+   * Whether the principal has Describe on the cluster, which reveals the ACLs and the names of all groups. Null if the
+   * source has no authorizer.
+   */
   readonly describesCluster: boolean | null
 }
 
 export const FULL_ACCESS: Access = { topics: null, groups: null, describesCluster: null }
 
-/** Some restricted users have wildcards, so that nothing is hidden from them and no problem may say so. */
+/**
+ * Chooses the principal's permissions at random. Some principals get wildcard ACLs: nothing is hidden from them, so a
+ * report of hidden topics or groups would be a false alarm.
+ */
 export function drawAccess(habits: ReadonlySet<Habit>, random: SeededRandom): Access {
   if (!habits.has('hidden-topics') && !habits.has('hidden-groups')) return FULL_ACCESS
   const allBut = (names: readonly string[], hidden: readonly string[]) => names.filter(name => !hidden.includes(name))

@@ -109,7 +109,7 @@ export class Activity {
     await world.sleep(1)
   }
 
-  /** No new disturbance or fault begins. */
+  /** Stops injecting new disturbances and faults. Those in progress continue. */
   calmDown(): void {
     this.isDisturbed = false
     this.#cluster.faults.isOn = false
@@ -239,7 +239,7 @@ export class Activity {
   /** A leader that loses power keeps what compaction has synced. Another replica may lack that too. */
   truncate(isElection: boolean, log = this.#pickLog(this.#random.pick(['', 'compact']))): string | null {
     const cluster = this.#cluster
-    // Without leader epochs, nobody can notice a lost tail that compaction hides.
+    // Do not truncate a compacted log that has no leader epochs: no reader could tell the loss from compaction.
     if (log === undefined || (log.isOld && !NEVER_COMPACTED.includes(log.topic))) return null
     const shared = [...cluster.groups.values()].map(({ shares }) => shares.get(log)?.value)
     const acknowledged = shared.map(state => (state ? state.storedStart + state.completeCount + 1 : 0))
@@ -248,7 +248,8 @@ export class Activity {
     const least = Math.max(log.start.value, log.localStart, settled, ...acknowledged, ...gapEnds)
     const first = this.#random.pick(log.branch.value.slice(-10).filter(({ baseOffset }) => baseOffset >= least))
     if (first === undefined) return null
-    // The offset that a transaction has taken goes with its batch. Alone, it could not be told from a lost record.
+    // As on Redpanda, a transaction may leave a gap of one offset before its first batch. Remove that gap together with
+    // the batch, because a gap that remained alone would look like a lost record.
     const end = Math.max(least, log.branch.value.findLast(one => one.endOffset <= first.baseOffset)?.endOffset ?? 0)
     const detail = `${log.name} from ${log.end} to ${end}`
     log.truncate(end, isElection ? BROKERS.find(id => id !== log.leader)! : log.leader)

@@ -1,4 +1,6 @@
-/** What a broker of the source answers. The rules are those of Apache Kafka 4, changed by the habits. */
+/**
+ * Answers requests as a broker of the source cluster. It behaves like Apache Kafka 4, except for the source's `HABITS`.
+ */
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeAcls } from '#protocol/messages/describe-acls.js'
 import type { DescribeConfigs } from '#protocol/messages/describe-configs.js'
@@ -35,9 +37,11 @@ type FetchedPartition = RequestOf<typeof Fetch>['topics'][number]['partitions'][
 
 /** A broker, as one client sees it. */
 export class SourceBroker {
-  /** For how long the last request has waited for a hanging disk. */
+  /** How long the last request has waited for a hanging disk. */
   #lookupMs = 0
-  /** By partition: the history from which this client has last fetched. */
+  /**
+   * For each partition, the version of the log from which this client last fetched. A truncation starts a new version.
+   */
   readonly #fetched = new Map<string, readonly Batch[]>()
   readonly #cluster: SourceCluster
   readonly #id: number
@@ -49,7 +53,7 @@ export class SourceBroker {
     this.#fetchBytesMax = fetchBytesMax
   }
 
-  /** How much later than usual the answer to the last request arrives. */
+  /** Returns the extra delay of the response to the last request, and resets it. */
   takeDelayMs(): number {
     const delayMs = this.#lookupMs + this.#cluster.faults.drawDelayMs(this.#id)
     this.#lookupMs = 0
@@ -166,7 +170,11 @@ export class SourceBroker {
     return { responses }
   }
 
-  /** The model replaces a log in an instant. Without leader epochs, only an error tells a running client about that. */
+  /**
+   * Returns whether this client's fetch must fail because the log was truncated since its previous fetch. A real
+   * truncation would interrupt the client, but the model's takes no time. Without leader epochs, an error is the only
+   * sign that the client gets.
+   */
   #hasLostConnection({ name, branch }: SourceLog): boolean {
     if (!this.#cluster.isOld) return false
     const before = this.#fetched.get(name) ?? branch.value
@@ -201,7 +209,10 @@ export class SourceBroker {
     return Buffer.concat(found)
   }
 
-  /** The index has an entry for each batch, so a damaged batch is still found at its true offsets. */
+  /**
+   * Encodes a batch, and flips a bit if the batch is damaged. Fetches still find a damaged batch at its true offsets,
+   * as if the index had an entry for each batch.
+   */
   #encode({ damage }: SourceLog, batch: Batch): Buffer {
     if (damage?.baseOffset !== batch.baseOffset) return encodeBatch(batch)
     this.#cluster.world.count('source: damaged batch served')
@@ -211,7 +222,10 @@ export class SourceBroker {
     return bytes
   }
 
-  /** A user who may describe the cluster sees the hidden topics here. The model leaves out all others. */
+  /**
+   * Answers DescribeLogDirs, which reveals hidden topics to a principal with Describe on the cluster. The model lists
+   * only the hidden topics.
+   */
   #describeLogDirs() {
     if (this.#cluster.access.value.describesCluster === false)
       return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, results: [] }
@@ -304,13 +318,13 @@ export class SourceBroker {
     return { errorCode: 0, groups }
   }
 
-  /** A broker checks the ACLs before it looks for the group. */
+  /** Returns the error code for a request about a group. As in Kafka, the ACLs are checked before the coordinator. */
   #findGroupError(groupId: string): number {
     if (!this.#cluster.showsGroup(groupId)) return ErrorCode.GROUP_AUTHORIZATION_FAILED
     return this.#cluster.homeOf(groupId).leader === this.#id ? 0 : ErrorCode.NOT_COORDINATOR
   }
 
-  /** Only classic groups are described. All other names are dead. */
+  /** Answers DescribeGroups. Classic groups have the state Stable, and all other group ids have the state Dead. */
   #describeGroups({ groups }: RequestOf<typeof DescribeGroups>) {
     const describe = (groupId: string) => ({
       errorCode: this.#findGroupError(groupId),

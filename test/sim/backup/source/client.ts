@@ -22,7 +22,7 @@ const VERSIONS: Readonly<Record<string, number>> = {
   DescribeGroups: 5,
 }
 const KAFKA_4_APIS = ['ConsumerGroupHeartbeat', 'ListConfigResources', 'DescribeShareGroupOffsets']
-/** All that the old brokers support. */
+/** The APIs that the brokers of Kafka 2.0 support in the model, with their versions. */
 const OLD_VERSIONS: Readonly<Record<string, number>> = {
   Fetch: 8,
   MirrorFetch: 8,
@@ -81,13 +81,13 @@ export function lostConnection(): Failure {
   return new Failure('the connection was closed', Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION)
 }
 
-/** Returns -1 if the brokers lack the API. */
+/** Returns the version of an API to use with this cluster, or -1 if its brokers lack the API. */
 export function chooseVersion({ isOld, isKafka4 }: SourceCluster, api: Api): number {
   if (isOld) return OLD_VERSIONS[api.name] ?? -1
   return isKafka4 || !KAFKA_4_APIS.includes(api.name) ? (VERSIONS[api.name] ?? api.versions.to) : -1
 }
 
-/** A real client that sends all its requests through `send`. */
+/** Creates a real `Client` that sends all its requests through `send` instead of the network. */
 export function createClient(
   cluster: SourceCluster,
   send: (id: number, api: Api, request: unknown) => Promise<unknown>,

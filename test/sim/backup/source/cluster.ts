@@ -91,15 +91,18 @@ export class SourceCluster {
   /** Whether `defaults` are in the files of the brokers, or are dynamic options of the cluster. */
   hasStaticDefaults = false
   readonly habits: ReadonlySet<Habit>
-  /** Other brokers have only classic groups and no group configs, and a reader cannot know how their cleaner works. */
+  /**
+   * Whether the brokers are Kafka 4. Other brokers have only classic groups and no group configs, and a client cannot
+   * know how their log cleaner behaves.
+   */
   readonly isKafka4: boolean
-  /** Whether the brokers are those of Kafka 2.0, which also lack topic ids and leader epochs. */
+  /** Whether the brokers are Kafka 2.0, which has neither topic ids nor leader epochs in its responses. */
   readonly isOld: boolean
   readonly access: Timeline<Access>
-  /** The ACLs of other users. */
+  /** The ACLs of principals other than the one that backups and mirrors use. */
   readonly acls: Acl[] = []
   readonly faults: SourceFaults
-  /** By producer id. */
+  /** The latest transaction of each producer id. */
   readonly #lastTransactions = new Map<number, Transaction>()
   readonly #random: SeededRandom
 
@@ -142,7 +145,7 @@ export class SourceCluster {
     return name === OFFSETS_TOPIC ? this.offsetsTopic : (this.names.get(name)?.value ?? null)
   }
 
-  /** The partition of `__consumer_offsets` for a group, which need not exist. */
+  /** Returns the partition of `__consumer_offsets` that holds a group. For an unknown group, it returns partition 0. */
   homeOf(group: string): SourceLog {
     return this.groups.get(group)?.home ?? this.offsetsTopic.logs[0]!
   }
@@ -170,7 +173,9 @@ export class SourceCluster {
     return transaction
   }
 
-  /** Whether a transaction, of this producer or of any, was open at some moment since this time. */
+  /**
+   * Returns whether a transaction was open at any time since `sinceMs`. With `producerId`, only that producer counts.
+   */
   hadTransaction(sinceMs: number, producerId?: number): boolean {
     const all = [...this.#lastTransactions.values()]
     return all.some(one => one.producerId === (producerId ?? one.producerId) && one.completedMs >= sinceMs)

@@ -1,11 +1,11 @@
-/** The faults that come with the habits of a source. They have their own random numbers. */
+/** Injects the faults that belong to the source's `HABITS`. They use their own random number generator. */
 import type { SeededRandom } from '../../../support/random.js'
 import { isMarker, rowsFrom } from '../batches.js'
 import { BROKERS, type SourceCluster } from './cluster.js'
 import type { Habit } from './habits.js'
 import type { SourceBatch, SourceLog } from './log.js'
 
-/** A shorter gap could also be the start of a transaction on Redpanda. */
+/** The fewest offsets in a removed segment. A shorter gap could be mistaken for a transaction's start on Redpanda. */
 const SEGMENT_OFFSETS_MIN = 5
 const LATE_MS_MAX = 2000
 export const NEVER_COMPACTED = ['archive', 'events', 'jobs']
@@ -37,11 +37,13 @@ const FAULTS_OF: Partial<Record<Habit, readonly Fault[]>> = {
   'damaged-batches': ['base offset raised', 'base offset lowered', 'checksum wrong'],
 }
 
-/** While it lasts, fetches get no records and no error. */
+/** A period in which fetches return no records and no error. */
 interface Stall {
   readonly untilMs: number
   answersLeft: number
-  /** What happens to lookups by timestamp. Only a relay leaves them alone. */
+  /**
+   * What happens to ListOffsets by timestamp during the stall. 'answered' models a proxy that holds up only fetches.
+   */
   readonly lookups: 'answered' | 'late' | 'failing'
   hits(log: SourceLog, offset: number): boolean
 }
@@ -49,14 +51,14 @@ interface Stall {
 export class SourceFaults {
   /** Whether new faults begin. */
   isOn = true
-  /** Until this time, an answer of some broker may have been late. */
+  /** The latest time until which any broker's responses may be delayed. */
   lateUntilMs = -Infinity
   readonly #cluster: SourceCluster
   readonly #random: SeededRandom
   readonly #faults: readonly Fault[]
   readonly #stepsPerFault: number
   #stalls: Stall[] = []
-  /** By broker: until when its answers are late. */
+  /** For each broker, the time until which its responses are delayed. */
   readonly #lateUntilMs = new Map<number, number>()
   #serial = 0
 
@@ -67,7 +69,9 @@ export class SourceFaults {
     this.#stepsPerFault = this.#random.pick([25, 60, 150])
   }
 
-  /** Each returns a text for the trace, or null if it is not possible now. */
+  /**
+   * The function that injects each fault. It returns a text for the trace, or null if the fault is not possible now.
+   */
   readonly #causes: Readonly<Record<Fault, (log: SourceLog) => string | null>> = {
     'a few empty answers': log => this.#stall([log], 5000, 3 + this.#random.below(6), 'answered'),
     'empty answers of a partition': log => this.#stall([log], this.#drawMs(), Infinity, 'answered'),
@@ -92,7 +96,7 @@ export class SourceFaults {
     if (detail) this.#cluster.world.count(`source: ${fault}`, detail)
   }
 
-  /** Ends all faults but the missing segments, which never return. */
+  /** Ends all faults. Segments that were removed stay missing. */
   heal(): void {
     this.isOn = false
     this.#stalls = []
@@ -100,7 +104,7 @@ export class SourceFaults {
     for (const log of this.#cluster.logs) log.damage = null
   }
 
-  /** Whether the answer to a fetch lacks the records that the log has at this offset. */
+  /** Returns whether a fetch at this offset gets an empty response because of a stall, and counts that response. */
   withholds(log: SourceLog, offset: number): boolean {
     const stall = this.#findStall(log, offset)
     if (stall === undefined) return false
@@ -114,19 +118,19 @@ export class SourceFaults {
     return this.#findStall(log, offset)?.lookups === 'failing'
   }
 
-  /** For how long a lookup by timestamp that must read this offset hangs. */
+  /** Returns how long a lookup by timestamp hangs if it must read this offset. */
   findLookupMs(log: SourceLog, offset: number): number {
     const stall = this.#findStall(log, offset)
     return stall?.lookups === 'late' ? stall.untilMs - this.#cluster.world.nowMs : 0
   }
 
-  /** How much later than usual the next answer of a broker arrives. Some arrive after the client's timeout. */
+  /** Returns a random extra delay for a broker's next response. Some delays exceed the client's timeout. */
   drawDelayMs(broker: number): number {
     if (this.#cluster.world.nowMs >= (this.#lateUntilMs.get(broker) ?? 0)) return 0
     return this.#random.next() * this.#random.pick([0, 100, 800, LATE_MS_MAX])
   }
 
-  /** The partition gets only empty answers, until the faults are healed or the time has passed. */
+  /** Makes all fetches of a partition return no records, for `forMs` or until `heal` is called. */
   withhold(log: SourceLog, forMs: number): string {
     return this.#stall([log], forMs, Infinity, this.#random.pick(['answered', 'late', 'failing']))
   }
@@ -141,7 +145,10 @@ export class SourceFaults {
     return `${log.name} for ${forMs} ms`
   }
 
-  /** A table ends with offsets that no batch has. The removed tombstones have new keys, so no value depends on them. */
+  /**
+   * Makes a compacted log end with a gap, as if an old log cleaner had removed its last batch. The removed records are
+   * tombstones for keys that were never used, so no key changes its value.
+   */
   cleanLastBatch(): string | null {
     const log = this.#pickLog(one => one.topic === 'table' && one.stableOffset === one.end)
     if (log === undefined || !log.hasOldCleaner) return null
@@ -185,7 +192,10 @@ export class SourceFaults {
     return `${logs.map(({ name }) => name).join(' ')} for ${forMs} ms or ${answers} answers; lookups are ${lookups}`
   }
 
-  /** Confluent and Redpanda keep compacted topics in object storage too. An idle log may have no local batch at all. */
+  /**
+   * Moves most or all of a log to tiered storage, and stalls the reads from there. The topic may be compacted, because
+   * Confluent and Redpanda tier such topics too. An idle log may keep no local batch at all.
+   */
   #slowDownTier(topic: string): string | null {
     const log = this.#pickLog(one => one.topic === topic)
     if (log === undefined) return null
@@ -200,7 +210,10 @@ export class SourceFaults {
     return `broker ${broker} for ${forMs} ms`
   }
 
-  /** The segment has only whole transactions, so that the rest of the log keeps its meaning. */
+  /**
+   * Removes a segment from the middle of a log. No transaction crosses the segment's bounds, so the remaining
+   * transactions keep their outcomes.
+   */
   #removeSegment(): string | null {
     const log = this.#pickLog(one => NEVER_COMPACTED.includes(one.topic) && !one.wasDamaged && one.missing.length < 2)
     if (log === undefined) return null
@@ -219,8 +232,10 @@ export class SourceFaults {
   }
 
   /**
-   * Flips a bit in one of the last batches, until the operator repairs the replica. A batch that claims offsets within
-   * a gap of compaction looks intact to any reader. So in a log that may have gaps, the offset is raised far.
+   * Flips a bit in one of the last batches, and repairs the batch after some seconds.
+   *
+   * If a wrong base offset moved the batch into a gap that compaction has left, no reader could notice the damage. So
+   * in a log that may have gaps, we flip only high bits of the offset.
    */
   #damage(log: SourceLog, kind: 'raised' | 'lowered' | 'checksum'): string | null {
     const random = this.#random

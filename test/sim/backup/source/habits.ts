@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../../support/random.js'
 
-/** The ways in which a source differs from a healthy Kafka 4. docs/internals/simulator.md describes them. */
+/** A *habit* is a way in which the source cluster differs from a healthy Kafka 4. See docs/internals/simulator.md. */
 export const HABITS = [
   'empty-answers',
   'late-answers',
@@ -24,8 +24,8 @@ export function isHabit(name: string | undefined): name is Habit {
 }
 
 /**
- * Half of the seeds have no habit, so that the other checks keep their strength. An episode has none either, unless it
- * is named after one.
+ * Chooses the source's habits for a seed. Half of the seeds get none, because habits excuse problems that the checks
+ * would otherwise find. A run of one episode gets a habit only if the episode is named after it.
  */
 export function drawHabits(seed: number, episode: string | undefined): ReadonlySet<Habit> {
   if (episode !== undefined) return new Set(isHabit(episode) ? [episode] : [])

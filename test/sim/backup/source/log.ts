@@ -34,7 +34,9 @@ export class SourceLog {
   readonly start: Timeline<number>
   /** The records that compaction has removed. */
   readonly cleaned = new Set<Row>()
-  /** When compaction last changed a batch, and when a transaction last took an offset. */
+  /**
+   * When compaction last changed a batch, and when the start of a transaction last used up an offset, as on Redpanda.
+   */
   cleanedMs = -Infinity
   skippedMs = -Infinity
   end = 0
@@ -47,18 +49,21 @@ export class SourceLog {
   unreadable: { readonly from: number; readonly until: number } | null = null
   /** The segments that are gone from the middle of the log. */
   readonly missing: OffsetRange[] = []
-  /** The true offsets of batches whose base offset was lowered. A reader may see only a gap there. */
+  /** The true offsets of the batches whose base offset a fault has lowered. A reader may see only a gap there. */
   readonly lowered: OffsetRange[] = []
-  /** The offsets that transactions have taken before a truncation removed their batches. They look like a loss. */
+  /**
+   * The gaps of one offset that transactions left before their first batch, where a truncation has since removed that
+   * batch. To a reader, such a gap looks like a lost record.
+   */
   readonly #orphanedGaps: OffsetRange[] = []
-  /** A batch with a flipped bit: in its base offset, or else in the part that its checksum covers. */
+  /** The batch that has a flipped bit. The bit is in the base offset, or under the checksum if `offsetBit` is null. */
   damage: { readonly baseOffset: number; readonly offsetBit: number | null } | null = null
   wasDamaged = false
   /** Until this time, a fault may have kept readers from the partition. */
   troubledUntilMs = -Infinity
-  /** Whether it stores messages with magic 1. */
+  /** Whether the log stores messages with magic 1, the format of Kafka 0.10. */
   readonly isOld: boolean
-  /** Before Kafka 2.1, the cleaner does not keep the last batch of a log. */
+  /** Whether compaction may remove the last batch of the log, as it did before Kafka 2.1. */
   readonly hasOldCleaner: boolean
   /** Compaction has seen the offsets before this one. */
   cleanedUntil = 0
@@ -67,7 +72,10 @@ export class SourceLog {
   #epochs = [{ epoch: 0, startOffset: 0 }]
   /** By base offset: from when on compaction may remove the tombstones or the marker of a batch. */
   readonly #deleteHorizons = new Map<number, number>()
-  /** As on Redpanda, the start of a transaction takes one offset. This has the transactions that have got theirs. */
+  /**
+   * On Redpanda, the start of a transaction uses up one offset. This set holds the transactions that have done so. It
+   * is null if the log does not model this.
+   */
   readonly #begun: Set<Transaction> | null
   readonly #world: BackupWorld
 
@@ -114,7 +122,7 @@ export class SourceLog {
     )
   }
 
-  /** Whether a fault has ever kept readers from this offset, but not from the end of the log. */
+  /** Returns whether a fault may ever have made this offset unreadable while later offsets could still be read. */
   wasUnreadable(offset: number): boolean {
     return this.wasDamaged || (this.troubledUntilMs > 0 && offset < this.localStart)
   }
@@ -156,7 +164,7 @@ export class SourceLog {
     this.#beginEpoch(this.leaderEpoch + 1)
   }
 
-  /** The first record, control records included, whose timestamp is at least `wanted`. */
+  /** Returns the first record whose timestamp is at least `wanted`. Control records count too. */
   findByTimestamp(wanted: number): { offset: number; timestamp: number; leaderEpoch: number } | null {
     for (const batch of this.batches) {
       const { baseOffset, timestamp, leaderEpoch, rows } = batch
@@ -202,10 +210,11 @@ export class SourceLog {
   }
 
   /**
-   * One pass of Kafka's cleaner over the batches before `until`, which is at most the last stable offset. Aborted and
-   * replaced records go at once. A tombstone, or a marker whose transaction has no batch left, gets a delete horizon in
-   * one pass, and goes in a pass after that time. The last batch of the log and of each active producer stays, even
-   * without records. An old cleaner does not keep the last batch of the log.
+   * Runs one pass of Kafka's log cleaner over the batches before `until`, which is at most the last stable offset.
+   *
+   * Aborted and superseded records are removed at once. A tombstone, or a marker whose transaction has no batch left,
+   * gets a delete horizon in one pass, and is removed by a pass after that time. The last batch of each active producer
+   * stays, even if it has no records left. So does the last batch of the log, unless `hasOldCleaner` is true.
    */
   compact(until: number, deleteRetentionMs: number): void {
     const { nowMs } = this.#world
