@@ -93,7 +93,7 @@ test('pages for users name no test suites and no commits', () => {
   assert.deepEqual(findAll(forUsers, pattern), [], 'Move it to docs/internals/, or name the version.')
 })
 
-/** A command that fetches the package `ottla` from npm or PyPI, at least where it is not installed. */
+/** Matches commands that would download the package `ottla` from npm or PyPI if it is not installed. */
 const BY_NAME =
   /\b(npx|bunx|pnpx|uvx|dlx|pipx run|(npm|pnpm|yarn|bun|pip3?|pipx|uv|poetry) (i|install|add|exec|x))(\.cmd)?["')\], +]+(-[\w=-]*["', ]+)*ottla(?![\w./-]*[\w/-])/g
 

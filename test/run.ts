@@ -61,7 +61,8 @@ function chooseFiles(): string[] {
 
 const files = chooseFiles()
 const unused = patterns.find(pattern => !files.some(path => path.includes(pattern)))
-// Such an option would take a test file as its value. Without files, Node.js would run every script that it finds.
+// Refuse a flag without `=VALUE`, because it would take the next test file as its value. If no file were left, Node.js
+// would run every script that it finds.
 const lacksValue = options.find(word => /^--test-(?!only|force-exit|update-snapshots)[\w-]+$/.test(word))
 if (lacksValue !== undefined || unused !== undefined) {
   console.error(lacksValue ? `Write ${lacksValue}=VALUE.` : `No test file has a path with "${unused}" in it.`)

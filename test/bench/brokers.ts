@@ -88,7 +88,7 @@ export function kafkaClasspath(): string {
   return classpath
 }
 
-/** Writes the properties of a broker and controller. `ports` has the client port of each node, from id 1 on. */
+/** Writes the properties file of a combined broker and controller. `ports` lists the client ports, node 1 first. */
 export function writeNodeFile(
   directory: string,
   id: number,

@@ -51,7 +51,10 @@ function catchUp(name: string, cachedMib: number): Work {
   }
 }
 
-/** Several groups at one position, or a consumer that retries. Its batches are all in the first 256 KiB of the files. */
+/**
+ * Returns a workload that fetches the same batches repeatedly, like several groups at one offset or a consumer that
+ * retries. All these batches are in the first 256 KiB of their segment files.
+ */
 function refetch(name: string, cachedMib: number): Work {
   const args = ['refetch', '--fetch-max', String(16 * 1024)]
   return {

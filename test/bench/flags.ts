@@ -26,7 +26,7 @@ export function readFlags<Declared extends Flags>(
   return { values: values as FlagValues<Declared>, usage }
 }
 
-/** A number above zero. */
+/** Declares a flag whose value is a number above zero. */
 export function positive(help: string, fallback: number): Flag<number> {
   const flag = number(help, fallback)
   const read = (given: readonly string[]) => flag.read(given) || assert.fail('expected a number above 0')
@@ -39,7 +39,7 @@ export const EXCEPT = text('WORD,...', 'leave out the rows whose name contains o
 export const SKIP_KAFKA = toggle('only measure Ottla')
 export const roundsFlag = (fallback: number) => positive('the number of rounds', fallback)
 
-/** The flags of benchmarks in which warm brokers take turns. */
+/** Returns the flags of the benchmarks that warm the brokers up and then measure them in turns. */
 export function turnFlags(seconds: number, warm: number) {
   return {
     rounds: roundsFlag(3),

@@ -55,7 +55,7 @@ function makeCodeCache(node: string): void {
 
 if (process.versions.node.split('.')[0] !== versions.node.split('.')[0]) {
   const node = await nodeOfVersion(versions.node)
-  // The stored bytecode fits only the Node.js that made it, and an installation makes its own.
+  // The code cache is valid only for the Node.js version that made it. Rebuild it, as an installation would.
   makeCodeCache(node)
   const child = spawn(node, process.argv.slice(1), { stdio: 'inherit' })
   process.once('exit', () => child.kill())

@@ -2,8 +2,9 @@ import { createTopics } from './partitions.js'
 import { p50, p99, perCpu, rate, runLoad, type Work } from './works.js'
 
 /*
- * 1,000 producers have one connection and one partition each, and wait for each response. At full speed, a request waits
- * for those of all other producers, so latency only mirrors throughput. At a fixed rate, it shows the broker's pauses.
+ * 1,000 producers have one connection and one partition each, and wait for each response. At full speed, a request
+ * queues behind those of all other producers, so its latency only reflects the throughput. At a fixed rate, the latency
+ * shows the broker's pauses.
  */
 const PRODUCERS = 1000
 const TOPIC = 'many'

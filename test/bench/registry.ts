@@ -45,7 +45,7 @@ export async function registryBench(args: readonly string[]): Promise<void> {
     add(name, await timeRequests(...args))
   const start = async (name: string) => {
     const startedAt = performance.now()
-    // `spawnBroker` asks too rarely for a measurement.
+    // Poll the broker here, because `spawnBroker` polls too rarely to measure the start time precisely.
     const timeStart = async () => {
       while (!(await answers(port)));
       await eventually(() => registryJson(`${url}/config`), 120_000, 5)

@@ -31,7 +31,7 @@ async function commandOf(name: ClientName): Promise<Command> {
   if (name === 'kafkajs') {
     // Node.js searches for packages relative to the program.
     const cwd = await kafkajsPackages()
-    // Another suite may be starting the same file.
+    // Replace the script atomically, because another suite may be starting it right now.
     const copy = join(cwd, `chaos-${process.pid}.mjs`)
     copyFileSync(join(clients, 'kafkajs.mjs'), copy)
     renameSync(copy, join(cwd, 'chaos.mjs'))

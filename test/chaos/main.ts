@@ -25,7 +25,7 @@ import type { ChaosEvent } from './history.js'
 import { type Happened, type Outcome, PORTS, run } from './run.js'
 import { CLIENTS } from './workload.js'
 
-/** Like `choices`, but all words by default, and none for an empty value. */
+/** Declares a flag like `choices`. Without the flag, all words are selected. An empty value selects none. */
 function someOf<Word extends string>(words: readonly Word[], help: string): Flag<readonly Word[]> {
   const flag = choices(words, help)
   return { ...flag, read: given => (given.length === 0 ? words : (flag.read(given.filter(Boolean)) ?? [])) }

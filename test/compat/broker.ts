@@ -27,14 +27,17 @@ export interface StartedBroker {
   readonly name: string
   /** The path of its log, if this process started it. */
   readonly logFile?: string
-  /** Stops it, and deletes its data unless the caller gave the folder. Default: SIGTERM, but SIGKILL for Kafka. */
+  /**
+   * Stops the broker, and deletes its data unless the caller supplied the folder. The default signal is SIGTERM for
+   * Ottla and SIGKILL for Kafka.
+   */
   readonly stop: (signal?: 'SIGTERM' | 'SIGKILL') => Promise<void>
 }
 
 export interface BrokerOptions {
   /** Options of the broker as `name=value`. They override those of every run. */
   readonly overrides: readonly string[]
-  /** The port for clients. The controller listens on the next one. Default: free ones. */
+  /** The client port. The controller listens on the next port. By default, two free ports are chosen. */
   readonly port?: number
   /** A folder that outlives the broker. Kafka's data is in its subfolder node-1/data. Default: a temporary one. */
   readonly folder?: string
@@ -42,7 +45,10 @@ export interface BrokerOptions {
 
 /** Groups start without a delay, and the offsets topic has few partitions. */
 export const OVERRIDES = ['group.initial.rebalance.delay.ms=0', 'offsets.topic.num.partitions=5']
-/** A controlled shutdown of Kafka waits up to five minutes for a controller. */
+/**
+ * The time limit for a stop.
+ * It exceeds the five minutes that Kafka's controlled shutdown may wait for a controller.
+ */
 const STOP_MS_MAX = 360_000
 
 /** The command of the Ottla in this working directory. */

@@ -138,7 +138,10 @@ export async function succeeds(command: string, args: readonly string[]): Promis
   return finished?.code === 0
 }
 
-/** Installs Java and Maven, which run Apache Kafka. Starting them to see whether they exist would take a second. */
+/**
+ * Installs Java and Maven, which Apache Kafka needs.
+ * It only looks for the commands, as starting them takes a second.
+ */
 export async function javaPackages(): Promise<void> {
   await systemPackages([
     { packages: ['openjdk-17-jdk-headless'], present: () => succeeds('sh', ['-c', 'command -v javac']) },

@@ -16,6 +16,6 @@ if (row === undefined) {
 if (!isNamed && args.includes('--help'))
   console.log(`npm run compat -- SUITE [options]\n\n${list}\n\nThe default suite:`)
 
-// Loading all suites would take seconds.
+// Import only the chosen suite, because loading all of them would take seconds.
 const { suite }: { suite: SuiteMain } = await import(`../${row.folder ?? `compat/${name}`}/main.js`)
 await suite(`npm run compat -- ${name}`, args)

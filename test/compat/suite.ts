@@ -87,7 +87,7 @@ function parse(line: string): ProgramMessage | undefined {
 
 /** Some clients silently send uncompressed batches if they misunderstand ApiVersions, so check the stored batch. */
 function lookAtCodec(context: SuiteContext, { codec, topic = '', partition = 0 }: ProgramMessage): Promise<void> {
-  // The program has applied `match` already.
+  // Clear `match`, because the client program has already used it to select its checks.
   return check({ ...context, match: '' }, `the broker holds ${codec} batches of ${codec} records`, async () => {
     const found = await codecOfFirstBatch(context.bootstrap, topic, partition)
     assert.equal(found, codec, `the first batch of ${topic} is ${found}, not ${codec}`)

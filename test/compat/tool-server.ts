@@ -3,7 +3,7 @@ import type { Finished, RunOptions } from '../harness/process.js'
 import { Program } from '../harness/program.js'
 import { oracleScript } from './broker.js'
 
-/** Returns a context whose tools all run in one Java process, which ends with the part. */
+/** Returns a context that runs all Kafka tools in one Java process. That process stops when the part ends. */
 export function withToolServer<Context extends SuiteContext>(context: Context): Context {
   const server = new ToolServer()
   context.defer(() => server.end())
@@ -56,7 +56,7 @@ export class ToolServer {
 
     if (timedOut) await server.exited
     if (typeof answer === 'string') return { ...JSON.parse(answer), signal: null, timedOut: false }
-    // The log also has the answers for earlier tools, which must not count as the output of this one.
+    // The server's log also contains the results of earlier tools. Remove them from this tool's output.
     const stderr = server.lastLines().replace(/^\{"code".*\n?/gm, '')
     return { code: server.child.exitCode, signal: server.child.signalCode, stdout: '', stderr, timedOut }
   }

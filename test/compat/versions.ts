@@ -10,7 +10,7 @@ export const versions = {
   lz4js: '0.2.0',
   zstdWasm: '0.0.27',
   platformatic: '2.12.1',
-  /** For benchmarks, and for clients that want a newer Node.js than the one that runs this. */
+  /** The Node.js version for benchmarks, and for clients that need a newer one than the tests run on. */
   node: '24.21.0',
   oldestNode: '20.20.2',
   nodesWithZstd: ['22.24.0', '24.21.0', '26.15.1'],

@@ -116,7 +116,8 @@ async function crashAndCheck(context: SuiteContext, flags: FlagValues<typeof FLA
   context.defer(() => stalling?.disk.close())
   const data = join(stalling?.disk.path ?? temporaryFolder(context, 'crash'), 'data')
   const port = await freePort()
-  // The mode changes with every round, and every third time by two steps, so that each mode recovers after each other.
+  // Take the next I/O mode in each round, and skip one in every third round. This way, each mode has to recover the
+  // files that each other mode has written.
   const modeOf = (round: number) => modes[(round + Math.floor(round / 3)) % modes.length]!
   const startFor = (round: number) =>
     spawnBroker({ port, data, overrides: { ...OVERRIDES, 'log.dir.io.mode': modeOf(round) } })

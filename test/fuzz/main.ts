@@ -85,7 +85,10 @@ async function startBroker(context: SuiteContext, data: string, overrides = {}):
   return broker
 }
 
-/** An error in the log is a failure: a handler has thrown, or a coordinator cannot load its records. */
+/**
+ * Fuzzes a broker with sequences of requests. Any error in the broker's log fails the check, because it means that a
+ * handler has thrown or that a coordinator cannot load its records.
+ */
 async function converse(context: SuiteContext, seed: number, conversations: number): Promise<void> {
   const overrides = {
     'offsets.topic.num.partitions': '2',

@@ -1,4 +1,4 @@
-/** The one way to run checks and to report them. */
+/** Runs checks and reports their results. All suites use this module. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,13 +9,13 @@ export interface CheckResult {
   readonly check: string
   readonly tookMs: number
   readonly error?: string
-  /** What the check has measured. It is printed, but is no part of the name. */
+  /** A measurement to print next to the check's name. */
   readonly remark?: string
 }
 
 type CleanUp = () => unknown
 
-/** What a suite or one of its parts gets. */
+/** The context that is passed to a suite and to each of its parts. */
 export interface SuiteContext {
   /** The addresses of the brokers. Empty until the suite has started some. */
   readonly bootstrap: string
@@ -24,7 +24,7 @@ export interface SuiteContext {
   /** Runs only checks whose name contains this text. Empty: all. */
   readonly match: string
   readonly report: (result: CheckResult) => void
-  /** Calls `cleanUp` when the part or the suite ends, fails or is interrupted. Later ones are called first. */
+  /** Registers a clean-up for when the part or suite ends, fails or is interrupted. Clean-ups run in reverse order. */
   readonly defer: (cleanUp: CleanUp) => void
   /** Runs one of Kafka's tools by its name. Default: in a new Java process. */
   readonly runTool?: (tool: string, args: readonly string[], options: RunOptions) => Promise<Finished>
@@ -39,12 +39,15 @@ const openScopes = new Set<() => Promise<void>>()
 /** The checks that have begun and not ended. */
 export const openChecks = new Set<{ readonly name: string }>()
 
-/** Runs a check and reports the result. If `body` resolves with a text, that is the remark. */
+/** Runs a check and reports the result. If `body` resolves with a string, the report shows that string as a remark. */
 export async function check(context: SuiteContext, name: string, body: () => unknown): Promise<void> {
   if (name.includes(context.match)) await attempt(context, name, body)
 }
 
-/** Runs a check that the later ones need, whatever `match` says. If it fails, the rest of the part is left out. */
+/**
+ * Runs a check that later checks depend on, even if `match` excludes it.
+ * If it fails, the rest of the part is skipped.
+ */
 export async function step(context: SuiteContext, name: string, body: () => unknown): Promise<void> {
   if (!(await attempt(context, name, body))) throw new StepFailed(`the next checks depend on: ${name}`)
 }
@@ -66,8 +69,8 @@ async function attempt(context: SuiteContext, name: string, body: () => unknown)
 }
 
 /**
- * Runs `body` with clean-ups of its own. An error that it throws is reported as a failed check, so the next part still
- * runs. The names of its checks begin with `name`, unless that is empty.
+ * Runs `body` as a part of a suite, which has its own clean-ups. If `body` throws, the error is reported as a failed
+ * check, and the next part still runs. A non-empty `name` is prefixed to the names of the part's checks.
  */
 export async function part<Context extends SuiteContext>(
   parent: Context,
@@ -78,7 +81,8 @@ export async function part<Context extends SuiteContext>(
   const report = (result: CheckResult) =>
     parent.report(name === '' ? result : { ...result, check: `${name}: ${result.check}` })
   const fail = (check: string, error: unknown) => report({ check, tookMs: 0, error: describeError(error) })
-  // An interrupt also ends the body. Both wait for the same clean-ups, or the process would exit in the middle of one.
+  // After an interrupt, `close` is called twice: by the signal handler, and below when the body ends. Both calls must
+  // wait for the same clean-ups, or the process would exit in the middle of one.
   let closing: Promise<void> | undefined
   const close = () => (closing ??= runCleanUps(cleanUps, error => fail('the checks clean up', error)))
   openScopes.add(close)
@@ -119,7 +123,7 @@ export async function inParallel<Item>(
   await Promise.all(Array.from({ length: Math.max(1, jobs) }, worker))
 }
 
-/** Creates a folder that is removed with the part. */
+/** Creates a temporary folder that is removed when the current part of the suite ends. */
 export function temporaryFolder(context: SuiteContext, name: string): string {
   const folder = mkdtempSync(join(tmpdir(), `ottla-${name}-`))
   context.defer(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))

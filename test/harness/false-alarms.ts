@@ -1,4 +1,4 @@
-/** Checks that nodes start no repair in a suite that damages no file. */
+/** Detects false alarms: in a suite that damages no files, no node may start a repair. */
 import assert from 'node:assert/strict'
 import { check, type SuiteContext } from './checks.js'
 import { watchOutputs } from './program.js'
@@ -6,12 +6,12 @@ import { watchOutputs } from './program.js'
 const ALARM = /^.*(found damage in|repaired a replica|the replicas differ|no replica has these records).*$/gm
 const SHOWN_MAX = 5
 
-/** Throws if this output of nodes has an alarm. */
+/** Throws if the output of the nodes reports damage or a repair. */
 export function expectNoAlarm(output: string): void {
   assert.deepEqual(output.match(ALARM)?.slice(0, SHOWN_MAX) ?? [], [], 'a node has found damage')
 }
 
-/** Adds a check to the end of a part. It reads the output of all programs that end after this call. */
+/** Adds a final check to a part: no program that ends after this call may have logged damage or a repair. */
 export function forbidRepairs(context: SuiteContext): void {
   const alarms: string[] = []
   let count = 0

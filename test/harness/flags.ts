@@ -2,10 +2,10 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 
 export interface Flag<Value> {
-  /** The placeholder of its value in the help text. Empty if it takes none. */
+  /** The placeholder for the flag's value in the help text. It is empty if the flag takes no value. */
   readonly operand: string
   readonly help: string
-  /** Converts the values of all its occurrences. Throws if one is invalid. */
+  /** Parses the values from all occurrences of the flag. Throws if one is invalid. */
   readonly read: (given: readonly string[]) => Value
 }
 
@@ -17,7 +17,7 @@ export type FlagValues<Declared extends Flags> = {
 /** A mistake in the command line. */
 export class UsageError extends Error {}
 
-/** A flag without a value. */
+/** Declares a flag without a value. */
 export function toggle(help: string): Flag<boolean> {
   return { operand: '', help, read: given => given.length > 0 }
 }
@@ -30,7 +30,7 @@ export function text<Default extends string | undefined = undefined>(
   return { operand, help: withDefault(help, fallback), read: given => given.at(-1) ?? (fallback as Default) }
 }
 
-/** A flag that may be repeated. */
+/** Declares a flag that may be repeated. */
 export function texts(operand: string, help: string): Flag<readonly string[]> {
   return { operand, help: `${help} (repeatable)`, read: given => given }
 }
@@ -48,7 +48,7 @@ export function number<Default extends number | undefined = undefined>(
   return { operand: 'N', help: withDefault(help, fallback), read }
 }
 
-/** One of several words. */
+/** Declares a flag whose value is one of `words`. */
 export function choice<const Word extends string, const Default extends Word | undefined = undefined>(
   words: readonly Word[],
   help: string,
@@ -58,14 +58,14 @@ export function choice<const Word extends string, const Default extends Word | u
   return { operand: 'NAME', help: withDefault(`${help}: ${words.join(', ')}`, fallback), read }
 }
 
-/** Some of several words, separated by commas. The value is undefined without the flag. */
+/** Declares a flag whose value is a comma-separated list of `words`. If the flag is absent, the value is undefined. */
 export function choices<const Word extends string>(words: readonly Word[], help: string): Flag<Word[] | undefined> {
   const read = (given: readonly string[]) =>
     given.length === 0 ? undefined : given.flatMap(list => list.split(',')).map(word => known(word, words))
   return { operand: 'A,B', help: `${help}: ${words.join(', ')}`, read }
 }
 
-/** A suite with this flag, named `match`, gets its value as `context.match`. */
+/** The flag `--match`. A suite that declares it under the name `match` gets its value as `context.match`. */
 export const MATCH = text('TEXT', 'only run checks whose name contains TEXT; some need earlier ones', '')
 
 function known<Word extends string>(word: string, words: readonly Word[]): Word {

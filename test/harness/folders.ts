@@ -22,7 +22,10 @@ export function hasMounts(folder: string): boolean {
   return existsSync('/proc/mounts') && readFileSync('/proc/mounts', 'utf8').includes(folder)
 }
 
-/** A test that was killed may have left a bind mount, and the files behind that are not ours. */
+/**
+ * Removes a folder unless something is mounted in it. A killed test may have left a bind mount, and the files behind
+ * that mount must not be deleted.
+ */
 export function removeUnlessMounted(folder: string): void {
   if (hasMounts(folder)) {
     console.log(`${folder} is kept, because something is mounted in it`)

@@ -10,7 +10,7 @@ export function expectGenerated(file: string, pattern: RegExp, expected: string)
   else assert.equal(text, updated, `${file} is out of date: UPDATE=1 npm test`)
 }
 
-/** The same for the lines between two comments with the name `marker` in a page. */
+/** Like `expectGenerated`, for the lines between `<!-- marker -->` and `<!-- /marker -->` in a Markdown page. */
 export function expectBetween(file: string, marker: string, expected: string): void {
   expectGenerated(file, new RegExp(`(<!-- ${marker} -->\n)[\\s\\S]*?(<!-- /${marker} -->)`), `${expected}\n`)
 }

@@ -2,15 +2,15 @@ import type { Socket } from 'node:dgram'
 import { setTimeout as pause } from 'node:timers/promises'
 import { reservePort } from './ports.js'
 
-/** The lock is the reservation of this port, which the system releases even if the process is killed. */
+/** A process holds the lock by reserving this port. The system releases the port even if the process is killed. */
 const LOCK_PORT = 29_001
 
 let holders = 0
 let lock: Promise<Socket> | undefined
 
 /**
- * Runs `install` while no other process installs anything. Suites run at the same time, but apt and Maven cannot share
- * their files. Calls within one process do not wait for each other, so an installation may need another one.
+ * Runs `install` while no other process installs anything. Suites run in parallel, but apt and Maven cannot share their
+ * files. Calls within one process do not wait for each other, so one installation can start another.
  */
 export async function withInstallLock<Result>(install: () => Promise<Result>): Promise<Result> {
   holders++

@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 
 /**
- * Systems give higher ports to outgoing connections and to listeners on port 0, so those could be taken at any time.
- * The compose files and the manual's examples use ports outside of this range.
+ * The range from which tests take their ports. The system may assign higher ports at any time, to outgoing connections
+ * and to listeners on port 0. The compose files and the manual's examples use ports outside this range.
  */
 const FREE_PORTS = { from: 20_000, to: 29_000 }
 
@@ -25,8 +25,8 @@ export async function freePort(count = 1): Promise<number> {
 }
 
 /**
- * Reserves a port until the socket is closed or this process ends. Returns null if it is reserved already. The
- * reservation is a UDP socket with the same number, which is no obstacle to a TCP listener.
+ * Reserves a port until the returned socket is closed or this process ends. Returns null if the port is reserved
+ * already. The reservation is a UDP socket with the same port number, so a TCP listener can still use the port.
  */
 export async function reservePort(port: number): Promise<Socket | null> {
   const socket = createSocket('udp4').bind(port, '127.0.0.1').unref()

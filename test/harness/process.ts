@@ -34,7 +34,10 @@ export function endAllProcesses(): void {
   for (const child of running) child.kill('SIGKILL')
 }
 
-/** Node.js reads extra certificates at each start, which triples its start time. Only package managers need them. */
+/**
+ * Returns the environment for a child process. Our own scripts run without NODE_EXTRA_CA_CERTS, because reading those
+ * certificates triples the start time of Node.js, and only package managers need them.
+ */
 export function environmentOf(command: string, added: RunOptions['env']): NodeJS.ProcessEnv {
   const isOwnScript = command === process.execPath && process.platform !== 'win32'
   return { ...process.env, ...(isOwnScript ? { NODE_EXTRA_CA_CERTS: undefined } : {}), ...added }

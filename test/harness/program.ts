@@ -1,4 +1,4 @@
-/** The one way to start a node, or another program that runs beside the checks. */
+/** Starts and stops nodes, and other programs that run in the background during the checks. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs'
 import { setPriority } from 'node:os'
@@ -13,16 +13,16 @@ const STOP_MS_MAX = 60_000
 const LINES_SHOWN = 20
 
 export interface ProgramOptions {
-  /** Gets its output. Default: the program's name in the log folder. A later program continues the file. */
+  /** The file to which the output is appended. By default, it is in the log folder and is named after the program. */
   readonly logFile?: string
   readonly cwd?: string
-  /** Added to the variables of this process. */
+  /** Environment variables to add to those of this process. */
   readonly env?: Readonly<Record<string, string | undefined>>
-  /** Gets the lines of standard output. */
+  /** Is called for each line of the program's standard output. */
   readonly onLine?: ((line: string) => void) | undefined
-  /** Default: 5, so that the checks get the CPU first. With 0, the program keeps the priority of this process. */
+  /** The program's nice value. The default is 5, so that the checks get the CPU first. 0 keeps our own priority. */
   readonly niceness?: number
-  /** Opens an IPC channel. A node of Ottla ends when that closes, so also if this process gets SIGKILL. */
+  /** Opens an IPC channel. An Ottla node exits when the channel closes, so it ends even if this process is killed. */
   readonly hasChannel?: boolean
 }
 
@@ -33,7 +33,10 @@ process.once('exit', () => {
 
 const watchers = new Set<(output: string) => void>()
 
-/** Passes on the output of each program when it ends. Call the result to stop; that passes on the rest. */
+/**
+ * Calls `onOutput` with the output of each program when that program ends. The returned function stops watching, and
+ * calls `onOutput` for the programs that are still running.
+ */
 export function watchOutputs(onOutput: (output: string) => void): () => void {
   watchers.add(onOutput)
   return () => {
@@ -99,7 +102,7 @@ export class Program {
     return this.child.pid!
   }
 
-  /** What this process has printed. */
+  /** Returns everything that the program has printed. */
   output(): string {
     return readFileSync(this.logFile).subarray(this.#logStart).toString()
   }
@@ -119,7 +122,10 @@ export class Program {
     throw new Error(`${this.name} has ended with ${how}: see ${this.logFile}\n${this.lastLines()}`)
   }
 
-  /** Resolves when `isReady` does so with true. Throws if the program ends first, and kills it if time is up. */
+  /**
+   * Polls until `isReady` returns true. Throws if the program ends first.
+   * On a timeout, kills the program and throws.
+   */
   async until(isReady: () => Promise<boolean> | boolean, timeoutMs = START_MS_MAX): Promise<this> {
     const startedAt = performance.now()
     while (!(await isReady())) {
@@ -153,12 +159,15 @@ export class Program {
     this.child.kill(signal)
   }
 
-  /** Sends a signal to the program and its children, also to those that have outlived it. */
+  /** Sends a signal to the program's process group, which includes children that have outlived the program. */
   signalGroup(signal: NodeJS.Signals): void {
     if (this.child.pid !== undefined) ignoreError(() => process.kill(-this.child.pid!, signal))
   }
 
-  /** Lowers the priority against other sessions too. Linux may share the CPU by session before it looks at processes. */
+  /**
+   * Lowers the CPU priority of the program and of its session. Linux may divide the CPU among sessions first
+   * (autogroup), so the priority of the process alone is not enough.
+   */
   yieldCpu(niceness: number): void {
     ignoreError(() => setPriority(this.pid, niceness))
     ignoreError(() => writeFileSync(`/proc/${this.pid}/autogroup`, String(niceness)))
@@ -168,7 +177,7 @@ export class Program {
   kill(): void {
     if (!this.isRunning) return
     this.signalGroup('SIGKILL')
-    // Windows has no process groups.
+    // Also kill the process directly, because Windows has no process groups.
     this.child.kill('SIGKILL')
   }
 
@@ -180,7 +189,7 @@ export class Program {
     return status
   }
 
-  /** Sends a signal at once, and resolves like `ended`. */
+  /** Sends a signal, and resolves with the exit status. Kills the program if it has not ended after `timeoutMs`. */
   stop(signal: NodeJS.Signals = 'SIGTERM', timeoutMs = STOP_MS_MAX): Promise<number> {
     if (signal === 'SIGKILL') this.kill()
     else this.signal(signal)
@@ -188,7 +197,7 @@ export class Program {
   }
 }
 
-/** For calls that fail if the process has just ended. */
+/** Runs a call and ignores its error. Calls on a process fail if that process has just ended. */
 function ignoreError(call: () => void): void {
   try {
     call()

@@ -1,6 +1,6 @@
 /** Runs test files in one process, one after the other. support/shared-processes.ts writes the scripts that call it. */
 import asyncHooks, { type AsyncHook } from 'node:async_hooks'
-// The tests of the console replace the global timers.
+// Import the real timers, because the tests of the web console replace the global ones.
 import { setInterval, setTimeout } from 'node:timers'
 import { pathToFileURL } from 'node:url'
 
@@ -8,11 +8,13 @@ import { pathToFileURL } from 'node:url'
 const GRACE_MS = 60_000
 
 /**
- * Loads a file when the tests and `after` hooks of the previous one have ended. Each file must have a test.
+ * Runs test files in sequence. It loads each file after the tests and `after` hooks of the previous file have ended.
+ * Each file must contain a test.
  *
- * node:test follows each promise with an async hook, which takes about a sixth of the time of a test with many
- * promises. We enable that hook only while a file loads, because `describe` needs it. An uncaught error still fails the
- * run, but the report does not name its test. An `after` inside a test runs at the end of the file.
+ * node:test tracks every promise with an async hook, which takes about a sixth of the time of a test with many
+ * promises. We enable that hook only while a file loads, because `describe` needs it. As a result, an uncaught error
+ * still fails the run, but the report does not name its test. Also, an `after` hook that is registered inside a test
+ * runs at the end of the file.
  */
 export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): Promise<void> {
   const { createHook } = asyncHooks
@@ -32,7 +34,7 @@ export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): P
       setTimeout(() => process.exit(1), graceMs).unref()
     })
   }
-  // Otherwise a `process.exit(0)` would leave out the remaining tests unnoticed.
+  // Treat an early exit as a failure. Otherwise a `process.exit(0)` would silently skip the remaining tests.
   const onEarlyExit = () => (process.exitCode ||= 1)
   process.once('exit', onEarlyExit)
 
@@ -45,7 +47,8 @@ export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): P
   for (current of paths) {
     stall.refresh()
     const earlier = new Set(process.getActiveResourcesInfo())
-    // node:test runs the `after` hooks whenever no test is left, so the first test must wait for the end of the file.
+    // Hold back the first test until the whole file has loaded:
+    // node:test runs `after` hooks as soon as no test is left.
     let startTests = () => {}
     const loaded = new Promise<void>(resolve => (startTests = resolve))
     before(() => loaded)
@@ -53,7 +56,7 @@ export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): P
     await import(pathToFileURL(current).href).catch(error => void test(current, () => Promise.reject(error)))
     tracking?.disable()
     await new Promise<void>(resolve => {
-      // The inner hook comes after those that the tests have added.
+      // The nested hook is registered last, so it runs after all `after` hooks that the tests have added.
       after(() => after(() => resolve()))
       startTests()
     })

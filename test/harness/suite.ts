@@ -21,24 +21,27 @@ export interface Selection<Declared extends Flags> {
   readonly operands: readonly string[]
   /** The parts that `--only` names, or else all. */
   readonly parts: readonly string[]
-  /** Whether `--only` was given. A suite with long parts runs those that are named. */
+  /** True if `--only` was given. The named parts then run even if they normally need `--long`. */
   readonly isNarrowed: boolean
 }
 
 export interface SuiteDefinition<Declared extends Flags> {
   /** The first paragraph of the help text. */
   readonly about: string
-  /** The operands in the help text, such as `[PAGE]...`. Without it, operands are refused. */
+  /** The operands in the help text, such as `[PAGE]...`. If this is absent, the suite accepts no operands. */
   readonly operands?: string
-  /** The names of the parts, each with a line for the help text. They add the flag `--only`. */
+  /** The names of the parts, each with a line for the help text. A suite with parts gets the flag `--only`. */
   readonly parts?: Readonly<Record<string, string | { readonly about: string }>>
   readonly flags?: Declared
-  /** Installs what `run` needs. It adds the flag `--install`, which stops after it. */
+  /** Installs what `run` needs. A suite with this function gets the flag `--install`, which only installs. */
   readonly install?: (selection: Selection<Declared>) => Promise<unknown>
   readonly run: (context: SuiteContext, selection: Selection<Declared>) => Promise<unknown>
 }
 
-/** Runs a suite with its arguments, and ends the process: 0 if there were checks and all passed, 2 for bad usage. */
+/**
+ * Runs a suite and exits the process.
+ * The status is 0 if checks have run and all have passed, and 2 for a usage error.
+ */
 export type SuiteMain = (command: string, args: readonly string[]) => Promise<never>
 
 let hasEndedInOrder = false
@@ -96,7 +99,7 @@ async function runSuite<Declared extends Flags>(
   )
   if (misuse !== undefined) throw misuse
 
-  // A promise that the last check has left rejected shows only in the next turn of the event loop.
+  // Wait one turn of the event loop, so that an unhandled rejection from the last check is still reported.
   await nextTurn()
   for (const { name } of openChecks) report.fail(name, 'the suite has ended without waiting for this check')
   if (match !== '' && !report.names.some(name => name.includes(match))) {
@@ -105,7 +108,10 @@ async function runSuite<Declared extends Flags>(
   return report.end()
 }
 
-/** Cleans up after a signal or an uncaught error, and lets no other end of the process pass as a success. */
+/**
+ * Runs the clean-ups after a signal or an uncaught error.
+ * If the process exits early otherwise, marks the run as failed.
+ */
 function watchProcess(report: Report): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => abort(report, 130))
   process.on('uncaughtException', error => {
@@ -129,7 +135,7 @@ async function abort(report: Report, status: number): Promise<void> {
   await exitAfterOutput(status)
 }
 
-/** Exits although clients of a failed check may still be trying to reach their nodes. */
+/** Flushes the output and exits. The exit is explicit, because clients of a failed check may still be reconnecting. */
 export async function exitAfterOutput(status: number): Promise<never> {
   hasEndedInOrder = true
   for (const stream of [process.stdout, process.stderr]) await new Promise(resolve => stream.write('', resolve))
@@ -138,7 +144,10 @@ export async function exitAfterOutput(status: number): Promise<never> {
 
 /** Prints the result of each check as it arrives, and at the end how many passed. */
 class Report {
-  /** Checks fail when their processes are killed, which says nothing about the product. */
+  /**
+   * True after an interrupt.
+   * Later results are ignored, since checks then fail only because their processes are killed.
+   */
   isInterrupted = false
   readonly names: string[] = []
   readonly #startedAt = Date.now()

@@ -1,4 +1,7 @@
-/** Checks what comes from the table of suites. `UPDATE=1 npm test -- harness/suites` rewrites it. */
+/**
+ * Checks the files that are generated from the table of suites.
+ * `UPDATE=1 npm test -- harness/suites` rewrites them.
+ */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -26,7 +29,8 @@ test('each suite is in the manual and in .ci/run --long, and the nightly workflo
   const head = ['| Part | Suite | Question | Script | In each run |', '|---|---|---|---|---|']
   expectBetween('docs/internals/development.md', 'suites', [...head, ...rows].join('\n'))
 
-  // GitHub's runners have no cgroup v1, which Kubernetes needs here. Another job runs the tests on each Node.js.
+  // Leave out Kubernetes, whose suite needs cgroup v1, which GitHub's runners lack. Also leave the part 'tests' out of
+  // `eachChange`, because a separate job runs it on each Node.js version.
   const nightly = Object.keys(PARTS).filter(part => part !== 'kubernetes')
   const eachChange = nightly.filter(part => part !== 'tests' && SUITES.some(one => one.part === part && one.short))
   expectGenerated('.github/workflows/nightly.yml', /(part: \[).*(\])/, nightly.join(', '))

@@ -8,19 +8,20 @@ export interface SuiteRow {
   readonly folder?: string
   readonly question: string
   /**
-   * The arguments of each command of the short form, as for a shell. $SEED is the first seed, and $NEW_SEEDS and
-   * $NO_PULL are the flags of these names or nothing. A suite without a short form runs only with --long.
+   * The shell arguments of each command in the suite's short form. $SEED expands to the first seed. $NEW_SEEDS and
+   * $NO_PULL expand to the flags with those names if they were given. A suite without a short form runs only with
+   * --long.
    */
   readonly short?: readonly string[]
-  /** The same for the long form. Default: one command without arguments. */
+  /** The arguments of each command in the long form, written as in `short`. Default: one command without arguments. */
   readonly long?: readonly string[]
   /**
-   * The seconds that the longest command of the short form may take beside other suites. For a suite in the background,
-   * which gets the CPU last, these are seconds of CPU time.
+   * The time budget in seconds for the longest command of the short form, while other suites run too. For a suite with
+   * the load 'background', which gets the CPU last, the budget counts CPU time.
    */
   readonly budget?: number
   readonly load: Load
-  /** It uses the ports that the manual and the compose files name, so only one such suite runs at a time. */
+  /** True if the suite uses the fixed ports of the manual or the compose files. Only one such suite runs at a time. */
   readonly hasFixedPorts?: boolean
 }
 

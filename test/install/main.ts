@@ -56,7 +56,7 @@ function emptyProjectSteps(projectOn: ProjectOn, tarball: string): Step[] {
       for (const file of PROGRAMS) await project.run(['node', file])
     },
   })
-  // This version ends Node.js 20 with a segmentation fault when it is loaded.
+  // This version of the package crashes Node.js 20 with a segmentation fault as soon as it is loaded.
   const overrides = { 'fs-native-extensions': '1.6.0' }
   return [
     withPrograms('the git URL', 'Node.js 20', `git+file://${resolve('.')}`),
@@ -65,7 +65,7 @@ function emptyProjectSteps(projectOn: ProjectOn, tarball: string): Step[] {
   ]
 }
 
-/** All tools share one folder, which is installed by the first of them. */
+/** Returns the steps that try the package with other tools. They share one project, which the first step installs. */
 function toolSteps(projectOn: ProjectOn, tarball: string, toolsFolder: string): Step[] {
   const shared = projectOn('Node.js 20', 'projects')
   const path = (name: string) => join(shared.folder, name)

@@ -9,7 +9,7 @@ import { runOrThrow } from '../harness/process.js'
 const COMMAND_MS_MAX = 600_000
 const UNUSED_TARBALL_MS_MAX = 24 * 3_600_000
 
-/** Node.js spends 0.1 s of each start on extra certificates. Only commands that reach a registry need them. */
+/** The environment for commands that contact no registry. Without extra certificates, Node.js starts 0.1 s faster. */
 export const OFFLINE = { NODE_EXTRA_CA_CERTS: undefined }
 
 /** Variables in addition to those of this process. Undefined removes a variable. */
@@ -20,7 +20,7 @@ export interface Project {
   readonly folder: string
   /** The path of its Node.js. */
   readonly node: string
-  /** The variables of its commands. */
+  /** The environment variables for the project's commands. */
   readonly env: Variables
   /** Runs a command that needs no registry. Rejects with its output if it fails. */
   run(command: readonly string[], env?: Variables): Promise<void>
@@ -33,7 +33,7 @@ export function projectIn(folder: string, node = process.execPath): Project {
     ...Object.fromEntries(inherited.map(name => [name, undefined])),
     // npx must not install what is missing.
     npm_config_yes: 'false',
-    // Windows spells it `Path`.
+    // Look up the name of the PATH variable, because Windows spells it `Path`.
     [Object.keys(process.env).find(name => /^path$/i.test(name))!]: dirname(node) + delimiter + process.env.PATH,
     KAFKAJS_NO_PARTITIONER_WARNING: '1',
   }
@@ -57,9 +57,9 @@ export async function installInto(project: Project, args: readonly string[], man
   await npm(project, ['install', '--no-audit', '--no-fund', '--prefer-offline', '--loglevel=error', ...args])
 }
 
-/** Returns the argument for `npm install` that names the packed checkout. Suites share it until a file changes. */
+/** Packs the checkout, and returns the tarball as an argument for `npm install`. It is cached until a file changes. */
 export async function packedPackage(): Promise<string> {
-  // Older versions of npm run the build in spite of the flag. With the Node.js of this process, it has nothing to do.
+  // Older versions of npm run the build despite --ignore-scripts. Use our own Node.js, so that the build is up to date.
   const pack = (folder: string) => npm(projectIn('.'), ['pack', '--ignore-scripts', '--pack-destination', folder])
   const folder = await installed('tarball', hashPackedFiles(), pack)
   utimesSync(folder, new Date(), new Date())
@@ -68,11 +68,11 @@ export async function packedPackage(): Promise<string> {
     const usedAt = statSync(other, { throwIfNoEntry: false })?.mtimeMs ?? 0
     if (Date.now() - usedAt > UNUSED_TARBALL_MS_MAX) rmSync(other, { recursive: true, force: true })
   }
-  // Without the name, npm would unpack the tarball once more to find it out.
+  // Include the package name, or npm would unpack the tarball an extra time to read it.
   return `ottla@file:${join(folder, readdirSync(folder)[0]!)}`
 }
 
-/** npm packs the `files` of the manifest, and some of the files beside it. */
+/** Hashes everything that npm may pack: the `files` of package.json, and the files in the top folder. */
 function hashPackedFiles(): string {
   const hash = createHash('sha256')
   const add = (path: string): void => {

@@ -1,6 +1,7 @@
 /**
- * The Node.js versions that one tarball is installed on: the first and a recent release of each major version. Newer
- * native packages crash the old ones. 20.19 has the V8 version of 20.20, but crashes on its bytecode.
+ * The Node.js versions on which the tarball is installed: the first and a recent release of each major version, because
+ * newer native packages can crash old releases. 20.19 is included because it crashes on the bytecode of 20.20, although
+ * both have the same V8 version.
  */
 export const nodes = {
   'Node.js 20.0': '20.0.0',

@@ -1,6 +1,6 @@
 import { check, inParallel, type SuiteContext } from '../harness/checks.js'
 
-/** A check that is listed before it runs. */
+/** A named check that is collected in a list and runs later. */
 export interface Step {
   readonly name: string
   readonly run: () => Promise<unknown>

@@ -1,4 +1,4 @@
-/** Decides whether the tests kill a mutant, with as little CPU time as possible. docs/internals/mutants.md explains how. */
+/** Decides whether the tests kill a mutant, with as little CPU time as possible. See docs/internals/mutants.md. */
 import { readFileSync } from 'node:fs'
 import { compileMutant, compileProbes, type Mutant } from './mutants.js'
 import { compiledPathOf, type Sandbox } from './sandbox.js'
@@ -13,27 +13,36 @@ import {
 } from './test-files.js'
 
 const RECORDING_LIMITS = { cpu: 300, elapsed: 600 }
-/** Tests up to this distance always run, and their recordings must be of the current code. */
+/**
+ * The `distanceOf` the tests in the source's own folder. Tests up to this distance always run, and their recordings
+ * must come from the current code.
+ */
 const OWN_FOLDER = 1
 
 export interface Verdict {
   readonly killer: string | null
-  /** The number of test files that infect the mutant, and how many of them ran against it. */
+  /**
+   * The number of test files that infect the mutant (the mutation changes a value or drops a statement in their run),
+   * and how many of those files ran against it.
+   */
   readonly infecting: number
   readonly ran: number
 }
 
 export interface JudgeOptions {
-  /** The text of each source, and all of its mutants. One recording of a test file serves all of them. */
+  /** The text and the mutants of each source file. A single run of a test file probes all of these mutants. */
   readonly sources: ReadonlyMap<string, { readonly text: string; readonly mutants: readonly Mutant[] }>
   readonly cpuSecondsPerMutant: number
   readonly distanceMax: number
-  /** If false, a verdict only says whether a test file infects the mutant. */
+  /**
+   * If false, no mutant is run.
+   * A verdict then says only whether any test file reaches and is affected by the mutant.
+   */
   readonly runsMutants: boolean
 }
 
 export class Judge {
-  /** Test files that fail without a mutant. They never count. */
+  /** Test files that fail even without a mutant. Their failures never count as kills. */
   readonly #failing = new Set<TestFile>()
   readonly #options: JudgeOptions
   readonly #tests = listTestFiles()
@@ -57,7 +66,7 @@ export class Judge {
       const missing = tests.filter(test => find(test) === undefined)
       const unstarted = missing.filter(test => !this.#recordings.has(test))
       if (unstarted.length >= 20) console.log(`Recording what ${unstarted.length} test files reach.`)
-      // Jobs that need the same recordings share the work, and then wait for each other.
+      // First record the tests that no parallel job has started. Then wait for the recordings of the other jobs.
       for (const test of missing) if (!this.#recordings.has(test)) await this.#record(test, sandbox)
       for (const test of missing) await this.#record(test, sandbox)
 
@@ -77,7 +86,7 @@ export class Judge {
     return { killer: null, infecting, ran }
   }
 
-  /** Records a test file at most once per run. */
+  /** Runs a test file with probes, to record which mutants affect it. Each file is recorded at most once per run. */
   #record(test: TestFile, sandbox: Sandbox): Promise<void> {
     if (!this.#recordings.has(test)) this.#recordings.set(test, this.#runWithProbes(test, sandbox))
     return this.#recordings.get(test)!
@@ -112,7 +121,7 @@ export class Judge {
     const code = new Map([[mutant.path, compileMutant(this.#options.sources.get(mutant.path)!.text, mutant)]])
     const limits = { cpu: 2 * recording.cpu + 3, elapsed: 2 * recording.elapsed + 8 }
     let { end } = await sandbox.run(test.path, code, limits)
-    // An old recording does not prove that the test still passes without the mutant.
+    // If the recording is outdated, the test may now fail without the mutant too. Record it again to find out.
     if (end !== 'passed' && recording.version !== test.version) await this.#record(test, sandbox)
     if (this.#failing.has(test)) return false
     // A test with sockets or processes can fail by chance, and any test can stall on a loaded machine.
@@ -125,7 +134,10 @@ export class Judge {
   }
 }
 
-/** Prefers a recording of the current code. An older one can hide a kill, but it cannot cause one. */
+/**
+ * Finds a recording that has probed the mutant, preferably one of the current code. An older recording is safe: it can
+ * make us miss a kill, but never report a false one.
+ */
 function findRecording(test: TestFile, mutant: Mutant, mustBeCurrent: boolean): Recording | undefined {
   const usable = test.recordings.filter(recording => wasProbed(recording, mutant.id))
   return usable.find(({ version }) => version === test.version) ?? (mustBeCurrent ? undefined : usable.at(-1))

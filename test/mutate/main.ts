@@ -23,13 +23,13 @@ const FLAGS = {
   help: toggle('print this text'),
 }
 
-/** The mutants of one PATH, in the order in which they are judged. */
+/** The mutants of one PATH argument, in the order in which they are tested. */
 interface Group {
   readonly path: string
   readonly total: number
   readonly sample: readonly Mutant[]
 }
-/** `reached`: with --unreached, a test infects the mutant, but has not run against it. */
+/** `reached` occurs only with --unreached: the mutant affects a test, but that test has not been run against it. */
 type Outcome = 'killed' | 'survived' | 'equivalent' | 'reached'
 
 function readFlags() {
@@ -79,7 +79,10 @@ function describeSurvivor({ path, line, change, id, key }: Mutant, { infecting, 
   key:    ${key}`
 }
 
-/** With a time limit, only the judged beginning of a sample counts. Otherwise quick kills would raise the share. */
+/**
+ * Returns the summary line for a path. If the time limit has cut the run short, only the mutants before the first
+ * unfinished one count. Otherwise the kill rate would be too high, because kills finish sooner.
+ */
 function summarize({ path, total, sample }: Group, outcomes: ReadonlyMap<Mutant, Outcome>): string {
   const firstOpen = sample.findIndex(mutant => !outcomes.has(mutant))
   const judged = firstOpen < 0 ? sample : sample.slice(0, firstOpen)

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { parseSync, transformSync } from 'rolldown/utils'
 
-/** Replaces the text from `start` to `end`. If they are equal, it inserts. */
+/** Replaces the text from `start` to `end`. If both are equal, the edit is an insertion. */
 type Edit = readonly [start: number, end: number, text: string]
 /** A node of the ESTree. Its other fields depend on its type. */
 // biome-ignore lint/suspicious/noExplicitAny: rolldown does not export the types of the nodes.
@@ -18,7 +18,10 @@ export interface Mutant {
   readonly lastLine: number
   readonly change: string
   readonly edits: readonly Edit[]
-  /** Leaves the behaviour as it is, and reports the id if the mutant would have made a difference. */
+  /**
+   * Edits that keep the code's behaviour,
+   * but report the mutant's id whenever the mutant would have behaved differently.
+   */
   readonly probe: readonly Edit[]
 }
 
@@ -26,14 +29,14 @@ type Site = { node: Node; change: string; edits: Edit[]; probe: (id: string) => 
 
 const SHOWN_CODE_MAX = 100
 const MOVED_BOUNDS: Readonly<Record<string, string>> = { '<': '<=', '<=': '<', '>': '>=', '>=': '>' }
-/** Calls of the logger, assertions, the constructors of errors, and `super`, without which nothing compiles. */
+/** Calls that are not mutated: logging, assertions, error constructors, and `super`, which the compiler requires. */
 const IGNORED_CALLEE = /(^|[.#])logger(\??\.\w+|\[\w+\])$|^assert(\.\w+)?$|^super$|^\w*Error$/
 
 export function hashOf(...texts: string[]): string {
   return createHash('sha256').update(texts.join('\0')).digest('hex').slice(0, 12)
 }
 
-/** Whether the node only logs, asserts or builds a message. No test of correct code needs to notice a change in it. */
+/** Returns whether a syntax node only logs, asserts or builds a message. Tests need not notice changes in such code. */
 function isIgnored(node: Node, text: string): boolean {
   if (node.type === 'TemplateLiteral') return true
   if (node.type === 'ExpressionStatement' || node.type === 'ChainExpression') return isIgnored(node.expression, text)
@@ -49,7 +52,10 @@ function isIgnored(node: Node, text: string): boolean {
   return IGNORED_CALLEE.test(callee) || (assertions?.includes(callee) ?? false)
 }
 
-/** Lists the changes at one node. Inserted text never begins with a bracket, which would continue the line before it. */
+/**
+ * Lists the mutations of one syntax node. Inserted text never begins with a bracket, because without semicolons that
+ * would continue the previous line.
+ */
 function listSites(node: Node, text: string): Site[] {
   const show = (part: Node) => {
     const code = text.slice(part.start, part.end).replace(/\s+/g, ' ')
@@ -62,7 +68,7 @@ function listSites(node: Node, text: string): Site[] {
   const whenReached = (part: Node, change: string, edits: Edit[]): Site => {
     return { node: part, change, edits, probe: id => wrap(part, `$last($hit('${id}'), (`, '))') }
   }
-  // The condition is still evaluated. Therefore the mutant differs only if the condition has another value.
+  // Forces a condition to `value`. The condition is still evaluated, so the mutant keeps its side effects.
   const fix = (part: Node, value: boolean, change: string): Site => {
     const probe = (id: string) => wrap(part, `$differs('${id}', ${value}, (`, '))')
     return { node: part, change, edits: wrap(part, 'Boolean((', `, ${value}))`), probe }
@@ -120,7 +126,8 @@ export function findMutants(path: string, text: string): Mutant[] {
   visit(program as Node, '-')
   return found.map(site => {
     const { name, node, change, edits, probe } = site
-    // With the count in the key, a new guard cannot inherit the note of an equal one in the same function.
+    // Number identical mutants within a function, and put their total into the key. A newly added guard then cannot
+    // inherit the note that marks an older, identical guard as equivalent.
     const equal = found.filter(other => other.name === name)
     const key = equal.length === 1 ? name : `${name} #${equal.indexOf(site) + 1} of ${equal.length}`
     const id = hashOf(key)
@@ -145,9 +152,13 @@ export function compileMutant(text: string, mutant: Mutant): string {
   return compile(mutant.path, text, mutant.edits)
 }
 
-/** The compiled file appends the id of each infected mutant to `reportPath`, also in workers and child processes. */
+/**
+ * Compiles a file with probes for all its mutants. When a mutant would have behaved differently, its probe appends the
+ * mutant's id to `reportPath`. This also works in workers and child processes.
+ */
 export function compileProbes(path: string, text: string, mutants: readonly Mutant[], reportPath: string): string {
-  // Where probes begin at the same place, the outer one comes first. Their ends are only brackets, in any order.
+  // If probes begin at the same position, the outer one must open first.
+  // Their ends are just brackets, so need no order.
   const outerFirst = mutants.toSorted((a, b) => b.probe[1]![0] - a.probe[1]![0])
   return `import { appendFileSync as $append } from 'node:fs'
 const $seen = new Set()

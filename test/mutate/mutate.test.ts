@@ -74,7 +74,7 @@ test('a sample depends on the seed, but not on other code', () => {
     shuffle(findMutants('src/a.ts', text), seed).flatMap(({ id, key }) => (key.includes('| take |') ? [id] : []))
   assert.deepEqual(sample(`function other() {\n  list.push(0)\n}\n${SOURCE}`, 1), sample(SOURCE, 1))
   assert.notDeepEqual(sample(SOURCE, 2), sample(SOURCE, 1))
-  // A second, equal guard must not inherit the note of the first.
+  // Identical statements need different ids, so that a note that marks one as equivalent does not cover the other.
   const mutants = [...findMutants('src/a.ts', 'f()'), ...findMutants('src/a.ts', 'f()\nf()')]
   assert.equal(new Set(mutants.map(({ id }) => id)).size, 3)
 })

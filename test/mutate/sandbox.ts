@@ -12,12 +12,12 @@ const TICKS_PER_SECOND = 100
 export interface Times {
   /** Seconds of CPU time. */
   readonly cpu: number
-  /** Seconds since the start, without those in which the process waited for a free core. */
+  /** The elapsed seconds, not counting the time that the process waited for a free core. */
   readonly elapsed: number
 }
 
 export interface Run extends Times {
-  /** `busy` and `stalled` mean that the run exceeded its limit of `cpu` or `elapsed`. */
+  /** `busy` means that the run exceeded its `cpu` limit, and `stalled` that it exceeded its `elapsed` limit. */
   readonly end: 'passed' | 'failed' | 'busy' | 'stalled'
 }
 
@@ -25,7 +25,10 @@ export function compiledPathOf(source: string): string {
   return `dist/${source.replace(/\.ts$/, '.js')}`
 }
 
-/** Both times are nearly independent of the machine's load. Without Linux's /proc, both are the wall time. */
+/**
+ * Reads the CPU time and elapsed time of a process, both nearly independent of the machine's load. Without Linux's
+ * /proc, it returns the wall time for both.
+ */
 function readTimes(pid: number, wall: number): Times {
   try {
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ')
@@ -42,7 +45,10 @@ export class Sandbox {
   readonly reportPath = join(this.#root, 'infected')
   #pid: number | undefined
 
-  /** Node.js resolves `#src/` from the real place of package.json, so that file and dist/ cannot be links. */
+  /**
+   * Fills the sandbox.
+   * package.json and dist/ are copied, not linked: Node.js resolves `#src/` from their real path.
+   */
   fill(): void {
     for (const name of readdirSync('.')) {
       const filter = (path: string) => !path.endsWith('.map')
@@ -51,7 +57,7 @@ export class Sandbox {
     }
   }
 
-  /** Runs a test file until its first failure. `code` replaces the compiled form of the sources that are its keys. */
+  /** Runs a test file until its first failure. `code` maps source paths to the compiled code that replaces them. */
   async run(test: string, code: ReadonlyMap<string, string>, limits: Times): Promise<Run> {
     const temporary = mkdtempSync(join(this.#root, 't'))
     const originals = new Map<string, Buffer>()
@@ -63,13 +69,14 @@ export class Sandbox {
     writeFileSync(this.reportPath, '')
     const run = await this.#watch(test, temporary, limits)
     for (const [path, bytes] of originals) writeFileSync(path, bytes)
-    // The slow disk of a killed test removes itself a little later. Its folder then goes with the sandbox.
+    // A killed test may leave a slow disk mounted for a moment. In that case, the folder is removed with the sandbox.
     if (!hasMounts(temporary)) removeUnlessMounted(temporary)
     return run
   }
 
   async #watch(test: string, temporary: string, limits: Times): Promise<Run> {
-    // The environment is that of test/run.ts. A killed test cannot delete its files, so they go into the sandbox.
+    // Use the same environment as test/run.ts.
+    // Temporary files go into the sandbox, as a killed test cannot delete them.
     const hidden = /^(NODE_EXTRA_CA_CERTS|NODE_TEST_CONTEXT|OTTLA_(PROFILE|BOOTSTRAP_SERVER|COMMAND_CONFIG|REGISTRY))$/
     const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !hidden.test(name)))
     const env = {
@@ -119,7 +126,7 @@ export class Sandbox {
     try {
       if (this.#pid !== undefined) process.kill(-this.#pid, 'SIGKILL')
     } catch {
-      // All of its processes have ended.
+      // All processes of the group have already ended.
     }
     this.#pid = undefined
   }

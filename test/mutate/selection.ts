@@ -7,7 +7,7 @@ import { hashOf, type Mutant } from './mutants.js'
 export const PRODUCT_FOLDERS = ['protocol', 'storage', 'src']
 const EQUIVALENT_FOLDER = 'test/mutate/equivalent'
 
-/** Files named invariants.ts hold only assertions. */
+/** Lists the source files to mutate below `path`. It skips invariants.ts files, which contain only assertions. */
 export function listSources(path: string): string[] {
   const stats = statSync(path, { throwIfNoEntry: false })
   if (stats === undefined) throw new UsageError(`${path} does not exist.`)
@@ -35,7 +35,7 @@ export function parseDiff(diff: string): Changes {
   return changes
 }
 
-/** Includes changes that are not committed, and files that Git does not know yet. */
+/** Returns the lines that have changed since `revision`, including uncommitted changes and untracked files. */
 export function readChanges(revision: string): Changes {
   const git = (...args: string[]) => {
     const { status, stdout, stderr } = spawnSync(
@@ -58,7 +58,7 @@ export function readChanges(revision: string): Changes {
   return changes
 }
 
-/** Each mutant's place depends only on the seed and its key, so a sample mostly stays the same when the code changes. */
+/** Shuffles the mutants by a hash of seed and key, so that a sample stays mostly the same when the code changes. */
 export function shuffle(mutants: readonly Mutant[], seed: number): Mutant[] {
   const ranked = mutants.map(mutant => ({ mutant, rank: hashOf(String(seed), mutant.key) }))
   return ranked.sort((a, b) => (a.rank < b.rank ? -1 : 1)).map(({ mutant }) => mutant)

@@ -19,7 +19,7 @@ const CACHE = process.env.OTTLA_MUTATE_CACHE ?? join(homedir(), '.cache', 'ottla
 const CACHE_MS = 30 * 24 * 60 * 60 * 1000
 const NO_TEST_DATA = /\.c?tsx?$|node_modules|^(mutate|compat|bench|install)\/|^slow-tests\.txt$/
 
-/** A run with probes that has passed. `probed` names the list of all mutants that had a probe. */
+/** The result of a passing test run with probes. `probed` is the name of the stored list of all probed mutants. */
 export interface Recording extends Times {
   readonly version: string
   readonly probed: string
@@ -35,11 +35,14 @@ export interface Trial {
 
 export interface TestFile {
   readonly path: string
-  /** The compiled files and the built-in modules that it imports, directly or not. */
+  /** The compiled files and built-in modules that the test file imports, directly or indirectly. */
   readonly imports: ReadonlySet<string>
-  /** The hash of all these files, and of the data of all tests. */
+  /** A hash of all imported files and of all test data files. */
   readonly version: string
-  /** The cache has a file of JSON lines for each content of a test file. Several runs can append to it at once. */
+  /**
+   * The JSON lines file that caches results for this content of the test file.
+   * Several runs can append to it at once.
+   */
   readonly cachePath: string
   readonly recordings: Recording[]
   readonly trials: Trial[]
@@ -72,7 +75,7 @@ function pruneCache(): void {
 export function listTestFiles(): TestFile[] {
   pruneCache()
   const names = readdirSync('test', { recursive: true, encoding: 'utf8' })
-  // Nothing tells which transcripts and samples a test reads, so a change of one is a change of all tests.
+  // We cannot tell which data files a test reads, so a change in any of them gives all tests a new version.
   const dataFiles = names.filter(name => !NO_TEST_DATA.test(name) && statSync(`test/${name}`).isFile()).sort()
   const data = hashOf(...dataFiles.map(name => hashOf(name, readFileSync(`test/${name}`, 'latin1'))))
   return names
@@ -115,7 +118,10 @@ export function wasProbed({ probed }: Recording, id: string): boolean {
   return probedLists.get(probed)!.has(id)
 }
 
-/** 0 for the source's own test, 1 for the tests of its folder, 2 for those of the folder above, and 3 for all others. */
+/**
+ * Returns how far a test is from a source file: 0 for the source's own test, 1 for the tests of its folder, 2 for those
+ * of the parent folder, and 3 for all others.
+ */
 export function distanceOf(testPath: string, source: string): number {
   const folder = posix.dirname(source)
   const above = folder.includes('/') && posix.dirname(folder) !== 'src' ? posix.dirname(folder) : folder

@@ -90,7 +90,7 @@ test('unknown tagged fields survive a round trip in every flexible message', () 
 
 /** Reads and expects either a value or a ProtocolError. */
 function survives(name: string, version: number, frame: Buffer): void {
-  // Stack traces would take most of the time. The message of a failure has the bytes that reproduce it.
+  // Turn off stack traces, which would take most of the time. A failure's message has the bytes that reproduce it.
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = 0
   try {

@@ -48,7 +48,7 @@ import { EXPIRY_MS, HOST, HTTP_TOKEN, NODE_IDS, type SoakNodes } from './nodes.j
 interface Kind {
   /** How many objects of this kind a round creates. */
   readonly count: number
-  /** `variant` counts the objects of the round, so that each round has the same mix of endings. */
+  /** Creates and uses one object. `variant` is its index in the round, and selects how the object ends. */
   readonly churn: (round: Round, name: string, variant: number) => Promise<unknown>
 }
 
@@ -66,7 +66,7 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   schema: { count: 6, churn: registerSchema },
 }
 
-/** Creates the lasting topic, and turns on quotas and telemetry for all clients. */
+/** Creates the topic that lasts for the whole run, and enables quotas and telemetry for all clients. */
 export async function prepare(admin: Client): Promise<Pick<Round, 'topicId' | 'partitions'>> {
   await eventually(() => createTopic(admin, TOPIC, { partitions: NODE_IDS.length }))
   const rates = ['producer_byte_rate', 'consumer_byte_rate', 'request_percentage', 'controller_mutation_rate']
@@ -93,7 +93,7 @@ export async function scrape(nodes: SoakNodes): Promise<void> {
   }
 }
 
-/** Ends a connection inside a request, a TLS handshake or a login, with a reset or a normal close. */
+/** Breaks a connection during a request, a TLS handshake or SASL authentication, with a reset or a normal close. */
 async function breakConnection({ nodes, random }: Round, _name: string, variant: number): Promise<void> {
   const stage = (['request', 'handshake', 'login'] as const)[variant % 3]
   const tcp = connectTcp(nodes.port(random.pick(NODE_IDS), stage === 'request' ? 'PLAINTEXT' : 'SASL_SSL'), HOST)
@@ -106,7 +106,10 @@ async function breakConnection({ nodes, random }: Round, _name: string, variant:
   else socket.destroy()
 }
 
-/** A new client id writes, opens a fetch session and pushes metrics. It closes the session, or vanishes in a fetch. */
+/**
+ * Produces, opens a fetch session and pushes metrics under a new client id. The client then either closes the session,
+ * or disconnects while a fetch is waiting.
+ */
 function visit(round: Round, name: string, variant: number): Promise<void> {
   const partition = round.partitions[variant % NODE_IDS.length]!
   return withClient(connect(round.nodes, name), async client => {
@@ -166,7 +169,7 @@ async function transact(round: Round, transactionalId: string, variant: number):
   if (variant % 3 < 2) await ask(EndTxn, { ...producer, committed: variant % 3 === 0 }, one => one)
 }
 
-/** Limits the version that the client chooses. Its Produce requests are too old for newer transactions. */
+/** Caps the version of an API. The client's Produce requests are too old for the newer transaction protocol. */
 function upTo<Q extends Fields, R extends Fields>(version: number, api: Api<Q, R>): Api<Q, R> {
   return { ...api, versions: { ...api.versions, to: version } }
 }
@@ -180,7 +183,10 @@ function commitOffset(admin: Client, groupId: string, topic: string): Promise<un
   return admin.toCoordinator(groupId, OffsetCommit, request, ({ topics }) => topics[0]!.partitions)
 }
 
-/** The member of a group with an offset vanishes or leaves. The group then expires, or is deleted. */
+/**
+ * Commits an offset and joins the group. Depending on `variant`, the member then goes silent, leaves, or leaves and
+ * deletes the group. A group that is not deleted expires.
+ */
 async function joinGroup({ admin }: Round, name: string, variant: number, type: (typeof GROUP_TYPES)[number]) {
   await commitOffset(admin, name, TOPIC)
   const leave = await joinIdle(admin, type, name, TOPIC, EXPIRY_MS)
@@ -188,7 +194,10 @@ async function joinGroup({ admin }: Round, name: string, variant: number, type: 
   if (variant % 3 > 1) await deleteGroup(admin, name)
 }
 
-/** A share session acquires a record, and is closed or vanishes. Share groups never expire, so they are deleted. */
+/**
+ * Acquires a record in a share session, and then closes or abandons the session. It deletes the group afterwards,
+ * because share groups never expire.
+ */
 async function share(round: Round, groupId: string, variant: number): Promise<void> {
   const { admin, topicId } = round
   const partition = round.random.pick(round.partitions)
@@ -220,7 +229,7 @@ interface Acknowledgement {
   readonly acknowledgeTypes: readonly number[]
 }
 
-/** A replicated topic gets a config, a record, a fetch session and an offset of a lasting group, and is deleted. */
+/** Creates a replicated topic, gives it a config, a record, a fetch session and a committed offset, and deletes it. */
 async function useTopic(round: Round, name: string, variant: number): Promise<void> {
   const { admin } = round
   await createTopic(admin, name, { partitions: 1 })
@@ -232,7 +241,10 @@ async function useTopic(round: Round, name: string, variant: number): Promise<vo
   await deleteTopic(admin, name, topic!.id)
 }
 
-/** A user gets a password, an ACL, a quota and a token, and logs in over TLS with both and with a wrong password. */
+/**
+ * Gives a new user a password, an ACL, a quota and a delegation token. The user then authenticates over TLS with the
+ * password, with the token, and with a wrong password.
+ */
 async function logIn(round: Round, user: string, variant: number): Promise<void> {
   const { admin, nodes } = round
   const acl = {
@@ -249,7 +261,7 @@ async function logIn(round: Round, user: string, variant: number): Promise<void>
     quotaResource(admin, { user }).change([{ name: 'producer_byte_rate', value }], false)
   await Promise.all([createAcls(admin, acls), setQuota('1000000')])
   const credential = await setPassword(admin, user, 'secret', SCRAM_MECHANISMS[0]!, SCRAM_ITERATIONS_MIN)
-  // A node refuses a login until it has the metadata that the controller has just committed.
+  // Retry, because a node refuses the credentials until it has the metadata that the controller has just committed.
   const session = async <T>(login: Parameters<typeof scramLogin>, use: (client: Client) => Promise<T>) => {
     const security = await scramLogin(...login)
     return eventually(() => withClient(connect(nodes, user, security), use))
@@ -268,14 +280,14 @@ async function logIn(round: Round, user: string, variant: number): Promise<void>
   await Promise.all([deleteCredential(admin, credential), deleteAcls(admin, acls), setQuota(null)])
 }
 
-/** A subject gets a config and a schema of one of the three types, and is deleted permanently. */
+/** Gives a new subject a config and a schema of one of the three types, and then deletes it permanently. */
 async function registerSchema({ nodes, random }: Round, subject: string, variant: number): Promise<void> {
   const call = async (method: string, path: string, body?: object) => {
     const url = `http://${HOST}:${nodes.port(random.pick(NODE_IDS), 'registry')}${path}`
     const result = await webCall(url, { method }, body)
     assert.equal(result.status, 200, `${method} ${path}: ${JSON.stringify(result)}`)
   }
-  // The texts recur, because a registry caches the last 1,000 by design. Their ids and subjects are new each time.
+  // Reuse the schema texts in each round. The registry caches the last 1,000 texts, which would look like a leak.
   const name = `Record${variant}`
   const schemas = [
     { schemaType: 'AVRO', schema: JSON.stringify({ type: 'record', name, fields: [] }) },
@@ -285,7 +297,7 @@ async function registerSchema({ nodes, random }: Round, subject: string, variant
   await call('PUT', `/config/${subject}`, { compatibility: 'FULL' })
   await call('POST', `/subjects/${subject}/versions`, schemas[variant % 3])
   await call('POST', `/compatibility/subjects/${subject}/versions/latest`, schemas[variant % 3])
-  // Only the first subject is deleted as a whole, because that leaves a DELETE_SUBJECT record in the topic for ever.
+  // Delete only the first subject as a whole, because each such deletion leaves a permanent DELETE_SUBJECT record.
   const path = variant === 0 ? `/subjects/${subject}` : `/subjects/${subject}/versions/1`
   await call('DELETE', path)
   await call('DELETE', `${path}?permanent=true`)

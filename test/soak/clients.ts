@@ -1,4 +1,4 @@
-/** What the kinds of churn share: clients, and requests that fail the run if they are refused. */
+/** Helpers for all soak workloads: clients, and requests that fail the run if the broker refuses them. */
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
@@ -15,12 +15,12 @@ export const TOPIC = 'lasting'
 
 export interface Round {
   readonly nodes: SoakNodes
-  /** A super user whose connections stay open for the whole run, so that their end cannot hide a leak. */
+  /** A super user's client. It stays connected for the whole run, because a disconnect could free leaked memory. */
   readonly admin: Client
   readonly random: SeededRandom
   readonly topicId: string
   readonly partitions: readonly PartitionInfo[]
-  /** Runs a task in a later round, when the members that have vanished in this one have expired. */
+  /** Schedules a task for a later round, by which time the group members abandoned in this round have expired. */
   readonly later: (task: () => Promise<unknown>) => void
 }
 
@@ -30,7 +30,7 @@ export function connect(nodes: SoakNodes, clientId: string, security?: DialSecur
   return new Client(settings, () => {})
 }
 
-/** Runs `use` with a new client, and then closes its connections without a goodbye. */
+/** Runs `use` with a new client, and then closes the client's connections without ending its sessions. */
 export async function withClient<T>(client: Client, use: (client: Client) => Promise<T>): Promise<T> {
   try {
     await client.metadata([])

@@ -27,7 +27,7 @@ const FLAGS = {
 
 function planOf({ minutes, rounds, only, ...flags }: FlagValues<typeof FLAGS>) {
   const isVirtual = minutes === undefined
-  // With the virtual clock, all objects expire within their round. In real time, several rounds are alive at once.
+  // With the virtual clock, all objects expire within their round. In real time, they live for several rounds.
   const [roundMs, warmUpRounds] = isVirtual ? [180_000, 3] : [30_000, 6]
   const total = isVirtual ? rounds : Math.floor((minutes * 60_000) / roundMs)
   const roundsMin = warmUpRounds + JUDGED_ROUNDS_MIN
@@ -36,15 +36,15 @@ function planOf({ minutes, rounds, only, ...flags }: FlagValues<typeof FLAGS>) {
 }
 
 interface Tolerance {
-  /** What each round adds by design. */
+  /** The growth per round that is expected and is not a leak. */
   readonly perRound: number
-  /** How much the floor may differ by chance. It does not add up, so a longer run finds smaller leaks. */
+  /** The random variation that is allowed over the whole run. It is fixed, so a longer run finds smaller leaks. */
   readonly noise: number
 }
 
 /**
- * The heap grows because a log remembers up to 8,192 ended transactions, and a node up to 1,000 warnings. The files grow
- * by the DELETE_SUBJECT records of the registry.
+ * Returns the growth that is allowed for each measure. The heap may grow because a log remembers up to 8,192 ended
+ * transactions, and a node up to 1,000 warnings. Files may grow by the schema registry's DELETE_SUBJECT records.
  */
 const tolerances = (isVirtual: boolean): Partial<Record<keyof Sample, Tolerance>> => ({
   heap: { perRound: 3000, noise: isVirtual ? 50_000 : 600_000 },
@@ -107,13 +107,16 @@ async function soak(nodes: SoakNodes, plan: ReturnType<typeof planOf>): Promise<
   printRow('round', COLUMNS)
   await run(warmUpRounds, 'warm-up ')
   let problems = findGrowth(await run(rounds - warmUpRounds), isVirtual)
-  // Code that runs for the first time adds to the heap once. Among few rounds that looks like a leak, but only a leak
-  // grows again.
+  // Code that runs for the first time grows the heap once, which looks like a leak in a short run. So measure again:
+  // only a real leak keeps growing.
   if (problems.length > 0 && isVirtual) problems = findGrowth(await run(rounds - warmUpRounds), isVirtual)
   assert.ok(problems.length === 0, `${problems.join(', ')} (seed ${seed})`)
 }
 
-/** Prints the growth beside its limits, and describes what exceeds them. */
+/**
+ * Prints the growth of each measure next to its limit,
+ * and returns a message for each measure that exceeds its limit.
+ */
 function findGrowth(samples: readonly Sample[], isVirtual: boolean): string[] {
   const growthOf = (name: keyof Sample) => growthPerRound(samples.map(sample => sample[name]))
   const limitOf = (name: keyof Sample) => {

@@ -14,7 +14,7 @@ import type { Holdings, Question } from './probe.js'
 export const HOST = '127.0.0.1'
 export const HTTP_TOKEN = 'the-token-of-the-metrics'
 export const NODE_IDS = [1, 2, 3]
-/** How long producers, transactional ids, members, offsets and tokens last. It is the minimum for offsets. */
+/** The expiry time of producers, transactional ids, members, offsets and tokens. Offsets allow no shorter retention. */
 export const EXPIRY_MS = 60_000
 
 const CLUSTER_ID = 'b3R0bGEtc29hay0wMDAwMQ'
@@ -22,8 +22,8 @@ const LISTENERS = ['PLAINTEXT', 'SASL_SSL', 'CONTROLLER', 'http', 'registry'] as
 const CHECK_MS = 5000
 
 /**
- * With these flags, V8 frees buffers during a collection, and its own memory settles early: it neither compiles hot
- * functions again, which would look like a leak for a long time, nor discards cold ones, which would hide a leak.
+ * These flags make V8's memory usage stable. V8 frees buffers during a collection. It does not recompile hot functions,
+ * which would look like a leak, and it does not discard cold ones, which would hide a leak.
  */
 const V8_FLAGS = [
   '--expose-gc',
@@ -70,9 +70,9 @@ const SHORT_EXPIRY = {
   'max.incremental.fetch.session.cache.slots': 10,
 }
 
-/** Neither a busy machine nor a skip of the clock may make a node look dead. */
+/** Long timeouts, so that neither a busy machine nor a jump of the virtual clock makes a node look dead. */
 const PATIENCE = {
-  // The idle timeout would also close connections that a node has leaked.
+  // Disable the idle timeout, because it would hide leaked connections by closing them.
   'connections.max.idle.ms': 2 ** 31 - 1,
   ...each(600_000, [
     'controller.quorum.fetch.timeout.ms',
@@ -92,7 +92,10 @@ export interface Sample extends Holdings {
   readonly fileBytes: number
 }
 
-/** Three nodes apart from their clients: `ottla start` three times, or one process with a virtual clock. */
+/**
+ * Three nodes outside the clients' process.
+ * They run as three `ottla start`, or in one process with a virtual clock.
+ */
 export class SoakNodes {
   readonly folder: string
   readonly authority = CertificateAuthority.create({ now: Date.now(), days: 30 })
@@ -136,7 +139,10 @@ export class SoakNodes {
     }
   }
 
-  /** Measures the sum of all nodes. `snapshot` is the path for a heap snapshot of the first process. */
+  /**
+   * Measures the resource usage of all nodes together.
+   * If `snapshot` is a path, writes a heap snapshot of the first process there.
+   */
   async measure(snapshot: string | null): Promise<Sample> {
     const questions = this.#processes.map((_, index): Question => ({ snapshot: index === 0 ? snapshot : null }))
     const all = await Promise.all(this.#processes.map((child, index) => ask<Holdings>(child, questions[index]!)))
@@ -219,7 +225,7 @@ function receive<T>(program: Program, count: number): Promise<T> {
 
 /** Returns the size of each file below a path, and 0 for each folder. The nodes may delete files meanwhile. */
 function sizesIn(path: string): number[] {
-  // These files grow with each commit, and start again at 64 KiB. A short run would see only their growth.
+  // These files grow with each commit until they are reset at 64 KiB. Count that size, or they would look like a leak.
   if (/quorum-(committed|synced)$/.test(path)) return [Math.max(statSync(path).size, 64 * 1024)]
   try {
     const stats = statSync(path)

@@ -1,4 +1,4 @@
-/** Runs inside a process of nodes, and tells the soak suite what that process holds. It uses no code of the product. */
+/** Is loaded into each node process, and reports its resource usage to the soak suite. It uses none of Ottla's code. */
 import { readdirSync } from 'node:fs'
 import { writeHeapSnapshot } from 'node:v8'
 
@@ -30,5 +30,5 @@ process.on('message', (message: Question | object) => {
   process.send!(holdings)
 })
 
-// A controlled shutdown would wait for the other nodes, which are ending too.
+// Exit at once. A controlled shutdown would wait for the other nodes, which are exiting too.
 process.on('disconnect', () => process.exit(1))

@@ -1,10 +1,16 @@
-/** node virtual-nodes.js CLUSTER-ID FILE...: runs nodes in one process, on real sockets and files but a virtual clock. */
+/**
+ * Runs nodes in one process, with real sockets and files but a virtual clock. Usage:
+ * `node virtual-nodes.js CLUSTER-ID FILE...`
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { start } from '#src/cli/node/start.js'
 import { keepProcessAlive, replaceTime, soon } from '#src/runtime/node/real-time.js'
 import { VirtualClock } from '../support/virtual-clock.js'
 
-/** While clients work, the clock follows real time in steps of at most this, so a busy machine causes no timeouts. */
+/**
+ * While clients work, the clock follows real time.
+ * Each step is capped at this, so a busy machine causes no timeouts.
+ */
 const STEP_MS_MAX = 50
 /** Between two rounds, the clock jumps this far at a time, so that each periodic task runs once for each jump. */
 const JUMP_MS = 30_000
@@ -14,7 +20,7 @@ const QUIET_STEPS = 12
 const clock = new VirtualClock()
 clock.epochMs = Date.now()
 let steppedAt = performance.now()
-// Time also passes within a step, because a node that polls for the next request would otherwise spin until its end.
+// The clock also advances between steps. Otherwise a node that busy-polls for a request would spin until the next step.
 const sinceStep = () => Math.min(performance.now() - steppedAt, STEP_MS_MAX)
 const now = () => clock.now() + sinceStep()
 replaceTime({

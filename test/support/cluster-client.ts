@@ -13,7 +13,7 @@ interface ConnectChoices {
   readonly clientId?: string
   readonly connectTimeoutMs?: number
   readonly requestTimeoutMs?: number
-  /** TLS and the login. By default there is neither. */
+  /** The settings for TLS and SASL authentication. By default, the connection uses neither. */
   readonly security?: DialSecurity
 }
 
@@ -25,14 +25,14 @@ export function connectTo(address: string | number, { security, ...choices }: Co
   return Peer.connect(dialer, clock, { host, port: Number(port), clientId: 'test', ...timeouts, ...choices })
 }
 
-/** A connection that is closed after the test. */
+/** Opens a connection that is closed after the test. */
 export async function peerFor(t: TestContext, address: string | number, choices?: ConnectChoices): Promise<Peer> {
   const peer = await connectTo(address, choices)
   t.after(() => peer.close())
   return peer
 }
 
-/** The TLS context of a client that trusts `ca`. */
+/** Returns the TLS context of a client that trusts `ca`. */
 export async function clientTls(ca: string, identities: TlsSettings['identities'] = []) {
   const settings = { minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none', checksHost: true } as const
   return (await network.loadTls!()).createContext({ ...settings, cipherSuites: [], identities, trusted: [ca] })

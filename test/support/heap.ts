@@ -16,7 +16,7 @@ const PASSED = 'the heap test has passed'
 
 /** Like `test`, but runs the current file again in a new process, and only this test of it. */
 export function heapTest(name: string, body: () => void | Promise<void>): void {
-  // Files share processes, so only the stack tells which file has the test.
+  // Several test files share a process, so find the calling file in the stack trace.
   const file = fileURLToPath(/file:.*\.test\.js/.exec(new Error().stack!)![0])
   test(name, async () => {
     if (process.env[NAME_VARIABLE] === undefined) return runInOwnProcess(file, name)

@@ -53,7 +53,7 @@ export async function joinAndCommit(address: string, groupId: string, topic: str
   assert.ok(succeeded((await askAddress(address, OffsetCommit, commit, 6)).topics[0]!.partitions[0]!))
 }
 
-/** Throws unless the broker creates the topic. */
+/** Creates a topic, and throws if the broker refuses it. */
 export async function createTopicAt(address: string, topic: NewTopic): Promise<void> {
   const [created] = (await askAddress(address, CreateTopics, { topics: [topic], timeoutMs: 60_000 })).topics
   assert.equal(created!.errorCode, 0, `CreateTopics of ${topic.name}: ${created!.errorMessage}`)

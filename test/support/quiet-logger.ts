@@ -6,7 +6,7 @@ export interface LoggedLine {
   readonly fields: object
 }
 
-/** A logger that passes all lines to `write`, also those of its children. */
+/** Returns a logger that passes all lines to `write`, including those of its child loggers. */
 export function loggerOf(write: (level: LogLevel, fields: object, message: string) => void): Logger {
   const at = (level: LogLevel) => (fields: object, message: string) => void write(level, fields, message)
   const logger: Logger = {

@@ -49,7 +49,7 @@ export function testSeed(): number {
   return given === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(given)
 }
 
-/** Returns the body cut off, with changed or added bytes, or random bytes instead of it. */
+/** Returns a damaged copy of `body`: truncated, with changed or added bytes, or replaced by random bytes. */
 export function damaged(random: SeededRandom, body: Buffer): Buffer {
   const choice = random.below(4)
   if (choice === 0) return body.subarray(0, random.below(body.length + 1))

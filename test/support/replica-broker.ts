@@ -299,7 +299,7 @@ export class ReplicaBroker {
     this.publish()
   }
 
-  /** Changes dynamic options of the broker. */
+  /** Changes dynamic configs of the broker. */
   setBrokerConfig(config: Partial<ReplicationConfig>): void {
     Object.assign(this.#config, config)
     this.metadata.replay({

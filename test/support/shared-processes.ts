@@ -7,14 +7,14 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 /** Enough processes that the cores are evenly used. */
 const PROCESSES_PER_CORE = 4
 const NEEDS_OWN_PROCESS = [
-  // The file changes the process, listens to it or looks at what it holds.
+  // The test file changes global state, listens to process events, or inspects the process's resources.
   /\bprocess\.(?!(env|execPath|platform|versions?|pid|cwd|roles|js)\b)\w|process\.env\S* =[^=]|\(process\b(\.env)?,/,
   /globalThis|fake-browser|syncBuiltinESMExports/,
-  // The file repeats other test files, and a process loads each file only once.
+  // The test file imports other test files to run them again, but a process loads each file only once.
   /import\('.*\.test\.js'/,
   // Codecs are loaded once per process.
   /isCompressionLoaded|enableKeptDecoders/,
-  // These hooks would also run for the tests of later files.
+  // Top-level `beforeEach` and `afterEach` hooks would also run for the tests of later files.
   /^(before|after)Each\(/m,
 ]
 /** Their tests check what remains in the process, such as sockets and timers. */
@@ -34,13 +34,17 @@ export function scriptsOf(paths: readonly string[], cores: number): string[] {
   )
   const shared = others.filter(path => !isolated.includes(path))
   const filesPerProcess = Math.ceil(shared.length / (PROCESSES_PER_CORE * cores))
-  // Node.js starts the scripts in the order of their names. The long ones come first, so that the cores end together.
+  // Node.js starts the scripts in name order.
+  // The long ones sort first, so that all cores finish at about the same time.
   const scripts = isolated.map(path => writeScript('single', [path]))
   while (shared.length > 0) scripts.push(writeScript('group', shared.splice(0, filesPerProcess)))
   return [...scripts, ...plain.map(compiledPath)]
 }
 
-/** `runInTurn` relies on the moments at which node:test runs its hooks, and these differ between releases. */
+/**
+ * Returns whether `runInTurn` can run this test source on the current Node.js. It relies on when node:test runs its
+ * hooks, which differs between releases.
+ */
 export function canRunInTurn(text: string): boolean {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
   if (major > 24) return !/^(await|(const|let) .*\bawait) /m.test(text)

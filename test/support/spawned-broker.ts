@@ -8,7 +8,7 @@ import { responds } from '../harness/wire.js'
 
 const OUTPUT_KEPT_CHARS = 20_000
 
-/** The options of Node.js that run a process in the test mode for buffers. */
+/** The Node.js flags that load the buffer guard, which overwrites pooled buffers when they are released. */
 export const GUARDING_BUFFERS = ['--require', resolve('dist/test/support/buffer-guard.cjs')]
 
 /** An Ottla broker in its own process. */
@@ -34,7 +34,7 @@ export interface SpawnOptions {
   readonly launcher?: readonly string[]
 }
 
-/** Unit tests start brokers too, and must leave no files. */
+/** The brokers' log files. They are deleted at exit, because unit tests must leave no files behind. */
 const logFiles = new Set<string>()
 process.once('exit', () => {
   for (const file of logFiles) rmSync(file, { force: true })
@@ -51,8 +51,8 @@ export async function spawnBroker(options: SpawnOptions): Promise<SpawnedBroker>
   const whole = [...(options.launcher ?? []), process.execPath, ...args, '--log-level', 'warn', ...overrides]
   const logFile = join(tmpdir(), `ottla-broker-${process.pid}-${options.port}.log`)
   logFiles.add(logFile)
-  // Without a handler, Ctrl-C ends this process before it can kill the broker. Suites and benchmarks have a handler,
-  // and must not measure the channel.
+  // Without a SIGINT handler, Ctrl-C ends this process before it can kill the broker. An IPC channel then makes the
+  // broker exit too. Suites and benchmarks have a handler, and get no channel, which could affect their measurements.
   const hasChannel = process.listenerCount('SIGINT') === 0
   const program = new Program('the broker', whole, { logFile, niceness: 0, hasChannel })
   await program.untilServing(`127.0.0.1:${options.port}`)
@@ -67,7 +67,10 @@ export async function spawnBroker(options: SpawnOptions): Promise<SpawnedBroker>
   }
 }
 
-/** Whether ApiVersions version 0 succeeds. A failure takes at least a few ms. */
+/**
+ * Returns whether the broker answers ApiVersions v0.
+ * After a failure it pauses briefly, so callers can poll in a loop.
+ */
 export async function answers(port: number): Promise<boolean> {
   return (await responds(`127.0.0.1:${port}`)) || pause(5, false)
 }

@@ -19,7 +19,7 @@ export class VirtualClock implements Clock {
   /** Milliseconds since 1970 at `now()` 0. */
   epochMs = 1_700_000_000_000
 
-  /** `loopTurns`: how many turns of the event loop `settle` waits for. */
+  /** `loopTurns` is the number of event loop turns that `settle` waits for. */
   constructor(now: Millis = 1000, loopTurns = 1) {
     this.#now = now
     this.#loopTurns = loopTurns

@@ -52,7 +52,7 @@ export class WireClient {
   }
 }
 
-/** Puts a size before the bytes, by default their true one. */
+/** Prefixes the bytes with a 4-byte size field. By default, that field has their true length. */
 export function sized(bytes: Buffer, size = bytes.length): Buffer {
   const frame = Buffer.concat([Buffer.alloc(4), bytes])
   frame.writeInt32BE(size)

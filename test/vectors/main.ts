@@ -50,7 +50,7 @@ await defineSuite({
       })
     }
 
-    // Scripts read this line, which counts vectors. So it replaces the usual summary, which counts checks.
+    // Print the numbers of vectors instead of the usual summary, which counts checks. Scripts parse this line.
     console.log(`${passed} passed, ${failed} failed`)
     await exitAfterOutput(failed > 0 || passed === 0 ? 1 : 0)
   },

@@ -59,7 +59,7 @@ function produce(name: string, batchBytes: number): Work {
   }
 }
 
-/** The same work at a rate that both brokers sustain, so that their latencies are those of equal load. */
+/** Limits a workload to a rate that both brokers sustain, so that their latencies are compared under equal load. */
 function paced(work: Work, mibPerSecond: number): Work {
   const args = [...work.args, '--mib-rate', String(mibPerSecond)]
   return { ...work, name: `${work.name}, ${mibPerSecond} MiB/s`, args, figures: [p50, p99] }

@@ -1,4 +1,4 @@
-/** Times `ottla mirror verify` for a copy without differences, whose mirror has stopped. */
+/** Measures how long `ottla mirror verify` takes when source and target are equal and the mirror has stopped. */
 import assert from 'node:assert/strict'
 import { until } from '../../support/wait.js'
 import { OTTLA_MAIN, OTTLA_NODE } from '../brokers.js'

@@ -5,7 +5,7 @@ import { spawnBroker } from '../../support/spawned-broker.js'
 import { attachToBroker, startKafka, startOttla } from '../broker.js'
 import type { ScriptName } from './script.js'
 
-/** The options that both brokers need for comparable responses. */
+/** The broker configs that Ottla and Kafka need so that their responses are comparable. */
 export const OPTIONS: Readonly<Record<ScriptName, readonly string[]>> = {
   plain: [
     'group.streams.topology.description.plugin.class=org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin',
@@ -17,10 +17,13 @@ export const OPTIONS: Readonly<Record<ScriptName, readonly string[]>> = {
   secured: Object.entries(securedOptions()).map(option => option.join('=')),
 }
 
-/** Some records have the timestamp 0. The first run of retention, after 30 s, would delete them in a slow run. */
+/** Postpones retention. Its first run, after 30 s by default, would delete the test records with timestamp 0. */
 const NO_RETENTION = 'log.initial.task.delay.ms=3600000'
 
-/** Returns the address of a broker for a script. Unless one is `running`, it starts one that ends with the part. */
+/**
+ * Returns the address of the broker for a script: either `running`,
+ * or a new broker that stops when this part of the suite ends.
+ */
 export async function brokerFor(
   context: SuiteContext,
   name: ScriptName,

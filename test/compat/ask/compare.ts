@@ -22,14 +22,14 @@ export interface Comparison {
   /** The number of equal responses. */
   readonly same: number
   readonly differences: readonly Difference[]
-  /** Kafka's responses, if `Recording` was given. Ask.java describes the format. */
+  /** Kafka's responses, if the caller passed a `Recording`. Ask.java describes the format. */
   readonly responses: string
 }
 
 export interface Recording {
-  /** What Kafka's responses depend on besides the steps. It counts as a part of the script. */
+  /** Everything besides the requests that affects Kafka's responses. If it changes, the recording is out of date. */
   readonly setup: unknown
-  /** The responses of an earlier run, which stand in for Kafka. */
+  /** Kafka's responses from an earlier run. If they are present, no running Kafka is needed. */
   readonly responses?: string
 }
 

@@ -60,7 +60,10 @@ export const suite = defineSuite({
   },
 })
 
-/** Ottla takes part as in `--record`, so that Kafka gets the requests at the same pace. */
+/**
+ * Checks that Kafka still gives the recorded responses. The requests also go to Ottla, as they do with `--record`, so
+ * that Kafka receives them at the same pace as during the recording.
+ */
 function checkRecording(parent: SuiteContext, name: ScriptName): Promise<void> {
   return part(parent, name, context =>
     check(context, 'Kafka still gives the recorded responses', async () => {

@@ -1,4 +1,4 @@
-/** Kafka's responses to the short scripts, which spare the short form a running Kafka. */
+/** Stores Kafka's responses to the short scripts, so that the short form of the suite needs no running Kafka. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,7 +13,7 @@ const pathOf = (name: ScriptName) => join(compatDirectory, 'ask', 'recorded', `$
 
 export const howToRecord = (name: ScriptName) => `To record Kafka again: npm run compat -- ask --record --only ${name}`
 
-/** A recording is only valid for the same options and the same version of Kafka. */
+/** Returns the broker configs and the Kafka version. A recording is valid only while both stay the same. */
 export function setupOf(name: ScriptName): unknown {
   const pom = readFileSync(join(compatDirectory, 'oracle', 'pom-core.xml'), 'utf8')
   return { options: OPTIONS[name], versions: pom.match(/<version>.*?</g) }
@@ -33,7 +33,7 @@ export function assertRecorded(name: ScriptName, responses: string): void {
   assert.ok(stale.length === 0, [howToRecord(name), ...stale.slice(0, LINES_SHOWN)].join('\n'))
 }
 
-/** Some messages of Kafka print its request object, with ports and addresses in memory that differ in each run. */
+/** Removes Kafka's request objects from its error messages. Their ports and memory addresses differ in each run. */
 function withoutRequestObjects(responses: string): string {
   return responses.replace(/"Request Request\((?:[^"\\]|\\.)*"/g, '"Request Request(...)"')
 }

@@ -7,10 +7,10 @@ export const BROKER_LOGGER = 8
 export const CLIENT_METRICS = 16
 export const GROUP = 32
 
-/** A topic with one replica. */
+/** Returns a topic with one replica. */
 export const newTopic = (name: string, numPartitions = 1) => ({ name, numPartitions, replicationFactor: 1 })
 
-/** A topic with one partition and one option. */
+/** Returns a topic with one partition and one topic config. */
 export const topicWith = (topic: string, name: string, value: string) => ({
   ...newTopic(topic),
   configs: [{ name, value }],
@@ -19,7 +19,7 @@ export const topicWith = (topic: string, name: string, value: string) => ({
 export const createTopics = (topics: readonly object[], step?: Step) =>
   ask('CreateTopics', 7, { timeoutMs: 10_000, topics }, step)
 
-/** Metadata of one topic, which it does not create. */
+/** Requests the metadata of one topic, without creating the topic automatically. */
 export const metadataOf = (name: string, step?: Step) =>
   ask('Metadata', 12, { topics: [{ name }], allowAutoTopicCreation: false }, step)
 
@@ -29,13 +29,13 @@ export const saveTopicId = (name: string) =>
 
 export type Change = readonly [name: string, operation: number, value: string | null]
 
-/** A resource of IncrementalAlterConfigs. */
+/** Builds one resource of an IncrementalAlterConfigs request. */
 export function changing(resourceType: number, resourceName: string, changes: readonly Change[]) {
   const configs = changes.map(([name, configOperation, value]) => ({ name, configOperation, value }))
   return { resourceType, resourceName, configs }
 }
 
-/** Sets options of a group, and waits until the broker shows the last one. */
+/** Sets group configs, and waits until the broker reports the last of them. */
 export function configureGroup(
   resourceName: string,
   configs: readonly { name: string; configOperation?: number; value: string }[],

@@ -62,11 +62,11 @@ const securedParts: Parts = {
   logins: loginSteps,
 }
 
-/** Each script has brokers of its own. */
+/** The parts of each script. Each script runs against its own brokers. */
 const scripts = { plain: parts, secured: securedParts }
 export type ScriptName = keyof typeof scripts
 
-/** The name of a script stands for all its parts. */
+/** The names by which parts can be selected. The name of a script selects all parts of that script. */
 export const PART_NAMES = Object.keys({ ...scripts, ...parts, ...securedParts })
 
 /** Returns the chosen parts of a script: valid and invalid requests of every API at every version boundary. */

@@ -1,6 +1,6 @@
 /**
- * The time of the records, which both brokers accept. Other times in a script must differ from it by whole hours,
- * because a recording recognizes them by that.
+ * The timestamp of the test records, which both brokers accept. Any other timestamp in a script must differ from it by
+ * whole hours: that is how a recording recognizes the timestamps that it must store relative to `NOW`.
  */
 export { NOW } from '../../support/guarded-requests.js'
 
@@ -76,5 +76,8 @@ export function untilLed(topic: string, partitions = 1): Step[] {
 /** The part of a step that repeats it until a field of its response has a value. */
 export const retryUntil = (pointer: string, value: unknown): Step => ({ retry: { pointer, until: value } })
 
-/** The next numbers of marker changes. `script` resets them, so that a script does not depend on an earlier one. */
+/**
+ * Counters for the dummy ACLs and group configs that a script writes to find out when its earlier changes have taken
+ * effect. `script` resets the counters, so that one script does not depend on another.
+ */
 export const markers = { acl: 0, streams: 0 }

@@ -55,7 +55,7 @@ function isKnownFailure(input: Case, error: string | undefined): boolean {
   return holdsUninitialized(input.group)
 }
 
-/** Returns the counts. Throws with the shortest difference unless all results are equal. */
+/** Compares Ottla's assignments with Kafka's, and returns a summary. If any differ, throws with the shortest case. */
 async function compare(kafka: KafkaAssignors, { history }: Check, count: number, seed: number): Promise<string> {
   const random = new SeededRandom(seed)
   const cases = casesOf(Infinity, () => history(random))

@@ -51,7 +51,10 @@ export class PartitionClient {
     return this.#send(topic, index, buildBatch({ records: stamp(records), compression, ...producer }))
   }
 
-  /** Returns no bytes only at the end of the log. Before it, an empty response means that the disk is slow. */
+  /**
+   * Fetches batches from an offset.
+   * Retries an empty response before the log end, which means that the disk is slow.
+   */
   fetch(topic: string, partition: number, fetchOffset: number): Promise<Buffer> {
     const topics = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 4_000_000 }] }]
     return this.#retry(`a fetch from ${topic}`, async () => {

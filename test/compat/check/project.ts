@@ -57,7 +57,7 @@ export class Project {
     return report
   }
 
-  /** The command lines of the processes that work in the folder. */
+  /** Returns the command lines of the processes that work in the folder. */
   processes(): string[] {
     return readdirSync('/proc').flatMap(id => {
       try {

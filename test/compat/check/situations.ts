@@ -13,7 +13,7 @@ type Situation = (create: (files?: Readonly<Record<string, string>>) => Project)
 const QUICK = '--done done.txt --scenario lost-response'
 const AVRO = '{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}'
 
-/** A kafkajs consumer with these options for `run`. */
+/** Returns the source file of a kafkajs consumer that passes these options to `run`. */
 function consumerWith(options: string): Record<string, string> {
   return {
     'app.mjs': `
@@ -127,7 +127,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
 
   async 'an input of three records with a schema is reused with new ids'(create) {
     const project = create({
-      // The value is a schema id of five bytes, a length and the id.
+      // Skip the five bytes of the schema header and the length byte of the Avro string. The rest is the order's id.
       ...consumerWith('eachMessage: ({ message }) => work(message.value.subarray(6))'),
       'orders.csv': 'id\r\nink\r\npen\r\nnib\r\n',
       'order.avsc': AVRO,

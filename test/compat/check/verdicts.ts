@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { Project } from './project.js'
 
-/** A consumer, and what the check must say about it. One without `fix` must pass. */
+/** A consumer, and the verdict that `ottla check` must give. If `fix` is absent, the consumer must pass. */
 export interface Case {
   readonly consumer: string
   readonly flags?: string
@@ -14,7 +14,7 @@ const STOPS = '--done done.txt --scenario sigterm'
 const CRASHES = '--done done.txt --scenario work-crash'
 const EARLY = /^OffsetCommit of offset \d+ arrived before/
 
-/** Consumers that pass take longer, so they come first. */
+/** The consumers to check. Those that pass take longer to check, so they come first. */
 export const CASES: readonly Case[] = [
   { consumer: 'with_kafka_python.py default' },
   { consumer: 'with_confluent.py store' },
@@ -50,7 +50,7 @@ export const CASES: readonly Case[] = [
   { consumer: 'share.mjs early', fix: /Acknowledge a record only after/, cause: /acknowledgement of offset/ },
 ]
 
-/** Returns a remark with the duration of the check. */
+/** Checks a consumer, and asserts the expected verdict. Returns the duration of the check as text for the report. */
 export async function expectVerdict(project: Project, { consumer, flags, fix, cause }: Case): Promise<string> {
   const report = await project.check(project.commandOf(consumer), flags)
   const shown = `${report.text}\n${report.output}`

@@ -45,7 +45,7 @@ export async function clusterChecks(context: SuiteContext, cluster: StartedClust
   )
 }
 
-/** Needs no Java, and kills only one node. */
+/** Runs the short set of cluster checks, which needs no Java and kills only one node. */
 export async function shortClusterChecks(context: SuiteContext, cluster: StartedCluster): Promise<void> {
   await check(context, EACH_ADDRESS, () => eachAddress(cluster.addresses))
   await check(context, THROUGH_EACH, () => throughEach(context, cluster.addresses))

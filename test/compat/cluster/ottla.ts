@@ -50,7 +50,7 @@ export async function startOttlaCluster(context: SuiteContext, overrides: readon
     for (const [, node, pid] of program.output().matchAll(/^broker-(\d) .*; process (\d+)/gm))
       pids.set(Number(node) - 1, Number(pid))
   }
-  /** Sends SIGINT like Ctrl-C in a terminal: to npm, its shell and the command. */
+  /** Sends SIGINT to npm, its shell and the cluster command, as Ctrl-C in a terminal does. */
   const interrupt = async () => {
     const targets = [...groups, ...pids.values()]
     for (const group of groups.splice(0)) send('SIGINT', group)
@@ -87,13 +87,13 @@ export async function startOttlaCluster(context: SuiteContext, overrides: readon
   }
 }
 
-/** The nodes of `npm run cluster` are no children of this process, so their end causes no event. */
+/** Polls until these processes have ended. They are not children of this process, so there is no exit event. */
 async function untilGone(targets: readonly number[]): Promise<void> {
   const wait = { what: 'the nodes to end', timeoutMs: STOP_TIMEOUT_MS, pause: 20 }
   await until(() => !targets.some(target => send(0, target)), Boolean, wait)
 }
 
-/** Returns whether the process or the group exists. */
+/** Sends a signal to a process or process group, and returns whether that target exists. */
 function send(signal: NodeJS.Signals | 0, target: number): boolean {
   try {
     return process.kill(target, signal)

@@ -1,4 +1,4 @@
-/** Three nodes that can be killed and restarted one by one (0, 1, 2). They are removed with their part. */
+/** Three nodes that can be killed and restarted by index (0, 1, 2). They are removed when the suite's part ends. */
 export interface StartedCluster {
   readonly name: string
   /** host:port of each node. */

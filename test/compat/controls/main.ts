@@ -13,7 +13,7 @@ import { processChecks } from './processes.js'
 import { StartedNodes } from './started-node.js'
 
 const CHECKS = { ...faultChecks, ...kafkajsChecks, ...pageChecks, ...fixtureChecks, ...processChecks }
-/** Most of the time, clients wait before a retry. */
+/** The number of checks that run in parallel. They need little CPU, because their clients mostly wait to retry. */
 const JOBS = 2
 
 export const suite = defineSuite({

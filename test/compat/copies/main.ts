@@ -8,10 +8,10 @@ import { paddedCopies, slowDisk, stalledDisk } from './slow-disk.js'
 import { slowStore } from './slow-store.js'
 import { upgrade } from './upgrade.js'
 
-/** This release takes empty fetch responses for compaction. */
+/** A release with a known bug: it mistakes an empty fetch response for a gap that compaction has left. */
 const RELEASE = '0.10.0'
 
-/** `copier` is the version of `ottla` that mirrors, backs up and restores. */
+/** Runs one part of the suite. `copier` is the `ottla` program that mirrors, backs up and restores. */
 type Run = (context: SuiteContext, copier: string) => Promise<void>
 
 const PARTS: Readonly<Record<string, { about: string; run: Run }>> = {

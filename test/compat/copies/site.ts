@@ -16,7 +16,10 @@ const POLL_MS = 250
 const BATCH_RECORDS = 100
 const VALUE_BYTES = 500
 
-/** A source and a target of one node each, and a folder for backups. `script` is always a version of `ottla`. */
+/**
+ * A source cluster and a target cluster of one node each, and a folder for backups. In the methods, `script` is the
+ * path of the `ottla` version to run.
+ */
 export class Site {
   readonly context: SuiteContext
   readonly source: string
@@ -39,7 +42,7 @@ export class Site {
     })
   }
 
-  /** Starts the formatted `source` and a new target. Both are removed with the part. */
+  /** Starts `source`, which is formatted already, and a new target cluster. Both are removed when the part ends. */
   static async start(context: SuiteContext, source: MixedCluster): Promise<Site> {
     context.defer(() => source.remove())
     const target = await MixedCluster.make(planNodes('ottla', 1), withoutJava(), {})
@@ -48,7 +51,10 @@ export class Site {
     return new Site(context, source.allAddresses, target.allAddresses)
   }
 
-  /** Retries, because a new cluster refuses topics until its broker has registered. */
+  /**
+   * Creates a topic in the source.
+   * It retries, because a new cluster refuses topics until its broker has registered.
+   */
   async createTopic(name: string, configs: readonly string[], partitions = 1): Promise<void> {
     const flags = [`--partitions ${partitions}`, ...configs.map(one => `--config ${one}`)].join(' ')
     await eventually(() => ottla(builtOttla(), `topics create ${name} ${flags} -b ${this.source}`), SETTLE_MS)
@@ -83,20 +89,20 @@ export class Site {
     mirror.assertRunning()
   }
 
-  /** Waits until the target has the end offset of the source, whatever is before it. */
+  /** Waits until the target has the same end offset as the source. It does not compare the records. */
   async untilSameEnd(topic: string): Promise<void> {
     const end = await this.sourceClient.offset(topic, 0, 'end')
     await this.untilMirrored(async () => assert.equal(await this.targetClient.offset(topic, 0, 'end'), end))
   }
 
-  /** The promotion must say that nothing is missing. */
+  /** Promotes the target, and asserts that the promotion reports no missing data. */
   async promote(script: string): Promise<void> {
     const line = `mirror promote --yes --json --wait ${SETTLE_MS}ms -b ${this.target}`
     const { isCaughtUp, hasExactOffsets, missing }: Promotion = JSON.parse(await ottla(script, line))
     assert.deepEqual({ isCaughtUp, hasExactOffsets, missing }, { isCaughtUp: true, hasExactOffsets: true, missing: [] })
   }
 
-  /** The backup must end with status 0. Resolves with the number of bytes that it has added. */
+  /** Makes a backup, which must exit with status 0. Resolves with the number of bytes that the backup has added. */
   async backUp(script: string): Promise<number> {
     return JSON.parse(await ottla(script, `backup ${this.backups} --json -b ${this.source}`)).addedBytes
   }
@@ -144,7 +150,7 @@ function attempt(script: string, line: string) {
   return run(process.execPath, [script, ...line.split(' ')], { timeoutMs: 2 * SETTLE_MS })
 }
 
-/** Runs a version of `ottla` with the words of the line. The status must be 0. Returns the standard output. */
+/** Runs the `ottla` at `script` with the arguments in `line`, and returns its stdout. Throws unless the status is 0. */
 export async function ottla(script: string, line: string): Promise<string> {
   return outputOf(`ottla ${line}`, await attempt(script, line))
 }

@@ -1,4 +1,7 @@
-/** Copies a compacted topic from a node whose disk hangs or is slow. Ottla then answers fetches without records. */
+/**
+ * Tests mirrors and backups of a compacted topic whose disk hangs or is slow,
+ * so that Ottla sends empty fetch responses.
+ */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -12,10 +15,10 @@ import { readRecords, Site } from './site.js'
 
 const TOPIC = 'table'
 const STALL_MS = 7000
-/** Ottla assumes that records are cached for this long after their append. */
+/** Ottla assumes that records stay in the page cache for this long after they are appended. */
 const FRESH_MS = 2000
 
-/** The source has `keys` records in one compacted topic. Its metadata log is on another disk. */
+/** Starts a source with `keys` records in a compacted topic on a slow disk. The metadata log is on a normal disk. */
 async function startOnSlowDisk(context: SuiteContext, kind: Kind, keys: number) {
   const disk = await SlowDisk.create(512)
   context.defer(() => disk.close())
@@ -24,20 +27,23 @@ async function startOnSlowDisk(context: SuiteContext, kind: Kind, keys: number) 
   const programs = kind === 'kafka' ? await installPrograms() : withoutJava()
   const source = await MixedCluster.make({ ...plan, options: { ...plan.options, ...folders } }, programs, {})
   const site = await Site.start(context, source)
-  // A process that waits for a stalled disk cannot be killed.
+  // Resume the disk during the clean-up, because a process that waits for a stalled disk cannot be killed.
   context.defer(() => disk.resume())
   await site.createTopic(TOPIC, ['cleanup.policy=compact'])
   await site.write(TOPIC, 0, keys)
   return { site, disk }
 }
 
-/** Empties the cache. With fresh records, the node would block on the disk instead of sending empty responses. */
+/**
+ * Evicts the topic from the page cache, after waiting until the node no longer assumes that the records are cached.
+ * Otherwise the node would block on the disk instead of sending empty responses.
+ */
 async function coolDown(disk: SlowDisk): Promise<void> {
   await pause(FRESH_MS)
   await disk.evict(TOPIC)
 }
 
-/** Runs `body` with a cold cache, while the disk reads 1 MB/s. Fails unless `body` has made it read. */
+/** Runs `body` with a cold page cache and a disk that reads 1 MB/s. Fails if `body` causes no disk read. */
 async function whileSlow<T>(disk: SlowDisk, body: () => Promise<T>): Promise<T> {
   await coolDown(disk)
   await disk.throttle({ megabytesPerSecond: 1 })
@@ -101,7 +107,10 @@ export async function slowDisk(context: SuiteContext, copier: string, kind: Kind
   })
 }
 
-/** `released` takes a slow disk for compaction: it moves to the end offset without the records before it. */
+/**
+ * Checks how this version handles incomplete backups and mirrors made by `released`. That release mistakes a slow disk
+ * for compaction, and skips to the end offset without copying the records.
+ */
 export async function paddedCopies(context: SuiteContext, released: string): Promise<void> {
   const current = builtOttla()
   const { site, disk } = await startOnSlowDisk(context, 'ottla', 20_000)

@@ -10,11 +10,17 @@ import { installPrograms } from '../mixed/programs.js'
 import { localTieredStorage, tieredNode } from '../tiered/nodes.js'
 import { Site } from './site.js'
 
-/** The tiered topic is first in a fetch, so its remote read takes the room of the compacted topic in the response. */
+/**
+ * The tiered topic sorts first in a fetch,
+ * so its remote read leaves no room in the response for the compacted topic.
+ */
 const [TIERED, COMPACTED] = ['archive', 'table']
 const SLOW_READS = 12
 
-/** Kafka gives up a remote read after 500 ms by default, and then answers without records and without an error. */
+/**
+ * Tests copying from a Kafka with slow tiered storage. By default, Kafka abandons a remote read after 500 ms, and then
+ * responds with neither records nor an error.
+ */
 export async function slowStore(context: SuiteContext, copier: string): Promise<void> {
   const fixtures = join(await localTieredStorage(), '*')
   const file = join(compatDirectory, 'copies', 'SlowStore.java')

@@ -74,7 +74,10 @@ export async function upgrade(context: SuiteContext, released: string): Promise<
   }
 }
 
-/** Compaction leaves gaps, and then has nothing to do: later records stay in the active segment. */
+/**
+ * Creates the topics, and waits until compaction has left gaps in the compacted one. Compaction does not change that
+ * topic again, because later records stay in the active segment.
+ */
 async function createTopics(site: Site): Promise<void> {
   for (const topic of [INPUT, OUTPUT]) await site.createTopic(topic, [], PARTITIONS[topic]!.length)
   await site.createTopic(COMPACTED, ['cleanup.policy=compact', 'segment.bytes=1048576', 'min.cleanable.dirty.ratio=0'])
@@ -95,7 +98,7 @@ async function untilProgressArrives(site: Site, ledger: Ledger): Promise<void> {
   await site.untilSameEnd(COMPACTED)
 }
 
-/** Whether the state topic has batches that their partition in the target lacks. */
+/** Returns whether the mirror has staged batches in its state topic that it has not yet written to their partition. */
 async function hasStagedBatches({ targetClient }: Site): Promise<boolean> {
   const end = await targetClient.offset(...STAGING, 'end')
   if (end === (await targetClient.offset(...STAGING, 'start'))) return false

@@ -56,7 +56,7 @@ export async function installCounters(folder: string): Promise<void> {
   await runOrThrow('cc', ['-shared', '-fPIC', '-O1', '-fno-builtin', '-o', join(folder, 'copies.so'), source])
 }
 
-/** Runs a broker under strace until the part ends. `folder` is that of `installCounters`. */
+/** Runs a broker under strace until this part of the suite ends. `folder` is the result of `installCounters`. */
 export async function startCountedBroker(
   context: SuiteContext,
   folder: string,

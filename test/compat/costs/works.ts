@@ -123,8 +123,9 @@ async function countCatchUp(broker: CountedBroker, cachedBytes: number): Promise
 }
 
 /**
- * Small fetches within the first MiB of each file must cost the same, whether or not the rest of the file is cached.
- * Together they read more than the 4 MiB of blocks that a broker keeps itself, which would hide the difference.
+ * Counts the cost of small fetches within the first MiB of each file. The cost must not depend on whether the rest of
+ * the file is in the page cache. The fetches read more than 4 MiB in total, because the broker's own block cache of
+ * that size would otherwise hide the difference.
  */
 async function countRefetch(broker: CountedBroker, cachedBytes: number): Promise<Window> {
   const partitions = range(topics.old.numPartitions)

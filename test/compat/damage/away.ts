@@ -1,4 +1,7 @@
-/** A replica of compacted topics is away until the others have removed the tombstones and markers that it missed. */
+/**
+ * Tests a replica of compacted topics that stays offline until the others have removed the
+ * tombstones and transaction markers that it missed.
+ */
 import assert from 'node:assert/strict'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { askAddress } from '../../support/cluster-client.js'
@@ -12,7 +15,7 @@ import { checkEachReplica, newProducer, onEachNode, SMALL_SEGMENTS, untilAllPass
 const TOPIC = 'accounts'
 const GROUP = 'retired'
 
-/** A day becomes a moment. */
+/** Topic configs that make compaction remove tombstones almost at once, instead of after a day. */
 export const QUICK_COMPACTION = {
   ...SMALL_SEGMENTS,
   'cleanup.policy': 'compact',
@@ -80,7 +83,7 @@ function batchesOf(cluster: Cluster, topic: string, id: number) {
   return checkBatches(readSegments(cluster.folder(topic, id)), true)
 }
 
-/** Keeps segments rolling until the running nodes have no trace of the deletions and transactions. */
+/** Rolls segments until compaction has removed all tombstones, markers and old records from the running nodes. */
 function untilForgotten(cluster: Cluster): Promise<void> {
   return cluster.eventually(async () => {
     await produce(cluster, TOPIC, [[newRecord('filler', '')]])

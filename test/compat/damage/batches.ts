@@ -33,7 +33,7 @@ export function hasValidChecksum({ bytes }: Batch): boolean {
   return bytes[16] === 2 && ~crc === bytes.readInt32BE(17)
 }
 
-/** Returns the batches up to the first bytes that are no whole batch. */
+/** Parses consecutive batches, and stops at the first bytes that do not form a complete batch. */
 export function parseBatches(content: Buffer): Batch[] {
   const batches: Batch[] = []
   for (let position = 0; position + HEADER_BYTES <= content.length; ) {
@@ -88,7 +88,10 @@ export function entriesOf({ bytes, baseOffset }: Batch): Entry[] {
   return entries
 }
 
-/** Compaction may leave a control batch without its record. Such a batch ends no transaction. */
+/**
+ * Returns the type of a transaction marker.
+ * Returns null for a data batch, and for a control batch whose record compaction has removed.
+ */
 export function markerOf(batch: Batch): 'abort' | 'commit' | null {
   const key = batch.isControl ? entriesOf(batch)[0]?.key : null
   return key ? (key.readInt16BE(2) === 0 ? 'abort' : 'commit') : null

@@ -1,4 +1,4 @@
-/** A producer and a consumer of single requests. Like most clients, the consumer checks no checksums. */
+/** A minimal producer and consumer that send individual requests. Like most clients, the consumer ignores checksums. */
 import assert from 'node:assert/strict'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
@@ -15,7 +15,7 @@ export const TRANSACTIONS = '__transaction_state'
 
 const DAY_MS = 86_400_000
 const EARLIEST = -2
-/** Less than a segment, so that reads also begin at entries of the offset index. */
+/** The fetch size is smaller than a segment, so that some reads start in mid-segment and use the offset index. */
 const FETCH_BYTES = 30_000
 
 export function newRecord(key: string | null, value: string | null, timestamp = Date.now()): NewRecord {
@@ -100,7 +100,10 @@ export function commitOffset(cluster: Cluster, groupId: string, name: string, co
 
 let expiringTopicCount = 0
 
-/** Resolves when a node has run a retention check: it gets a new topic with expired records, and deletes them. */
+/**
+ * Waits until a node has run a retention check. To detect that, it gives the node a new topic with expired records, and
+ * waits for their deletion.
+ */
 export async function untilRetentionCheck(cluster: Cluster, id = VICTIM): Promise<void> {
   const topic = `expiring-${expiringTopicCount++}`
   await cluster.createTopics([topic], id, { 'retention.ms': DAY_MS })

@@ -19,7 +19,10 @@ export function startAhead(cluster: Cluster): Promise<void> {
   })
 }
 
-/** The victim leads one topic and the offsets of groups, and follows another topic. */
+/**
+ * Runs a scenario in which `shift` sets the victim's clock wrong. The victim leads one topic and `__consumer_offsets`,
+ * and follows another topic.
+ */
 async function surviveClock(cluster: Cluster, name: string, shift: () => Promise<void>): Promise<void> {
   const [led, followed] = [new Ledger(cluster, `${name}-led`), new Ledger(cluster, `${name}-followed`)]
   await cluster.createTopics([led.topic], VICTIM, SMALL_SEGMENTS)
@@ -31,7 +34,8 @@ async function surviveClock(cluster: Cluster, name: string, shift: () => Promise
   try {
     await shift()
     await cluster.lead([led.topic, OFFSETS], VICTIM)
-    // The victim's own checks should do nothing, so the checks of another node show that their time has come.
+    // The victim's retention checks should delete nothing, so we cannot observe them.
+    // Wait for a healthy node's instead.
     for (let count = 0; count < 3; count++) await untilRetentionCheck(cluster, HEALTHY)
     await untilAllPass(cluster, [
       () => led.checkDisks(),

@@ -23,7 +23,7 @@ export interface Target {
   readonly script: string
   /** If set, Apache Kafka runs instead. */
   readonly kafka: Programs | null
-  /** False for Kafka and earlier releases, which lack the scrubber's options. */
+  /** False for Kafka and for earlier releases, which do not have the scrubber's configs. */
   readonly hasScrubber: boolean
   /** How long a check waits for a repair. */
   readonly patienceMs: number
@@ -40,7 +40,7 @@ export type LogLine = Readonly<Record<string, unknown>>
 
 export const IDS = [1, 2, 3]
 export const METADATA = '__cluster_metadata'
-/** The node whose disk or clock lies, unless a scenario needs the active controller. */
+/** The node that gets the damaged files or the wrong clock, except in scenarios that need the active controller. */
 export const VICTIM = 1
 export const HEALTHY = 2
 
@@ -69,7 +69,7 @@ export class Cluster {
     this.target = target
   }
 
-  /** The nodes' output is kept in logs whose names begin with `name`. */
+  /** Starts a cluster. The output of its nodes is saved in log files whose names contain `name`. */
   static async start(context: SuiteContext, name: string, target: Target, plan: Plan): Promise<Cluster> {
     const { options = {}, scrubIntervals = {} } = plan
     const cluster = new Cluster(target)
@@ -77,7 +77,7 @@ export class Cluster {
     context.defer(async () => {
       for (const { id, output } of site.nodes) writeFileSync(logPath(`damage-${name}-${id}`), output)
       await site.kill()
-      // On a busy disk, a synchronous removal would use up the patience of checks on another cluster.
+      // Remove asynchronously. On a busy disk, blocking here would make the checks of another cluster time out.
       await rm(site.folder, { recursive: true, force: true })
     })
     await site.install(3, { ...OPTIONS, ...options })
@@ -112,7 +112,7 @@ export class Cluster {
     await this.eventually(() => this.assertInSync(names), SETUP_MS)
   }
 
-  /** Returns the partition of each topic, or of all topics. */
+  /** Returns the metadata of the only partition of each named topic. If `names` is null, it describes all topics. */
   async describe(names: readonly string[] | null, address = this.#anyAddress) {
     const request = { topics: names?.map(name => ({ name })) ?? null, allowAutoTopicCreation: false }
     const { topics } = await askAddress(address, Metadata, request, 12)

@@ -5,14 +5,14 @@ import { basename, join } from 'node:path'
 import { type Batch, hasValidChecksum, markerOf, parseBatches } from './batches.js'
 
 export interface Segment {
-  /** The path of its files, without the extension. */
+  /** The path of the segment's files, without the extension. */
   readonly stem: string
   readonly baseOffset: number
   readonly size: number
   readonly batches: readonly Batch[]
 }
 
-/** Returns the paths of the files whose names end like this, in the order of their names. */
+/** Returns the paths of the files whose names end with `ending`, sorted by name. */
 export function filesOf(folder: string, ending: string): string[] {
   const names = readdirSync(folder).filter(name => name.endsWith(ending))
   return names.sort().map(name => join(folder, name))
@@ -44,7 +44,10 @@ export function checkBatches(segments: readonly Segment[], allowsGaps = false): 
   return segments.flatMap(({ batches }) => batches)
 }
 
-/** A running node may keep the indexes of its active segment in memory, so only `isStopped` checks those. */
+/**
+ * Checks the indexes of the segments. It skips the active segment unless `isStopped` is true, because a running node
+ * may keep those indexes in memory.
+ */
 export function checkIndexes(segments: readonly Segment[], isStopped: boolean): void {
   for (const segment of isStopped ? segments : segments.slice(0, -1)) {
     checkOffsetIndex(segment)
@@ -53,14 +56,17 @@ export function checkIndexes(segments: readonly Segment[], isStopped: boolean): 
   }
 }
 
-/** Returns the whole entries. Like Kafka, it ignores a part of an entry at the end. */
+/** Returns the complete entries of an index file. Like Kafka, it ignores a partial entry at the end. */
 function readIndex({ stem }: Segment, extension: string, entryBytes: number): Buffer[] {
   const content = existsSync(stem + extension) ? readFileSync(stem + extension) : Buffer.alloc(0)
   const length = Math.floor(content.length / entryBytes)
   return Array.from({ length }, (_, index) => content.subarray(index * entryBytes))
 }
 
-/** The index is sparse, so any entry may be missing. A read that begins at an entry must not skip its offset. */
+/**
+ * Checks that no index entry makes a read skip the entry's offset.
+ * Missing entries are fine, as the index is sparse.
+ */
 function checkOffsetIndex(segment: Segment): void {
   for (const entry of readIndex(segment, '.index', 8)) {
     const [offset, position] = [segment.baseOffset + entry.readInt32BE(0), entry.readInt32BE(4)]
@@ -69,7 +75,7 @@ function checkOffsetIndex(segment: Segment): void {
   }
 }
 
-/** Retention trusts the last entry. */
+/** Checks a segment's time index. The last entry must have the highest timestamp, because retention relies on it. */
 function checkTimeIndex(segment: Segment): void {
   const { baseOffset, batches } = segment
   const times = readIndex(segment, '.timeindex', 12).map(entry => Number(entry.readBigInt64BE(0)))
@@ -95,7 +101,7 @@ function checkTransactionIndex(segment: Segment, segments: readonly Segment[]): 
   assert(`${listed}` === `${aborted}`, `the .txnindex of segment ${segment.baseOffset} has ${listed}, not ${aborted}`)
 }
 
-/** Each leader epoch of the batches must begin where the checkpoint says. */
+/** Checks that each leader epoch in the batches begins at the offset that `leader-epoch-checkpoint` has for it. */
 export function checkLeaderEpochs(folder: string, batches: readonly Batch[]): void {
   const lines = readFileSync(join(folder, 'leader-epoch-checkpoint'), 'utf8').split('\n')
   const firsts = batches.filter(({ leaderEpoch }, index) => leaderEpoch !== batches[index - 1]?.leaderEpoch)

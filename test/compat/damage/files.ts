@@ -1,4 +1,7 @@
-/** One node's files of partitions are damaged. Each scenario has its own topic, so all share a cluster and restarts. */
+/**
+ * Scenarios that damage the partition files of one node.
+ * Each has its own topic, so they can all share one cluster and its restarts.
+ */
 import assert from 'node:assert/strict'
 import { rmSync, statSync, truncateSync } from 'node:fs'
 import { check, type SuiteContext } from '../../harness/checks.js'
@@ -10,8 +13,13 @@ import { flipBit, flipBitNear, overwrite } from './faults.js'
 import { assertSameBatches, Ledger, newProducer, onEachNode, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
 
 /**
- * When the damage happens. A rolling restart follows 'before-restart' and 'stopped'. After 'running' the node keeps
- * running, and its scrubber must find the damage. After 'scrubbed' the command must find it, and after 'read' a fetch.
+ * When a scenario damages its file, and what must find the damage.
+ *
+ * - 'running': the node keeps running, and its background scrubber must find the damage.
+ * - 'before-restart' and 'stopped': just before a rolling restart, or while the node is stopped for it.
+ * - 'killed': while the node is down after a SIGKILL.
+ * - 'scrubbed': `ottla cluster scrub` must find the damage.
+ * - 'read': a fetch must find the damage.
  */
 type Moment = 'running' | 'before-restart' | 'stopped' | 'killed' | 'scrubbed' | 'read'
 
@@ -19,9 +27,9 @@ interface Scenario {
   readonly name: string
   readonly topic: string
   readonly moment: Moment
-  /** The victim follows when it is damaged, and leads later. By default it leads from the start. */
+  /** If true, the victim is a follower during the damage and becomes leader later. Otherwise it leads throughout. */
   readonly isFollower?: boolean
-  /** The topic that is damaged, if that is not the scenario's own. */
+  /** The internal topic to damage instead of the scenario's own topic. */
   readonly internalTopic?: string
   /** Runs before the 2,000 records are written. It may return a function that checks more after the damage. */
   readonly prepare?: (ledger: Ledger) => Promise<(() => Promise<void>) | undefined>
@@ -104,7 +112,7 @@ const SCENARIOS: readonly Scenario[] = [
       const producer = await newProducer(cluster, topic)
       await producer.send(topic, 0, ['aborted'])
       await producer.end(false)
-      // The next transaction can begin only when the markers of the last one are written.
+      // Wait for the abort markers: the producer can initialize again only after they are written.
       await producer.init()
       return undefined
     },
@@ -162,7 +170,8 @@ export async function damageFiles(context: SuiteContext, target: Target, isLong:
   if (chosen.length === 0) return
   const cluster = await Cluster.start(context, 'files', target, { scrubIntervals: { [VICTIM]: 1500 } })
   const { site } = cluster
-  // A repair closes the victim's active segment. If only the victim compacted it, the disks could not be compared.
+  // Postpone compaction. A repair rolls the victim's active segment, so only the victim would compact that segment, and
+  // the replicas would then differ.
   const uncompacted = { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': 86_400_000 }
   await cluster.createTopics([OFFSETS, TRANSACTIONS], VICTIM, uncompacted)
   const prepared = await Promise.all(chosen.map(scenario => prepare(cluster, scenario)))
@@ -175,14 +184,14 @@ export async function damageFiles(context: SuiteContext, target: Target, isLong:
   await judge(context, cluster, damage('running'))
 
   const restarted = damage('before-restart')
-  // The victim rolls a new segment, which looks like the start of its log after the restart.
+  // Make the victim roll a new segment. After the restart, that segment looks like the start of its log.
   for (const { ledger } of restarted) await ledger.write(440)
-  // The short form moves the leaders instead of restarting the other nodes.
+  // The short form of the suite restarts only the victim, and moves the leaders instead of restarting the others.
   for (const id of isLong ? IDS : [VICTIM]) {
     await site.stop(id)
     if (id === VICTIM) restarted.push(...damage('stopped'))
     await site.start(id)
-    // A replica that stays out of the ISR fails its own scenario.
+    // Ignore a timeout here. If a replica stays out of the ISR, its own scenario reports that later.
     await cluster.eventually(() => cluster.assertInSync(null)).catch(() => {})
   }
   await judge(context, cluster, restarted)
@@ -226,7 +235,10 @@ async function prepare(cluster: Cluster, scenario: Scenario): Promise<Prepared> 
   return { ...scenario, ledger, checkMore }
 }
 
-/** Lets the victim lead during a retention check, in which it could make the others delete records. Then checks. */
+/**
+ * Verifies the scenarios after their damage. First the victim leads during a retention check, because a damaged leader
+ * could then make its followers delete records.
+ */
 async function judge(context: SuiteContext, cluster: Cluster, scenarios: readonly Prepared[]): Promise<void> {
   if (scenarios.length === 0) return
   const lead = ({ topic, internalTopic }: Scenario) => cluster.lead([internalTopic ?? topic], VICTIM)

@@ -15,7 +15,7 @@ export class Ledger {
   readonly cluster: Cluster
   readonly topic: string
   readonly values: string[] = []
-  /** DeleteRecords has removed this many of the first values. A disk may still have them. */
+  /** The number of values at the start that DeleteRecords has removed. They may still be on a disk. */
   deletedCount = 0
 
   constructor(cluster: Cluster, topic: string) {
@@ -23,7 +23,7 @@ export class Ledger {
     this.topic = topic
   }
 
-  /** The victim's folder of the partition. */
+  /** The partition's directory on the victim node. */
   get folder(): string {
     return this.cluster.folder(this.topic)
   }
@@ -67,7 +67,7 @@ export class Ledger {
     })
   }
 
-  /** Resolves when the disks, the consumers and the ISR are right. */
+  /** Waits until all disks and all consumers have exactly the committed values, and the ISR is complete. */
   untilIntact(): Promise<void> {
     return untilAllPass(this.cluster, [
       () => this.checkDisks(),
@@ -123,7 +123,7 @@ export function assertSameBatches(logs: readonly (readonly Batch[])[]): void {
   )
 }
 
-/** Waits for each check in turn. If time is up, the error has the last problem of every check that still fails. */
+/** Retries each check in turn until it passes. On a timeout, it throws with the last error of every failing check. */
 export async function untilAllPass(cluster: Cluster, checks: readonly (() => unknown)[]): Promise<void> {
   const deadline = Date.now() + cluster.target.patienceMs
   const problems: string[] = []

@@ -1,4 +1,4 @@
-/** A bit changes in the metadata log of the active controller, and another node gets a new disk. */
+/** Flips a bit in the metadata log of the active controller, and then gives another node an empty disk. */
 import assert from 'node:assert/strict'
 import { type Cluster, IDS, METADATA } from './cluster.js'
 import { checkBatches, filesOf, readSegments } from './disk.js'

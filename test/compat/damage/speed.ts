@@ -56,7 +56,7 @@ export function measureRepair(context: SuiteContext, target: Target): Promise<vo
   })
 }
 
-/** The bit is at the end of the 2 GiB, so the scrub must read all of them to find it. */
+/** Flips a bit at the end of the 2 GiB partition and runs a scrub, which must read the whole partition to find it. */
 async function damageAndScrub(cluster: Cluster): Promise<string> {
   const [damaged, healthy] = [VICTIM, HEALTHY].map(id => filesOf(cluster.folder(TOPIC, id), '.log')[1]!)
   assert(statSync(damaged!).size > 1000 * MIB, 'the second segment is not full')

@@ -1,4 +1,4 @@
-/** Each file of the log directory and of the metadata log gets each kind of damage. Each case needs a restart. */
+/** Applies each kind of damage to each file of the log directory and the metadata log. Each case restarts the node. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -26,17 +26,23 @@ type Situation = 'stopped' | 'running' | 'running leader' | 'running follower'
 
 interface FileKind {
   readonly name: string
-  /** Gets the log directory. All files of a kind are damaged at once. */
+  /** Finds the files of this kind in the log directory `data`. All of them are damaged at once. */
   readonly find: (data: string) => DamagedFile[]
   readonly situations?: readonly Situation[]
   readonly damages?: readonly Damage[]
-  /** The node may refuse to start, if it names the file. A person then replaces its disk. */
+  /**
+   * If true, the node may refuse to start, provided that its error names the file.
+   * An operator then replaces the disk.
+   */
   readonly mayNeedPerson?: boolean
-  /** A running node may end with an error, if its next start repairs the damage. */
+  /** If true, a running node may exit with an error, provided that its next start repairs the damage. */
   readonly mayStop?: boolean
 }
 
-/** For the metadata log, the leader is the active controller. A stopped node has resigned. */
+/**
+ * The situations in which metadata files are damaged. "Leader" means the active controller. There is no stopped leader,
+ * because a controller resigns when it stops.
+ */
 const QUORUM_SITUATIONS: readonly Situation[] = ['stopped', 'running leader', 'running follower']
 const OPTIONS = {
   'log.cleaner.backoff.ms': '100',
@@ -50,7 +56,10 @@ const OPTIONS = {
 
 const PLAN = { options: OPTIONS, scrubIntervals: Object.fromEntries(IDS.map(id => [id, 1000])) }
 
-/** A bit flips in the first digit of the offset of the topic `led`, or else in the last line. */
+/**
+ * Describes a checkpoint file.
+ * The bit flip hits the offset of topic `led`, or the last line if `led` is not listed.
+ */
 function checkpoint(name: string, siblingName: string): FileKind {
   const find = (data: string): DamagedFile[] => {
     const path = join(data, name)
@@ -60,7 +69,7 @@ function checkpoint(name: string, siblingName: string): FileKind {
   return { name: `\`${name}\``, find }
 }
 
-/** The bit flips in a letter that stays a letter, so the id remains valid. */
+/** Finds a letter of `directory.id` that is still a letter after the bit flip, so that the id remains valid. */
 function findDirectoryId(data: string): DamagedFile[] {
   const path = join(data, 'meta.properties')
   return [{ path, position: readFileSync(path, 'latin1').search(/(?<=directory\.id=.*)[h-wH-W]/) }]
@@ -70,7 +79,10 @@ function uniqueFile(name: string, more: Partial<FileKind> = {}): FileKind {
   return { name: `\`${name}\``, find: data => [{ path: join(data, name) }], damages: WITHOUT_SIBLING, ...more }
 }
 
-/** `index` is the place among the files with this ending. Without it, the file is unique. */
+/**
+ * Describes a file of the metadata log.
+ * `index` selects among the files with this ending; omit it if there is only one.
+ */
 function metadataFile(name: string, ending: string, index?: number): FileKind {
   const find = (data: string) => {
     const files = filesOf(join(data, `${METADATA}-0`), ending)
@@ -123,7 +135,7 @@ export async function sweepDirectory(context: SuiteContext, target: Target): Pro
   table.print()
 }
 
-/** Takes cases from `waiting` and runs them on one cluster. A failure may leave that cluster broken. */
+/** Runs the cases in `waiting` on one cluster. Stops at the first failure, which may have left the cluster broken. */
 async function sweepUntilFailure(context: SuiteContext, target: Target, waiting: Case[], table: OutcomeTable) {
   let next = waiting.shift()
   const cluster = await Cluster.start(context, `directory ${next!.name}`.replace(/[^a-z]+/g, '-'), target, PLAN)
@@ -139,7 +151,7 @@ async function sweepUntilFailure(context: SuiteContext, target: Target, waiting:
   }
 }
 
-/** Gives each checkpoint a line, and the metadata log several segments and snapshots. */
+/** Writes data until each checkpoint file has an entry, and the metadata log has several segments and snapshots. */
 async function prepare(cluster: Cluster): Promise<Ledger[]> {
   const ledgers = [new Ledger(cluster, 'led'), new Ledger(cluster, 'followed')]
   for (const ledger of ledgers) {
@@ -201,7 +213,10 @@ async function chooseNode(cluster: Cluster, situation: Situation): Promise<numbe
   return situation === 'running leader' ? controller : IDS.find(id => id !== controller)!
 }
 
-/** The repair of the case before may have replaced the metadata log. Then no-op records must fill it again. */
+/**
+ * Throws unless the metadata log has several segments and snapshots. If the previous case has replaced the log, no-op
+ * records need some time to fill it again.
+ */
 function assertHasMetadataFiles(cluster: Cluster, id: number): void {
   const folder = cluster.folder(METADATA, id)
   assert(filesOf(folder, '.log').length >= 3 && filesOf(folder, '.checkpoint').length >= 2, 'the metadata log is short')

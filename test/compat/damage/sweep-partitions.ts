@@ -1,4 +1,7 @@
-/** Each file of a partition gets each kind of damage. Each case has its own topic, so that many share a restart. */
+/**
+ * Applies each kind of damage to each file of a partition.
+ * Each case has its own topic, so many can share a restart.
+ */
 import { statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { check, inParallel, part, type SuiteContext } from '../../harness/checks.js'
@@ -11,7 +14,10 @@ import { applyDamage, DAMAGES, type Damage, NAME_DAMAGES, OutcomeTable, outcomeO
 interface FileKind {
   readonly name: string
   readonly ending: string
-  /** Its place among the files with this ending. A file without one is unique, and swaps with another partition's. */
+  /**
+   * Selects among the files with this ending. It is absent if a partition has only one such file. The damage 'swapped'
+   * then uses the same file of another partition.
+   */
   readonly index?: number
   readonly damages?: readonly Damage[]
 }
@@ -29,7 +35,7 @@ const FILES: readonly FileKind[] = [
   { name: '`partition.metadata`', ending: 'partition.metadata' },
 ]
 
-/** Each segment gets five batches and an aborted transaction. */
+/** With these topic configs, each segment holds five batches and an aborted transaction. */
 const CONFIGS = { 'internal.segment.bytes': 12_000, 'index.interval.bytes': 1000 }
 const SEGMENT_RECORDS = 100
 const SEGMENT_COUNT = 5
@@ -44,7 +50,7 @@ interface Case {
 
 interface PreparedCase extends Case {
   readonly ledger: Ledger
-  /** The partition with which a unique file is swapped. */
+  /** The other partition for the damage 'swapped', if each partition has only one file of this kind. */
   readonly twin: Ledger | null
 }
 
@@ -64,7 +70,7 @@ export async function sweepPartitions(context: SuiteContext, target: Target): Pr
 }
 
 function damagesOf({ ending, index, damages = DAMAGES }: FileKind, state: Case['state']): readonly Damage[] {
-  // A running node has the entries of these indexes in memory, and their files are empty.
+  // A running node keeps the indexes of the active segment in memory. Their files are empty, with no bytes to damage.
   const isEmpty = state === 'running' && index === SEGMENTS.active && ['.index', '.timeindex'].includes(ending)
   return isEmpty ? ['deleted', 'swapped'] : damages
 }
@@ -129,12 +135,12 @@ async function prepare(cluster: Cluster, cases: readonly Case[]): Promise<Prepar
     prepared.flatMap(one => (one.role === role ? ledgersOf(one) : [])).map(({ topic }) => topic)
   await cluster.createTopics([TRANSACTIONS], HEALTHY, { 'cleanup.policy': 'compact' })
   await cluster.createTopics([...topicsOf('leader'), ...topicsOf('follower')], 3, CONFIGS)
-  // A twin's files must differ from those that they replace.
+  // Give each twin an extra record, so that swapping its files with the other partition's changes something.
   for (const { twin } of prepared) await twin?.write(1)
 
   const producer = await newProducer(cluster, 'aborting')
   for (let segment = 0; segment < SEGMENT_COUNT; segment++) {
-    // The transaction has another place in the next segment, so that their indexes differ.
+    // Alternate the position of the transaction, so that the indexes of neighbouring segments differ.
     const earlierCount = segment % 2 === 0 ? 20 : 60
     await inParallel(ledgers, 16, async ledger => {
       await ledger.write(earlierCount)
@@ -156,6 +162,6 @@ function damageFile({ file: { ending, index }, damage, ledger, twin }: PreparedC
   const path = files.at(index ?? 0)
   if (path === undefined) throw new Error(`${ledger.folder} has no such file`)
   const sibling = twin === null ? files.at(index === -1 ? -2 : index! + 1) : join(twin.folder, basename(path))
-  // In the offset index, the last position moves into a batch.
+  // In an offset index, damage the last entry, so that it points into the middle of a batch.
   applyDamage(damage, { path, sibling, ...(ending === '.index' ? { position: statSync(path).size - 2 } : {}) })
 }

@@ -1,4 +1,4 @@
-/** What both sweeps share: the kinds of damage, the names of the outcomes, and the table. */
+/** Shared code of the directory sweep and the partition sweep: kinds of damage, outcomes, and the table of results. */
 import { readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import type { LogLine } from './cluster.js'
 import { flipBit, overwrite } from './faults.js'
@@ -6,19 +6,19 @@ import { flipBit, overwrite } from './faults.js'
 export const DAMAGES = ['flipped bit', 'zeroed block', 'cut', 'emptied', 'deleted', 'swapped'] as const
 export type Damage = (typeof DAMAGES)[number]
 
-/** These files are empty. Their content is in their names. */
+/** The kinds of damage for `.crc` files, which are empty and carry their checksum in their name. */
 export const NAME_DAMAGES: readonly Damage[] = ['flipped bit', 'deleted']
 export const WITHOUT_SIBLING = DAMAGES.filter(damage => damage !== 'swapped')
 
 export interface DamagedFile {
   readonly path: string
-  /** The file with which it swaps its content. */
+  /** The file with which the damage 'swapped' exchanges this file's content. */
   readonly sibling?: string | undefined
-  /** The byte in which a bit flips. By default it is the middle one, or in a text the start of the last number. */
+  /** The byte in which a bit flips. Default: the middle byte, or for a text file the first digit of its last number. */
   readonly position?: number
 }
 
-/** Throws if the damage would change nothing. */
+/** Damages a file. Throws if the damage would leave the file unchanged. */
 export function applyDamage(damage: Damage, { path, sibling, position }: DamagedFile): void {
   if (damage === 'deleted') return rmSync(path)
   if (path.endsWith('.crc')) return renameSync(path, path.replace(/.(?=\.crc$)/, flipHexDigit))
@@ -59,7 +59,10 @@ export function outcomeOf(warnings: readonly LogLine[]): string {
   return OUTCOMES.find(([, pattern]) => pattern.test(text))?.[0] ?? 'harmless'
 }
 
-/** A row for each file, and a column for each damage. A cell names the situations only if their outcomes differ. */
+/**
+ * A table with a row per file and a column per kind of damage. If the outcome depends on the node's situation, such as
+ * stopped or running, the cell lists each situation.
+ */
 export class OutcomeTable {
   readonly #rows = new Map<string, { damage: Damage; situation: string; outcome: string }[]>()
 

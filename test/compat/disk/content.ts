@@ -119,7 +119,7 @@ export async function commit(peer: Peer, offset: number): Promise<void> {
   }
 }
 
-/** Throws unless the broker has the records that were written, the offset of the group, and the topic's configs. */
+/** Throws unless the broker has the written records, the committed offset and the topic configs. */
 export async function assertContent(peer: Peer, written: readonly Written[], committed: number): Promise<void> {
   for (const [partition, expected] of written.entries()) {
     const found = await readAll(peer, partition)

@@ -3,7 +3,7 @@ import { MixedCluster } from '../mixed/mixed-cluster.js'
 import { combinedNodes, type MixedNode } from '../mixed/node.js'
 import { installPrograms } from '../mixed/programs.js'
 
-/** Formats a node of Kafka that is a whole cluster, and removes it with the part. Its controller has the next port. */
+/** Formats a single-node Kafka cluster, which is removed when the part ends. Its controller listens on `port` + 1. */
 export async function singleKafka(context: SuiteContext): Promise<{ node: MixedNode; port: number }> {
   const options = {
     'default.replication.factor': '1',

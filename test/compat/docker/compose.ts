@@ -23,7 +23,7 @@ export async function startComposed(context: SuiteContext, docker: Docker, base?
   const file = join(projectDirectory, 'docker-compose.yml')
   const env = { NODE_IMAGE: base, DOCKER_BUILDKIT: '0', COMPOSE_DOCKER_CLI_BUILD: '0' }
   const compose = (...args: string[]) => docker.compose(['-p', project, '-f', file, ...args], { env })
-  // Finding a container by its labels is much cheaper than starting the Compose that is written in Python.
+  // Find the container by its labels. That is much faster than starting Compose, which may be a Python program.
   const inspect = async (service: string, format: string) => {
     const labels = [`project=${project}`, `service=${service}`].map(
       label => `--filter=label=com.docker.compose.${label}`,

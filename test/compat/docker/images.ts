@@ -76,7 +76,7 @@ export async function buildImage(docker: Docker, base: string): Promise<void> {
     docker.docker(['build', ...flags, '--build-arg', `NODE_IMAGE=${base}`, projectDirectory], {
       env: { DOCKER_BUILDKIT: '0' },
     })
-  // Layers without a tag are pruned after each run. This tag keeps those of the first stage, such as that of npm ci.
+  // Tag the build stage, so that its layers (such as `npm ci`) stay cached. Untagged layers are pruned after each run.
   await build('--target', 'build', '--tag', `${IMAGE}-build-stage`)
   await build('--tag', IMAGE)
 }

@@ -60,7 +60,10 @@ machine. If none runs, it installs and starts one, which needs root.`,
   },
 })
 
-/** The short form is part of every CI run, also on machines that cannot run containers. */
+/**
+ * Starts Docker. Without Docker, the short form of the suite is skipped rather than failed, because every CI run
+ * includes it, even on machines that cannot run containers.
+ */
 function daemonFor(isShort: boolean): Promise<Docker> {
   return startDocker().catch(error => {
     if (!isShort || !(error instanceof NoDaemonError)) throw error

@@ -25,7 +25,7 @@ const PROGRAM = [
 export async function containerChecks(context: SuiteContext): Promise<void> {
   const docker = await startDocker()
   context.defer(docker.stop)
-  // The image has only the libraries of this Node.js, so it is made in a second.
+  // The image contains only the shared libraries that this Node.js needs, so building it takes a second.
   const archive = join(temporaryFolder(context, 'doctor'), 'root.tar')
   const libraries = (await runOrThrow('ldd', [process.execPath])).stdout.match(/\/\S+/g)!
   await runOrThrow('tar', ['-chf', archive, ...libraries])

@@ -7,7 +7,10 @@ import { isAtTheLimit, rackViolations, unevenness } from './spread.js'
 const MIB = 1024 * 1024
 const RATE = 4 * MIB
 const PARALLEL = 12
-/** All nodes share the disk of this machine. By default, they would get no replica once it is 80 % full. */
+/**
+ * The balance command without its disk usage limit. All nodes share this machine's disk, so with the default limit no
+ * node would get a replica once that disk is 80 % full.
+ */
 export const BALANCE = ['cluster', 'balance', '--full-percent', 100]
 
 export async function grow(site: Site): Promise<void> {

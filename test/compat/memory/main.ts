@@ -57,7 +57,7 @@ Needs root.`,
   },
 })
 
-/** Runs a step that the node must survive, and remarks on its memory. */
+/** Runs a step that the node must survive, and adds the node's memory usage to the report. */
 type Measure = (name: string, body: () => Promise<unknown>) => Promise<void>
 
 async function expectLimit({ launcher: [program, ...args] }: MemoryGroup, bytes: number): Promise<void> {

@@ -1,4 +1,4 @@
-/** Ottla 0.10.0 makes copies that lack records, and reports success. The checks of this version must find each loss. */
+/** Ottla 0.10.0 can lose records in mirrors and backups while reporting success. This version must detect each loss. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,7 +22,7 @@ const OPTIONS = { 'offsets.topic.num.partitions': 1, 'log.retention.ms': -1 }
 /** Changes the responses that the released version gets from the source. */
 type Relay = (apiName: string, response: ResponseOutputOf<typeof Fetch> & ResponseOutputOf<typeof Metadata>) => void
 
-/** A source with the topic `t`, a target, and the released version between them. */
+/** A source with the topic `t`, a target, and the released version of Ottla that copies from one to the other. */
 class Scene {
   source!: EmbeddedBroker
   target!: EmbeddedBroker
@@ -192,7 +192,7 @@ const LOSSES: Readonly<Record<string, Loss>> = {
     await inSource('topics truncate t --before 250 --yes')
     await scene.mirror()
     await scene.expect('mirror', 1, /offsets 100 to 249/)
-    // The promotion deletes the records before the gap. After that, only the group shows the loss.
+    // The promotion deletes the records before the gap. After that, only the group's committed offset reveals the loss.
     await scene.promote()
     await scene.expect('mirror', 1, /Group 'reader' has not read offsets 100 to 249 of t-0/)
   },

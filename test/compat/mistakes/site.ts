@@ -39,7 +39,7 @@ export class SiteNode {
   /** The port for clients. The next one is that of the controller. */
   port: number
   readonly #folder: string
-  /** Its processes, the newest last. */
+  /** The processes that have run this node, the newest last. */
   readonly #programs: Program[] = []
 
   constructor(id: number, folder: string, port: number, script: string) {

@@ -2,7 +2,7 @@ import { part, type SuiteContext } from '../../harness/checks.js'
 import { endLoads } from '../cluster/load.js'
 import type { MixedCluster } from './mixed-cluster.js'
 
-/** Runs the checks of one cluster as a part, and removes the cluster. */
+/** Starts a cluster, runs its checks as one part of the suite, and then removes the cluster. */
 export function clusterPart(
   parent: SuiteContext,
   name: string,

@@ -194,7 +194,7 @@ export async function kcat(args: readonly string[], input?: string): Promise<str
   )
 }
 
-/** Reads a topic to its end, and returns the lines in sorted order. `format` is that of kcat. */
+/** Reads a topic to its end with kcat, and returns the sorted lines. `format` is kcat's format string. */
 export async function readSorted(bootstrap: string, topic: string, format = '%s\n'): Promise<string[]> {
   return (await kcat(['-b', bootstrap, '-C', '-t', topic, '-e', '-q', '-f', format])).trimEnd().split('\n').sort()
 }

@@ -35,7 +35,7 @@ export interface MixedPlan {
   readonly directories?: number
   /** The metadata.version of the new directories. Default: the latest. */
   readonly releaseVersion?: string
-  /** The suite has busy clients, which must not starve the nodes. So the nodes have the normal priority. */
+  /** If true, the nodes run at normal CPU priority instead of a lower one, so that busy clients cannot starve them. */
   readonly isUnderLoad?: boolean
   /** Options of all nodes. They override those of every run. */
   readonly options: Readonly<Record<string, string>>

@@ -4,7 +4,7 @@ import { type FlagValues, number, text, toggle } from '../../harness/flags.js'
 
 export const KAFKA = toggle('test Apache Kafka, to validate the checks themselves')
 
-/** The flags of all programs that start such a cluster. */
+/** The flags shared by all programs that start a mixed cluster of Ottla and Kafka nodes. */
 export const CLUSTER_FLAGS = {
   port: number('the first of twenty ports, instead of free ones'),
   keep: text('FOLDER', 'keep data directories and logs in FOLDER'),

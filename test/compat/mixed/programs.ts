@@ -34,7 +34,7 @@ export const loggerJar = () => mavenJar('slf4j-simple', SLF4J_SIMPLE)
 
 export { builtOttla }
 
-/** For suites that start no node of Kafka. */
+/** Returns the programs for a suite that runs only Ottla. An attempt to start Kafka fails the test. */
 export function withoutJava(ottla = builtOttla()): Programs {
   const refuse = (): never => assert.fail('this suite starts no Apache Kafka')
   return { ottla, kafkaServer: refuse, kafkaTool: refuse }

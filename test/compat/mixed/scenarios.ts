@@ -17,7 +17,7 @@ const BOTH = 'broker,controller'
 
 const combined = (...kinds: Kind[]) => kinds.map((kind, at) => ({ kind, id: at + 1, roles: BOTH }) as const)
 
-/** Three voters, of which the first is also a broker, and two brokers. */
+/** Returns five nodes: three KRaft voters, of which the first is also a broker, and two more brokers. */
 const votersAndBrokers = (voter: Kind, broker: Kind): MixedPlan['nodes'] => [
   ...combined(voter),
   ...[2, 3].map(id => ({ kind: voter, id, roles: 'controller' }) as const),

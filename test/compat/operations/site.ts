@@ -23,7 +23,7 @@ export class Site {
     this.#place = place
   }
 
-  /** The site is removed with the part. */
+  /** Creates a site with its own network namespace. The site is removed when this part of the suite ends. */
   static async open(context: SuiteContext, shared: Place['shared']): Promise<Site> {
     const packages = temporaryFolder(context, 'packages')
     chmodSync(packages, 0o755)

@@ -49,7 +49,8 @@ export const suite = defineSuite({
     for (const name of parts) {
       await part(parent, '', async context => {
         const { install, npmOptions = [] } = RUNTIMES[name]!
-        // Runtimes with the same options of npm share a project. Its name has a space, like many folders of users.
+        // Runtimes with the same npm flags share a project.
+        // Its folder name contains a space, as users' folders often do.
         const folder = join(root, npmOptions.length === 0 ? 'a project' : `project for ${name}`)
         const steps = stepsOf(name, await install(context), folder)
         all.push(...steps)

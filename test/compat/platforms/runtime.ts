@@ -7,7 +7,7 @@ export interface Runtime {
   readonly about: string
   /** Options of `npm install` for a runtime of another system, such as `--os=win32`. */
   readonly npmOptions?: readonly string[]
-  /** Installs the runtime, and defers the end of what it leaves running. */
+  /** Installs the runtime, and registers a clean-up for any process that the runtime leaves running. */
   install(context: SuiteContext): Promise<InstalledRuntime>
 }
 

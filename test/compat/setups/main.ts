@@ -25,7 +25,10 @@ export const suite = defineSuite({
   },
 })
 
-/** Throws if a difference has no reason. Otherwise returns how often each reason applied. */
+/**
+ * Throws if Ottla and Kafka differ in a way that `explained` does not cover.
+ * Otherwise returns how often each explanation applied.
+ */
 function judge({ explained }: Part, outcomes: readonly Outcome[], isVerbose: boolean): string {
   assert.ok(outcomes.length > 0, 'the part has compared nothing')
   const different = outcomes.filter(({ kafka, ottla }) => kafka !== ottla)

@@ -65,7 +65,7 @@ Needs an idle machine with Linux and a C compiler. The cases with a slow disk al
   },
 })
 
-/** Returns the table of all runs. */
+/** Runs one case `runs` times, and returns a table of the results. */
 async function runCase(one: Case, subject: Subject, runs: number, report: Report): Promise<string> {
   await one.run(subject, runs, report)
   const missed = report.runs.filter(run => run.misses.length > 0).length

@@ -10,7 +10,7 @@ import { kafkajsSuite } from './kafkajs.js'
 import { kcatSuite } from './kcat.js'
 import { platformaticSuite } from './platformatic.js'
 
-/** The longest first, because the others run at the same time. */
+/** The client suites run in parallel. The slowest is listed first, so that it starts first. */
 const ALL = [kafkaToolsSuite, kafkajsSuite, platformaticSuite, kcatSuite, confluentSuite, franzGoSuite]
 const CLIENTS: Readonly<Record<string, Suite>> = Object.fromEntries(ALL.map(client => [client.name, client]))
 

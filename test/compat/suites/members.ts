@@ -1,4 +1,4 @@
-/** The checks of groups that are the same for kcat and for Kafka's verifiable-consumer. */
+/** The consumer group checks that kcat and Kafka's verifiable consumer share. */
 import assert from 'node:assert/strict'
 import { eventually } from '../../support/wait.js'
 
@@ -23,7 +23,7 @@ function settled(members: readonly GroupMember[], shares: readonly number[]): Pr
   })
 }
 
-/** Three members share six partitions. They join and leave one by one, and `inspect` runs in between. */
+/** Lets three members of a group with six partitions join and leave one by one, and calls `inspect` in between. */
 export async function joinAndLeave<Member extends GroupMember>(
   start: () => Member,
   inspect: (members: readonly Member[]) => Promise<void>,
@@ -44,7 +44,7 @@ export async function joinAndLeave<Member extends GroupMember>(
   }
 }
 
-/** Of two static members with a partition each, the first is killed. `inspect` runs when it has returned. */
+/** Starts two static members with one partition each, kills and restarts the first, and then calls `inspect`. */
 export async function killAndReturn<Member extends GroupMember>(
   start: (instance: string) => Member,
   inspect: (returned: Member) => Promise<void>,

@@ -22,7 +22,7 @@ export class Terminal {
   readonly ended: Promise<number>
   readonly #program: Program
 
-  /** The output is kept in a file beside the project's folder. */
+  /** Starts a command in a terminal. Its output is saved in a file next to the project's folder. */
   constructor(command: string, { folder, env }: Pick<Project, 'folder' | 'env'>) {
     const script = ['script', '-qefc', `set -eo pipefail; stty cols 200 rows 50; ${command}`, '/dev/null']
     this.#program = new Program(command, script, {

@@ -37,7 +37,7 @@ export class SuiteRun {
   readonly #brokers: SuiteBrokers
   readonly #options: RunOptions
   readonly #log: string[] = []
-  /** A second attempt repeats whole units, but each case that passes is reported once. */
+  /** The cases already reported as passed. A retry repeats a whole group of cases, which must not be reported twice. */
   readonly #reported = new Set<string>()
 
   constructor(
@@ -105,7 +105,7 @@ export class SuiteRun {
     return results
   }
 
-  /** A case that does not pass is only printed here, because it may pass at its second attempt. */
+  /** Reports a case that has passed. Any other outcome is only printed, because the case may still pass on a retry. */
   #show({ name, outcome, tookMs, output = '' }: CaseResult): void {
     if (outcome === 'pass') {
       if (!this.#reported.has(name)) this.#context.report({ check: name, tookMs })

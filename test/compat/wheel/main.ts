@@ -53,7 +53,7 @@ async function testWithNode(wheel: string, folder: string): Promise<string> {
   symlinkSync(join(dirname(python), 'ottla'), join(project, 'node_modules', '.bin', 'ottla'))
   // The project's fixture must win over the plugin's.
   writeFileSync(join(project, 'test_own.py'), 'def test_own(ottla):\n    assert not hasattr(ottla, "records")\n')
-  // npx must use the linked command, and never a package of the registry.
+  // Keep npm offline, so that npx runs the linked `ottla` command and never downloads a package.
   assert.match(await pytest(python, [], { cwd: project, env: { PATH, npm_config_offline: 'true' } }), /^4 passed/)
   return summary
 }
@@ -72,14 +72,14 @@ async function testWithExtra(wheel: string, folder: string): Promise<string> {
 
 /** Returns the last line of pytest's output. Throws unless tests ran and all passed. */
 async function pytest(python: string, args: readonly string[], { cwd, env }: RunOptions): Promise<string> {
-  // Nothing in the environment is compiled yet, so each process should keep what it compiles.
+  // Let Python cache bytecode: the new environment has none yet, and each process would compile everything again.
   const variables = { ...OFFLINE, PYTHONDONTWRITEBYTECODE: undefined, ...env }
   const all = ['-m', 'pytest', '-q', '--tb=short', '--basetemp', join(cwd!, 'temporary'), ...args]
   const { stdout } = await runOrThrow(python, all, { cwd: cwd!, env: variables, timeoutMs: 300_000 })
   return stdout.trim().split('\n').at(-1)!
 }
 
-/** Variables that send all HTTP requests to a closed port. */
+/** Returns environment variables that send all HTTP requests to a proxy at a closed port. */
 async function deadProxy(): Promise<RunOptions['env']> {
   const proxy = `http://127.0.0.1:${await freePort()}`
   return { HTTP_PROXY: proxy, http_proxy: proxy, NO_PROXY: undefined, no_proxy: undefined }

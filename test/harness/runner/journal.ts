@@ -4,18 +4,18 @@ import type { Times } from './running-step.js'
 
 interface Passed extends Times {
   readonly summary: string
-  /** The commit on which the command ran, with a hash of the changes to it. */
+  /** The commit on which the command ran, plus a hash of the uncommitted changes. */
   readonly version: string
 }
 
-/** The commands of a run that have passed, so that an interrupted or failed run can continue. */
+/** Records which commands have passed, so that an interrupted or failed run can be resumed. */
 export class Journal {
-  /** A continued run keeps its seed, which is part of its commands. */
+  /** The random seed. A resumed run keeps the earlier seed, because the recorded commands contain it. */
   readonly seed: number
   readonly #file: string
   readonly #passed: Record<string, Passed>
 
-  /** With `resumes`, the seed is that of the file, if there is one. */
+  /** Loads the journal from `file`, if it exists. With `resumes`, the stored seed takes precedence over `seed`. */
   constructor(file: string, seed: number, resumes: boolean) {
     const earlier = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : { seed, passed: {} }
     this.#file = file
@@ -23,7 +23,7 @@ export class Journal {
     this.#passed = earlier.passed
   }
 
-  /** A new run forgets only its own commands, so that repeating one suite keeps the progress of a whole run. */
+  /** Forgets the results of these commands only, so that repeating one suite keeps the progress of a full run. */
   forget(commands: readonly string[]): void {
     for (const command of commands) delete this.#passed[command]
     this.#save()

@@ -1,4 +1,4 @@
-/** The program behind `.ci/run`, which has installed and built everything. */
+/** Runs the suites for `.ci/run`. That script has already installed the dependencies and built the project. */
 import { createHash, randomInt } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -27,7 +27,10 @@ ${describeList(Object.entries(PARTS).map(([part, rows]) => [part, Object.keys(ro
 
 ${describeFlags(FLAGS)}`
 
-/** After this time a command counts as hung. With empty caches, it includes the wait for installations. */
+/**
+ * A command that runs longer than this counts as hung.
+ * The limit allows for installations when the caches are empty.
+ */
 const TIMEOUT_MINUTES = { short: 40, long: 150 }
 
 async function main(): Promise<number> {

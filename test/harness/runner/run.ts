@@ -5,16 +5,16 @@ import { RunningStep, type StepResult, type Times } from './running-step.js'
 import { inStartOrder, nextJob } from './schedule.js'
 import type { Step } from './steps.js'
 
-/** Of a longer output, only the end is shown. It has the list of the failed checks. */
+/** Only this many lines at the end of the output are shown, because the failed checks are listed there. */
 const OUTPUT_LINES_SHOWN = 300
 /** What Node's test runner prints for a test that has passed. */
 const PASSED_TEST = /^ *# Subtest: .*\n|^ *ok \d+ .*\n *---\n(.*\n)+? *\.\.\.\n/gm
 
 export interface RunSettings {
   readonly cores: number
-  /** Gets a folder of logs for each step. */
+  /** The folder in which each step gets a subfolder for its logs. */
   readonly folder: string
-  /** A step that takes longer hangs. */
+  /** A step that takes longer than this counts as hung. */
   readonly timeoutMs: number
   readonly journal: Journal
   /** The version of the checkout. */
@@ -22,7 +22,7 @@ export interface RunSettings {
   readonly print: (line: string) => void
 }
 
-/** One run of the steps. A failure among the first steps ends it. After that, all steps run. */
+/** One run of the steps. If a step with the load 'first' fails, the run ends. Other failures do not stop the run. */
 export class Run {
   readonly #steps: readonly Step[]
   readonly #settings: RunSettings

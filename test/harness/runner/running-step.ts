@@ -11,13 +11,13 @@ const LOWEST_PRIORITY = 19
 
 export interface Times {
   readonly seconds: number
-  /** Of the suite and the processes that it has waited for. */
+  /** The CPU time of the suite, including the child processes that it has waited for. */
   readonly cpuSeconds: number
 }
 
 export interface StepResult extends Times {
   readonly hasPassed: boolean
-  /** The counts of its checks, or why it has none. */
+  /** The numbers of passed and failed checks, or the reason why no check has run. */
   readonly summary: string
   readonly output: string
   readonly logFile: string
@@ -33,7 +33,8 @@ export class RunningStep {
   constructor(step: Step, logs: string, timeoutMs: number) {
     rmSync(logs, { recursive: true, force: true })
     mkdirSync(logs, { recursive: true })
-    // The name is short, because the path of a Unix socket is limited. Some suites run programs as other users.
+    // Keep the folder's name short, because Unix socket paths have a length limit. Make it writable for everyone,
+    // because some suites run programs as other users.
     const temporary = realpathSync(mkdtempSync(join(tmpdir(), 'ci-')))
     chmodSync(temporary, 0o1777)
 
@@ -79,13 +80,16 @@ export class RunningStep {
   }
 }
 
-/** Adds up the output of the shell's command `times`. A shell that was killed has left none. */
+/** Adds up the CPU times that the shell's `times` command has written to `file`. Returns 0 if the shell was killed. */
 function readCpuSeconds(file: string): number {
   const times = [...(existsSync(file) ? readFileSync(file, 'utf8') : '').matchAll(/(\d+)m(\d+)[.,](\d+)s/g)]
   return Math.round(times.reduce((sum, [, minutes, whole, part]) => sum + 60 * +minutes! + +`${whole}.${part}`, 0))
 }
 
-/** Reads the counts of our report or of Node's test runner. Other programs say in their last line what they did. */
+/**
+ * Extracts the numbers of passed and failed checks from the output of our harness or of Node's test runner. For any
+ * other program, it returns the last line.
+ */
 function summaryOf(output: string): string {
   const ours = output.match(/^\d+ passed, \d+ failed|^SKIPPED: .*/gm)?.at(-1)
   const [, passed, failed] = /^[#ℹ] pass (\d+)\n[#ℹ] fail (\d+)$/m.exec(output) ?? []

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { inStartOrder, type Job, nextJob } from './schedule.js'
 
-/** Runs jobs that take exactly their budget. Returns the names that run together, for each time at which one starts. */
+/** Simulates jobs that take exactly their budget. Whenever jobs start, it records the names of all running jobs. */
 function rounds(cores: number, jobs: Record<string, Job & { budget: number }>): string[] {
   let waiting = inStartOrder(Object.entries(jobs).map(([name, job]) => ({ ...job, name, end: 0 })))
   let running: typeof waiting = []

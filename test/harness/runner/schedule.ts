@@ -15,11 +15,11 @@ export type Load = 'first' | 'all-cpus' | 'cpu' | 'waits' | 'background' | 'alon
 export interface Job {
   readonly load: Load
   readonly hasFixedPorts?: boolean
-  /** In seconds. */
+  /** The time that the job is expected to take at most, in seconds. */
   readonly budget?: number
 }
 
-/** Jobs that take the whole machine start early, while no other job has to end first. */
+/** The start order by load. Jobs that need the whole machine start early, when they need not wait for other jobs. */
 const RANK: Readonly<Record<Load, number>> = { first: 0, alone: 1, 'all-cpus': 2, cpu: 3, waits: 3, background: 3 }
 
 /** Sorts jobs for `nextJob`. Long jobs come before short ones, so that all cores are busy until the end. */

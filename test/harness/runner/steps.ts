@@ -4,29 +4,35 @@ import { UsageError } from '../flags.js'
 import { PARTS, SUITES } from '../suites.js'
 import type { Job } from './schedule.js'
 
-/** The runner has built everything. A suite that built again could change the files from which the others run. */
+/**
+ * The build step that is removed from npm scripts. Everything is built already, and building again could change files
+ * that other suites are running.
+ */
 const BUILD = 'node build.mjs tests && '
 
 /** One command of a suite. */
 export interface Step extends Job {
-  /** The name of the suite, with a number if that has several commands. */
+  /** The name of the suite, followed by a number if the suite has several commands. */
   readonly name: string
   readonly part: string
-  /** What the runner gives to a shell. */
+  /** The command line that the runner passes to a shell. */
   readonly shellLine: string
-  /** What a person types to run it. */
+  /** The command that a developer types to run this step. */
   readonly command: string
 }
 
 export interface RunPlan {
-  /** Names of parts and suites. Empty: all. */
+  /** The parts and suites to run. An empty list selects all of them. */
   readonly names: readonly string[]
   readonly isLong: boolean
   readonly seed: number
   readonly mayPull: boolean
 }
 
-/** Throws if a name is unknown, or if it names a suite that has no such form. */
+/**
+ * Returns the steps of a run.
+ * Throws if a name is unknown, or if a named suite lacks the requested short or long form.
+ */
 export function stepsOf({ names, isLong, seed, mayPull }: RunPlan): Step[] {
   for (const name of names) {
     const named = SUITES.filter(suite => suite.name === name || suite.part === name)
@@ -55,7 +61,7 @@ export function stepsOf({ names, isLong, seed, mayPull }: RunPlan): Step[] {
         name: lines.length > 1 ? `${name}-${index + 1}` : name,
         part,
         command,
-        // The README's test command runs word for word.
+        // Run `npm test` unchanged, to check the exact command that the README gives.
         shellLine: script === 'test' ? command : `${scripts[script ?? 'compat']!.replace(BUILD, '')} ${args}`,
         load,
         hasFixedPorts,

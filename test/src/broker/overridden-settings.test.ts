@@ -14,7 +14,7 @@ async function start(dataDirectory: string, options: Record<string, string>) {
   const { ok } = commandsFor(kafka)
   const findings = async () =>
     (await diagnose(kafka.bootstrapServers)).findings.filter(({ id }) => id === 'overridden-setting')
-  /** Checks that the log and the doctor report the same, and that their commands resolve it. */
+  /** Checks that the log and the doctor both report the overridden config, and that the suggested commands fix it. */
   const expectOverridden = async (setting: string, winner: string, ...commands: string[]) => {
     const lines = logger.lines.splice(0).filter(({ message }) => message.includes('is overridden'))
     const stored = `is overridden by ${winner}, which is stored in the cluster.`
@@ -49,7 +49,7 @@ test('the log and the doctor name overridden durability settings, at the start a
   const minIsr = 'min.insync.replicas'
   await expectOverridden(`${minIsr}=2`, `the cluster default ${minIsr}=1`, `${set} --cluster ${minIsr}=2`)
 
-  // Equal values override nothing, and neither do values that the file does not have.
+  // No warning is due for a dynamic config that equals the static one, or that the properties file does not set.
   await ok('configs set --cluster log.retention.ms=1h log.cleanup.policy=compact,delete log.retention.bytes=5 -y')
   await ok('configs set --cluster unclean.leader.election.enable=false')
   await ok('configs set --cluster log.retention.ms=5000 -y')

@@ -24,7 +24,7 @@ function bundleWith(change: (cache: Buffer) => Uint8Array | null): string {
 
 const cachesOf = (folder: string) => readdirSync(folder).filter(name => name.endsWith('.cache'))
 
-/** Runs in a new process, because bytecode is valid only for the flags of V8 with which it was made. */
+/** Loads the scripts in a new process, because bytecode is valid only with the V8 flags that it was compiled with. */
 function loaded(folder: string): Pick<CompiledScript, 'isFromCache' | 'cachePath'>[] {
   const script = `
     import assert from 'node:assert/strict'

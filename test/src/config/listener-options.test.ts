@@ -8,7 +8,10 @@ import { commandsFor } from '../cli/admin/run.js'
 import { diagnose } from '../cli/doctor/setups.js'
 import { nodeConfig } from '../controller/support.js'
 
-/** A broker that is no controller. It still reads the options of the controller listener, to connect to it. */
+/**
+ * A broker without the controller role.
+ * It still reads the controller listener's configs, to connect to controllers.
+ */
 const broker = nodeConfig({
   'process.roles': 'broker',
   'node.id': '2',

@@ -9,14 +9,14 @@ export function recorded<T>(fileName: string): readonly T[] {
   return lines.filter(line => line !== '').map(line => JSON.parse(line) as T)
 }
 
-/** The test fails if the options are invalid. */
+/** Builds a broker config, and throws if it is invalid. */
 export function validConfig(options: Parameters<typeof brokerConfigFrom>[0]): BrokerConfig {
   const start = brokerConfigFrom(options)
   if (!start.ok) throw new Error(start.lines.join('\n'))
   return start.config
 }
 
-/** A broker with these properties. */
+/** Returns the config of a broker that is started with these properties. */
 export function started(properties: Readonly<Record<string, string>>): BrokerConfig {
   return validConfig({ properties: new Map(Object.entries(properties)) })
 }

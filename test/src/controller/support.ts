@@ -28,7 +28,7 @@ import { RECORDED_PROPERTIES, started } from '../config/recorded.js'
 
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk'
 
-/** A clock that starts at 0, and gives the commits of MemoryMetadataLog their turns. */
+/** A clock that starts at 0. It waits three turns of the event loop to settle, so that MemoryMetadataLog can commit. */
 export const TestClock = VirtualClock.bind(null, 0, 3)
 export type TestClock = VirtualClock
 

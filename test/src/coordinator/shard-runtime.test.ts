@@ -113,7 +113,7 @@ function setUp(overrides: Partial<ShardKind<Command, string, ShardRecord>> = {})
   return { clock, lines, machines, runtime }
 }
 
-/** A runtime that leads partition 0. */
+/** Returns a runtime that leads partition 0. */
 function leading(log = new MemoryLog(), overrides: Parameters<typeof setUp>[0] = {}) {
   const setting = setUp(overrides)
   setting.runtime.lead(0, log)

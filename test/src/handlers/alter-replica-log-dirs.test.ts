@@ -85,7 +85,7 @@ test('a replica moves to another directory during writes, and loses nothing', as
   for (let i = 0; i < 5; i++) assert.ok(text.includes(`during ${i}`), `during ${i}`)
 })
 
-/** A throttled move between two directories, which has copied 20 of 30 records. */
+/** Sets up a throttled move between two log directories, which has copied 20 of 30 records. */
 async function throttledMove(options: Parameters<ReplicaBroker['createTopic']>[2] = {}) {
   const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
   const { broker, client, clock } = setting

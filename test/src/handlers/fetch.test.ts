@@ -261,7 +261,7 @@ test('a fetch waits for minBytes in all its partitions together', async () => {
 const LARGE_BATCH = batchOf(['x'.repeat(400)])
 const MANY_BYTES = { maxWaitMs: 500, minBytes: 50_000 }
 
-/** A topic whose segments hold two batches of one record each. Partition 0 has `count` of them. */
+/** Creates a topic whose segments hold two batches of one record each, and writes `count` batches to partition 0. */
 async function withSmallSegments(count: number, replicas = [1]) {
   const setting = await replicaSetting()
   setting.broker.createTopic('t', 2, { replicas, isr: [1], config: { segmentBytes: 2 * LARGE_BATCH.length } })
@@ -496,7 +496,7 @@ test('records outside the page cache are read asynchronously, and responses keep
   )
   assert.equal(client.receiveFrame(), null)
   await clock.settle()
-  // The records are located after the prefetch, when the log has the new batch too.
+  // The fetch looks up its records only after the prefetch, so it also returns the batch that was produced meanwhile.
   assert.deepEqual(batchesOf(answersOf(client.receive(Fetch, 12))[0]!.records), [3, 4, 6, 7])
   assert.equal(client.receive(Produce, 9).responses[0]!.partitionResponses[0]!.errorCode, 0)
   assert.equal(broker.budget.used, 0)

@@ -24,11 +24,14 @@ function moved(batch: Buffer, offset: number | bigint): Buffer {
   return copy
 }
 
-/** A leader whose index has the true offsets of every `indexed`th batch. It scans the headers from there, as Kafka does. */
+/** A fake leader with a sparse, correct offset index. Like Kafka, it scans the batch headers from the nearest entry. */
 class Leader {
   startOffset = 0
   fetches = 0
-  /** Runs before each fetch, with its number. It may return the error code of an empty response. */
+  /**
+   * Is called with the number of each fetch.
+   * If it returns an error code, the response has that code and no records.
+   */
   onFetch: (count: number) => number | undefined = () => undefined
   stored: Buffer[]
   readonly #intact: readonly Buffer[]
@@ -84,7 +87,10 @@ class Leader {
     return trustBatches(this.transport, position, fetched!)
   }
 
-  /** The base offsets of the trusted batches, the damage, and the number of further fetches. */
+  /**
+   * Fetches, and returns the base offsets of the trusted batches, the damage found,
+   * and the number of extra fetches.
+   */
   async summarize(offset: number, partitionBytes?: number): Promise<string> {
     this.fetches = 0
     const { records, damage } = await this.trust(offset, partitionBytes)
@@ -192,7 +198,7 @@ test(`no flipped bit in a base offset passes as a complete log (seed ${seed})`, 
         )
         batches++
       }
-      // A broker skips a batch that claims to end before the fetched offset. That shows as a gap, or as no records.
+      // A broker skips a damaged batch that seems to end before the fetch offset. The client sees a gap or no records.
       if (damage !== null) outcome = 'damage'
       else if (records.length === 0 || (isFlipped && finder.find(records, offset).length > 0)) outcome = 'skipped'
       else offset = lastOffset(records, [...batchPositions(records)].at(-1)!) + 1

@@ -12,7 +12,7 @@ function find(offset: number, batches: readonly Buffer[], finder = new GapFinder
   return gaps.map(({ startOffset, endOffset, cause }) => `${startOffset}..${endOffset} ${cause}`).join(', ')
 }
 
-/** A batch of two offsets, of which compaction has removed the second. */
+/** Returns a batch that spans two offsets, whose second record compaction has removed. */
 function thinned(offset: number): Buffer {
   const batch = data(offset, ['a'])
   batch.writeInt32BE(1, LAST_OFFSET_DELTA_AT)

@@ -166,7 +166,7 @@ test('a damaged snapshot is fetched again', async () => {
   const taken = leader.driver.takeSnapshot()
   await cluster.clock.settle()
   await taken
-  // The leader behaves like Kafka, which sends what its disk returns.
+  // Make the leader behave like Kafka, which sends whatever it reads from disk without checking it.
   const ask = leader.driver.ask.bind(leader.driver)
   leader.driver.ask = async (call, onGone) => {
     const result = await ask(call, onGone)

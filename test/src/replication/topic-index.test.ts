@@ -72,11 +72,11 @@ heapTest('the lookup caches keep no slab of the buffer pool, and no removed topi
       const { name, id } = index.add(random.uuid(), random.uuid(), 1)
       index.byNameBytes(Buffer.from(name), 0, name.length)
       index.byIdBytes(idBytes(id), 0)
-      // Other users of the pool fill the slab before the next topic comes.
+      // Fill the current slab of Node's buffer pool, as other code would, so that each topic meets a new slab.
       for (let piece = 0; piece < 3; piece++) Buffer.allocUnsafe(4000)
     }
   }
-  // A function of its own, because the frame of this one would keep the list.
+  // Remove the topics in a separate function. Otherwise the test's stack frame would keep the list of topics alive.
   const removeTopics = () => {
     for (const topic of [...index.all()]) index.remove(topic)
   }

@@ -92,7 +92,7 @@ test('under overload, heavy connections take turns, and their requests wait in t
   }))
   while (served.length < 1000) {
     for (const connection of connections.filter(({ isYielding, isDeferred }) => !isYielding && !isDeferred)) {
-      // One request takes long, as during a garbage collection. Its connection must not pay for that.
+      // One request is slow, as if a garbage collection had hit it. Its connection must not be penalized for that.
       const work = () => step(connection.name, served.length === 150 ? 30 : 0.25) && served.push(connection.name) > 0
       connection.isDeferred = !work()
       budget.end(connection, HEAVY_BYTES)

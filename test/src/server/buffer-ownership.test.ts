@@ -1,7 +1,8 @@
 /**
- * A client gets only its own bytes, whatever its peers do. Three real nodes serve rude consumers, share consumers,
- * producers and followers, while Bob writes and reads a secret topic. The buffer guard of all tests overwrites each
- * buffer at its release, so an early release shows even if Bob's records do not happen to land in that buffer.
+ * Tests that a client never receives another client's bytes. Three real nodes serve misbehaving consumers, share
+ * consumers, producers and followers, while the user Bob writes and reads a secret topic. In tests, each pooled buffer
+ * is overwritten when it is released. So an early release is detected even if none of Bob's records land in that
+ * buffer.
  */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -27,7 +28,10 @@ import { converse, MANNERS, type Manner, relayRudely } from '../../support/netwo
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { eventually, until } from '../../support/wait.js'
 
-/** More than the buffers of a socket hold, so that the node still owns the end of a response that is not read. */
+/**
+ * This exceeds a socket's buffers,
+ * so the node must hold on to the end of a response while the client does not read.
+ */
 const RESPONSE_BYTES = 7_000_000
 const BATCH_BYTES = 500_000
 const POISON = Buffer.alloc(16, 0xdb)
@@ -63,7 +67,7 @@ function fetch(topic: Topic, maxBytes: number, maxWaitMs: number) {
   return request(Fetch, 12, body, ({ responses }) => responses[0]!.partitions[0]!.records)
 }
 
-/** Fails if `bytes` has anything of a released buffer or of another topic. */
+/** Fails if `bytes` contains data from a released buffer, or from a topic that is not in `topics`. */
 function assertOwn(bytes: Buffer, topics: readonly Topic[], what: string): void {
   assert.equal(bytes.indexOf(POISON), -1, `${what} has bytes of a released buffer`)
   for (const other of TOPICS.filter(topic => !topics.includes(topic))) {
@@ -192,7 +196,7 @@ async function serveRudePeers(t: TestContext, tls: boolean, ioMode: string): Pro
   const versions = request(ApiVersions, 0, {})
   const waiting = fetch('empty', 1, 40)
   const readRudely = async (topic: keyof typeof readers, manner: Manner, sendsFirst: boolean) => {
-    // A response that follows another is copied into pooled buffers. The first one may come from its file.
+    // Test both paths: a first response may be sent from its file, but a later one is copied into pooled buffers.
     const requests = [...(sendsFirst ? [versions] : []), readers[topic](), waiting]
     await clients.read([topic], requests, manner)
   }
@@ -206,12 +210,12 @@ async function serveRudePeers(t: TestContext, tls: boolean, ioMode: string): Pro
     for (const manner of MANNERS) {
       const topics = Object.keys(readers) as (keyof typeof readers)[]
       await Promise.all([...topics.map(topic => readRudely(topic, manner, sendsFirst)), writeRudely(manner), bob()])
-      // Records that were delivered too often are archived.
+      // Refill the share group's topic, because records that reach the delivery limit are archived.
       if (manner === 'stall') await clients.fill('queue')
     }
   }
 
-  // The nodes still serve each kind of reader, so the rude ones have really asked for records.
+  // Each kind of request still gets records, which proves that the misbehaving clients have sent valid requests.
   for (const [topic, reader] of Object.entries(readers)) {
     await until(() => clients.read([topic as Topic], [reader()]), Boolean, { what: `records of ${topic}` })
   }

@@ -8,7 +8,7 @@ import { keepingLogger } from '../../support/quiet-logger.js'
 import { TEST_LIMITS } from '../../support/replica-broker.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 
-/** A server on a fake network, and its parts. `listen` opens a listener and returns its port. */
+/** Returns a server on a fake network, and its components. `listen` opens a listener and returns its port. */
 export function fakeServer<Frames extends FrameHandler>(frames: Frames, limits: Partial<ServerLimits>, memory: number) {
   const ports = { network: new FakeNetwork(), clock: new VirtualClock(), logger: keepingLogger() }
   const parts = { ...ports, frames, budget: new MemoryBudget(memory), turn: new Turn(), pool: new BufferPool() }

@@ -299,7 +299,10 @@ test('the cleaner takes the dirtiest log first and remembers how far it came', a
   assert.deepEqual(left(log), ['a=3', 'b=1'])
 })
 
-/** A log whose synced value is replaced by a transaction, and a cleaner. Only the COMMIT marker is not synced. */
+/**
+ * Returns a cleaner, and a log in which a transaction has overwritten a value.
+ * Only the COMMIT marker is not synced.
+ */
 async function withUnsyncedCommit() {
   const { directory, disk, log } = rig(compacted)
   put(log, ['a=1'])

@@ -16,7 +16,7 @@ function scanOf(file: Buffer, range: Partial<ScanRange> = {}, reads: number[] = 
   return new BatchScan({ name: 'f', ...whole, read, epochOf: () => 0, ...range })
 }
 
-/** The intact offsets, and the damaged ranges. */
+/** Scans a file, and returns the offsets of the intact batches and the damaged ranges as text. */
 async function scanned(file: Buffer, range: Partial<ScanRange> = {}, reads?: number[]): Promise<string> {
   const scan = scanOf(file, range, reads)
   const offsets: number[] = []
@@ -53,7 +53,7 @@ test('gaps are no damage, but a jump that the next batch contradicts is', async 
   assert.equal(await scanned(fileOf(2, 5, 6, 99)), '2,5,6,99 / ')
   assert.equal(await scanned(fileOf(0, 100)), '0 / 1-100')
   assert.equal(await scanned(fileOf(0, 9, 2, 3)), '0,2,3 / 1-2')
-  // Either 9 has grown, or 4 has shrunk.
+  // The scan cannot tell whether offset 9 is too high or the next offset is too low, so it reports both as damaged.
   assert.equal(await scanned(fileOf(0, 9, 4, 20)), '0,20 / 1-20')
   assert.equal(await scanned(fileOf(0, 9, 9, 20)), '0,20 / 1-20')
   assert.equal(await scanned(fileOf(0, 9, 1, 20)), '0,20 / 1-20')

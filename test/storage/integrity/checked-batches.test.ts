@@ -29,7 +29,7 @@ test('a wrong checksum, length, offset or epoch is refused', () => {
   for (const records of [...wrong, inEpochs(0, 4, 0), inEpochs(2, 1, 2), inEpochs(1, 4, 2)]) {
     assert.throws(() => checkBatches(records), corrupt)
   }
-  // Old versions of Kafka have written epochs that go backwards for good.
+  // These epochs are valid. Old Kafka versions have written logs in which the leader epoch drops and stays lower.
   for (const epochs of [
     [4, 1, 1],
     [4, 4, 1],

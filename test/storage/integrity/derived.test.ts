@@ -12,7 +12,10 @@ import { fileOf, folder, inTransaction } from '../log/support.js'
 import { append, batchOf, marker, names, put, startMs } from '../support.js'
 import { corrupt, damageOf, examineAll, flip, open, overwrite, recover, reopen, suspectsOf } from './support.js'
 
-/** Segments of two offsets. Producer 1 writes at 0 and aborts at 5; producer 2 writes at 2 and stays open. */
+/**
+ * Builds a log with two offsets per segment. Producer 1 writes at offset 0 and aborts at offset 5. Producer 2 writes at
+ * offset 2, and its transaction stays open.
+ */
 async function transactions() {
   const made = open()
   const { log } = made

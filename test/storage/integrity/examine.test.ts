@@ -45,7 +45,7 @@ test('a digest depends on the offset, the epoch and the content of a batch', () 
     batches.at(-1)!.writeBigInt64BE(offset)
   }
   assert.equal(new Set(batches.map(batch => digestBatch(0, batch, 0))).size, 5)
-  // Digests are stored, so they must never change.
+  // Digests are stored on disk, so the algorithm must never change.
   assert.equal(digestBatch(0, batchAt(1), 0), 2_574_343_240)
 })
 

@@ -98,7 +98,7 @@ test('a wrong offset in the first batch of the last segment costs no other batch
   assert.deepEqual([log.logEndOffset, values(log, 9)], [12, ['v09', 'v10', 'v11']])
 })
 
-/** The segments 0 and 6, as compaction leaves them, and the active one at 12. None of it counts as synced. */
+/** Returns a log with the compacted segments 0 and 6 and the active segment 12. Its recovery point is 0. */
 async function thinned(): Promise<Rig> {
   const made = open()
   for (const offsets of [[0, 5], [8, 11], [12]]) {
@@ -131,7 +131,8 @@ test('a closed segment that has become the last one is still checked against its
     await examineAll(made.log)
     await made.log.sync()
 
-    // The checksum of a batch omits its leader epoch, and a lost epoch file is rebuilt from the batches.
+    // Damage a batch's leader epoch, which its CRC does not cover. Also remove the epoch file, so that it is rebuilt
+    // from the damaged batches.
     const { log } = await start(made, disk => {
       without(1)(disk)
       disk.remove(`${folder}/leader-epoch-checkpoint`)

@@ -40,14 +40,14 @@ export function valueAt(offset: number): string {
   return `v${String(offset).padStart(2, '0')}`
 }
 
-/** A batch as `filled` has it at this offset. */
+/** Returns the batch that `filled` writes at this offset. */
 export function batchAt(baseOffset: number, partitionLeaderEpoch = 0): Buffer {
   return batchOf({ values: [valueAt(baseOffset)], timestamp: startMs + baseOffset, baseOffset, partitionLeaderEpoch })
 }
 
 export const BATCH_BYTES = batchAt(0).length
 
-/** A synced log with the segments 0, 4, 8 and 12, and one record in each of its 16 batches. */
+/** Returns a synced log with the segments 0, 4, 8 and 12, and one record in each of its 16 batches. */
 export async function filled(opening: Opening = {}): Promise<Rig> {
   const made = open(new SimDisk(), opening)
   for (let offset = 0; offset < 16; offset++) {
@@ -90,7 +90,7 @@ export function listed(disk: SimDisk): number[] {
   return stored(disk).segments.map(([baseOffset]) => baseOffset)
 }
 
-/** The damage of all segments, such as 'batches 5-6'. */
+/** Returns the known damage of all segments, as texts such as 'batches 5-6'. */
 export function damageOf(log: PartitionLog): string[] {
   return log.state.segments.flatMap(({ damage }) => damage.map(one => `${one.kind} ${one.fromOffset}-${one.toOffset}`))
 }

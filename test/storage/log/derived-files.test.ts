@@ -14,7 +14,7 @@ const config = { segmentBytes: 10_000, indexIntervalBytes: 1500 }
 const folder = '/data/events-0'
 const of = (producerId: number, baseSequence: number) => ({ producerId, producerEpoch: 0, baseSequence })
 
-/** Three segments in three leader epochs. Transactions span the segments, and the last one is open. */
+/** Returns a log with three segments and three leader epochs. Transactions span the segments, and the last is open. */
 function filled(): Rig {
   const made = rig(config)
   for (let round = 0; round < 12; round++) {
@@ -30,7 +30,7 @@ function filled(): Rig {
   return made
 }
 
-/** All that clients can learn from the derived files of a log. */
+/** Returns everything that clients can learn from a log's derived files, such as its indexes and producer snapshots. */
 async function answersOf(log: PartitionLog) {
   const read = <T>(run: () => T) => log.readWithoutBlocking(run)
   const end = log.logEndOffset
@@ -66,7 +66,7 @@ async function stopped(how: 'clean' | 'killed'): Promise<SimDisk> {
   return disk.killed()
 }
 
-/** A new disk with the same files, all of them synced. */
+/** Returns a new disk with the same files, all of them synced. */
 function copyOf(original: SimDisk): SimDisk {
   const disk = new SimDisk()
   disk.makeDirectory(folder)
@@ -110,7 +110,8 @@ for (const how of ['clean', 'killed'] as const) {
       const original = await stopped(how)
       const files = names(original, folder).filter(name => name.endsWith(kind))
       for (const [damage, edit] of Object.entries(damages)) {
-        // A changed digit leaves the epoch file well-formed. Only a scan of the whole log could find that.
+        // Skip this case: an epoch file with a changed digit is still well-formed,
+        // so only a full log scan could detect it.
         if (kind === 'leader-epoch-checkpoint' && damage.startsWith('changed in')) continue
         for (const chosen of [...files.map(name => [name]), files]) {
           const disk = copyOf(original)
@@ -138,7 +139,7 @@ for (const how of ['clean', 'killed'] as const) {
   })
 }
 
-/** Starts on a copy of the disk, crashes at each I/O operation in turn, and expects the next start to be right. */
+/** Crashes the start of a log at each I/O operation in turn, and checks that the next start still repairs the files. */
 async function expectRepairDespiteCrashes(original: SimDisk): Promise<void> {
   const expected = await answersOf(filled().log)
   for (let step = 0, isDone = false; !isDone; step++) {
@@ -259,7 +260,7 @@ test('an old snapshot does not reopen a transaction whose marker was compacted a
   marker(log, 'ABORT', 1)
   for (const key of 'cdefg') put(log, ['kept'], { keys: [key] })
   log.expireProducers(Infinity, 0)
-  // No two segments fit into one, so the snapshots between them stay.
+  // Shrink the segment size, so that compaction merges no segments and keeps the producer snapshots between them.
   log.updateConfig({ ...log.config, segmentBytes: 100 })
   for (const nowMs of [startMs, startMs + 1, startMs + 2]) {
     const plan = planCompaction(log.state, undefined, log.logEndOffset, nowMs)
@@ -282,7 +283,7 @@ test('the transaction index of a compacted log is rebuilt', async () => {
   }
   const plan = planCompaction(log.state, undefined, 12, startMs)
   await compact(log.state, plan, { nowMs: startMs, map: new OffsetMap(1 << 16, 0.9) })
-  // An entry is needed only while its transaction has batches, and compaction has removed those below offset 9.
+  // Compare only from offset 9. Compaction has removed the earlier transactions, so they need no index entries.
   const expected = log.abortedTransactions(9, 100)
   assert.equal(expected.length, 2)
   await directory.close(1, () => log.logEndOffset)

@@ -117,7 +117,10 @@ test('rebuilt epochs start at the log start, and ignore a batch whose epoch goes
   }
 })
 
-/** Runs one rebuild off the event loop. `change` happens when the scan has reached the second of three segments. */
+/**
+ * Rebuilds the leader epoch file in the background.
+ * Calls `change` when the scan reaches the second of three segments.
+ */
 async function rebuiltDuring(change: (log: PartitionLog) => unknown): Promise<Watched> {
   const made = await reopened(await segmentsOf([1, 2, 3]), 'queued', disk => disk.writeFile(path, Buffer.from('bad')))
   const { log, device } = made

@@ -21,7 +21,7 @@ import {
 const checkpoint = `${folder}/txnindex-checkpoint`
 const clean = { isClean: true }
 
-/** A closed log. The segments at 0, 2 and 6 have an aborted transaction, that at 4 a committed one. */
+/** Returns a closed log. The segments 0, 2 and 6 each have an aborted transaction, and segment 4 a committed one. */
 async function closed(): Promise<Watched> {
   const made = watched()
   for (const [producerId, type] of (['ABORT', 'ABORT', 'COMMIT', 'ABORT'] as const).entries()) {
@@ -34,7 +34,10 @@ async function closed(): Promise<Watched> {
   return made
 }
 
-/** Each case has the files to remove and to empty, the segments that the start may read, and the files it rebuilds. */
+/**
+ * Each case lists the files to remove, the files to empty, the segments that may be read,
+ * and the files to be rebuilt.
+ */
 const cases: [removed: string[], emptied: string[], read: number[], rebuilt: string[]][] = [
   [[], [], [], []],
   [[], ['2.txnindex'], [0, 2], ['2.txnindex']],

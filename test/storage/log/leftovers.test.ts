@@ -11,7 +11,7 @@ const config = { cleanupPolicy: { delete: false, compact: true }, fileDeleteDela
 const folder = '/data/events-0'
 const leftoversOf = (disk: SimDisk) => names(disk, folder).filter(name => /deleted|cleaned|swap/.test(name))
 
-/** The disk of a killed node, with two closed segments and these files. */
+/** Returns the disk of a killed node, with two closed segments and the files in `leftovers`. */
 async function killedWith(leftovers: readonly string[]): Promise<SimDisk> {
   const { log, disk } = rig(config)
   for (const value of ['old', 'new']) {
@@ -49,7 +49,7 @@ test('the removal of left-over files spares newer files with the same names', as
     const now = rig(config, disk, startMs, mode)
     const { log, directory } = now
     const plan = planCompaction(log.state, undefined, log.logEndOffset, startMs)
-    // The removals run while the compaction has its own `.cleaned` files.
+    // Remove the leftovers just when the running compaction has created its own `.cleaned` files.
     const pace = async () => {
       if (log.io.disk.exists(`${folder}/${offsetName(0)}.index.cleaned`)) await directory.removals.removeDue(startMs)
     }

@@ -6,7 +6,7 @@ import { put, startMs } from '../support.js'
 import type { Watched } from './support.js'
 import { diskError, inTransaction, offline, reopened, segmentsOf, takeOffline } from './support.js'
 
-/** A log of three segments with leader epochs and a producer, of which nothing is in memory. */
+/** Returns a reopened log with three segments, leader epochs and a producer. None of its files is cached yet. */
 async function cold(): Promise<Watched> {
   const made = await segmentsOf([0, 1, 2], { indexIntervalBytes: 0 })
   for (const sequence of [0, 1, 2]) put(made.log, ['a'], { ...inTransaction(1, sequence), timestamp: startMs + 9 }, 2)

@@ -229,7 +229,7 @@ function locate(log: PartitionLog, offset: number, maxBytes = 1000): ReadLocatio
   return location
 }
 
-/** A log that another process wrote. Each batch has 1 KiB and two offsets, and each but the first an index entry. */
+/** Returns a reopened log. Each batch has 1 KiB and two offsets, and all but the first have an index entry. */
 function written(batches: number): Promise<Watched> {
   const old = watched({ indexIntervalBytes: 0 })
   for (let index = 0; index < batches; index++) append(old.log, batchOfSize(1024, { lastOffset: 1 }))

@@ -391,7 +391,10 @@ test('each kind of damage ends the log, with its reason', () => {
   }
 })
 
-/** A segment of one batch and `tail`, whose file claims to have `size` bytes. Those beyond the tail read as `fill`. */
+/**
+ * Returns a segment with one batch followed by `tail`.
+ * Its file reports `size` bytes, and reads past the real end return `fill`.
+ */
 function withClaimedSize(tail: Buffer, size: number, fill = 0): Watched {
   const made = withFiles(segmentFiles(0, 0, tail))
   const { disk } = made
@@ -568,11 +571,11 @@ test('other work runs after exactly 4 MiB, and a small first segment does not ma
   const made = withFiles({ ...segmentFiles(0, batchOfSize(4096)), ...segmentFiles(1, ...large, ...small) })
   let reads = 0
   made.device.beforeRead = () => void reads++
-  // One pause is between the two segments, while they are opened.
+  // One of the two yields happens between opening the first segment and opening the second.
   assert.deepEqual([loadFolder(made).yields, reads], [2, 5])
 })
 
-/** A closed log of ten batches of 200 bytes. Both indexes have entries for the offsets 1 to 9. */
+/** Returns a closed log of ten batches of 200 bytes. Both indexes have entries for the offsets 1 to 9. */
 async function indexed(): Promise<Watched> {
   const made = watched({ indexIntervalBytes: 0 })
   for (let timestamp = 100; timestamp < 110; timestamp++) append(made.log, batchOfSize(200, { timestamp }))

@@ -25,7 +25,7 @@ function scannedBatches({ report }: Rig): number {
   return (report.recoveries[0]?.scannedBytes ?? 0) / BATCH_BYTES
 }
 
-/** An unsynced log with the segments 0, 4 and 8, a resume point at 10, and two later batches. */
+/** Returns an unsynced log with the segments 0, 4 and 8, a resume point at 10, and two later batches. */
 async function written(): Promise<Rig> {
   const made = open(new SimDisk(), BOOT)
   for (let offset = 0; offset < 12; offset++) {
@@ -44,7 +44,7 @@ function copyFolder(from: SimDisk, to: SimDisk, path: string): void {
   }
 }
 
-/** Starts a process on a copy of what is written, so that a test can compare several starts. */
+/** Restarts the log on a copy of its disk, so that a test can compare several restarts from the same state. */
 function restart({ disk }: Rig, edit = (_: SimDisk) => {}, opening: Opening = KILLED): Rig {
   const copy = new SimDisk()
   copyFolder(disk.killed(), copy, '/data')
@@ -169,7 +169,7 @@ test('a kill at any step of a new checkpoint leaves the old or the new points', 
   }
 })
 
-/** Everything that recovery derives from the batches. */
+/** Returns everything that recovery derives from the batches. */
 async function derivedOf(log: PartitionLog) {
   await log.prepare()
   const offsets = Array.from({ length: log.logEndOffset - log.logStartOffset }, (_, at) => log.logStartOffset + at)

@@ -265,7 +265,7 @@ test('a copy evicts what it reads only if the segment was synced and cold', asyn
     await settled()
     const dropped: number[][] = []
     const { file } = log.state.segments[0]!
-    // The system can only tell once the file is open, and reading its last byte opens it without a read-ahead.
+    // `isCached` works only on an open file. Reading the last byte opens the file without triggering read-ahead.
     let isOpen = false
     file.readIntoAsync = async (target, at, length, position) => {
       await settled()

@@ -1,4 +1,4 @@
-/** A log on a disk whose operations a test can see, delay and fail by name. */
+/** Provides a log on a simulated disk. Tests can observe, delay and fail the disk's operations by name. */
 import assert from 'node:assert/strict'
 import { crc32 } from '#protocol/records/checksum/crc32.js'
 import type { IoMode } from '#storage/directory-io.js'
@@ -28,7 +28,10 @@ function shorten(text: string): string {
     .replace(/\b0+(?=\d)/g, '')
 }
 
-/** The machine of a simulated disk. It names operations like `read 4.log`, `sync folder` and `sync /data`. */
+/**
+ * Observes and controls a simulated disk.
+ * Operations have names such as `read 4.log`, `sync folder` and `sync /data`.
+ */
 class Device implements DiskMachine {
   /** How many syncs have blocked the event loop. */
   blockingSyncs = 0
@@ -51,7 +54,7 @@ class Device implements DiskMachine {
     }
   }
 
-  /** The files that have a descriptor. The simulated disk never closes its own temporary files. */
+  /** The open files. Temporary files are left out, because the simulated disk never closes them. */
   get openFiles(): string[] {
     return [...this.#open].map(({ path }) => shorten(path)).filter(name => !name.endsWith('.tmp'))
   }
@@ -133,7 +136,10 @@ export function watched(
   return { ...rig(changes, disk, startMs, mode), device }
 }
 
-/** A log with one segment for each entry of `epochs`. Each has one record of that leader epoch, and all are synced. */
+/**
+ * Returns a synced log with one segment for each entry of `epochs`.
+ * Each segment has one record of that leader epoch.
+ */
 export async function segmentsOf(epochs: readonly number[], changes: Partial<LogConfig> = {}): Promise<Watched> {
   const made = watched(changes)
   for (const [offset, epoch] of epochs.entries()) {
@@ -148,7 +154,7 @@ export async function segmentsOf(epochs: readonly number[], changes: Partial<Log
   return made
 }
 
-/** Stops cleanly, lets `edit` change the files, and starts again. In the mode `queued`, all files are then cold. */
+/** Stops cleanly, lets `edit` change the files, and starts again. In `queued` mode, no file is cached afterwards. */
 export async function reopened(old: Rig, mode: IoMode = 'inline', edit = (_: SimDisk) => {}): Promise<Watched> {
   await old.directory.close(1, log => log.logEndOffset)
   const made = killedAndOpened(old, edit, mode)
@@ -158,7 +164,7 @@ export async function reopened(old: Rig, mode: IoMode = 'inline', edit = (_: Sim
   return made
 }
 
-/** Kills the process, lets `edit` change the files, and starts again. The device has seen the start. */
+/** Kills the process, lets `edit` change the files, and starts again. `device` records the I/O of that start. */
 export function killedAndOpened(old: Rig, edit = (_: SimDisk) => {}, mode: IoMode = 'inline'): Watched {
   const disk = old.disk.killed()
   edit(disk)
@@ -178,18 +184,18 @@ export function diskError(code: string): Error {
   return Object.assign(new Error(`${code}: from the test`), { code })
 }
 
-/** Fails the directory as an error in another log would. The disk keeps working. */
+/** Takes the log directory offline, as an I/O error in another log would. The disk itself keeps working. */
 export function takeOffline(log: PartitionLog): void {
   log.state.environment.fail('an operation of another log', diskError('EIO'))
 }
 
-/** Stages a batch without writing it. */
+/** Adds a batch to the pending append, without writing it to the log file yet. */
 export function gather(log: PartitionLog, buffer = batchOf(), options: Partial<AppendOptions> = {}): AppendInfo {
   const all = { leaderEpoch: 0, nowMs: startMs, origin: 'client', ...options } as const
   return { ...log.appendGathered(buffer, 0, buffer.length, all) }
 }
 
-/** Appends batches as a follower that knows of all their epochs. */
+/** Appends batches as a follower does. The follower's leader epoch is higher than that of any batch. */
 export function follow(log: PartitionLog, ...batches: (Buffer | BatchSpec)[]): AppendInfo {
   const buffers = batches.map(one => (Buffer.isBuffer(one) ? one : batchOf({ partitionLeaderEpoch: 0, ...one })))
   return append(log, Buffer.concat(buffers), { origin: 'replication', leaderEpoch: 99 })
@@ -206,7 +212,7 @@ export function batchOfSize(bytes: number, spec: BatchSpec = {}): Buffer {
   return buffer
 }
 
-/** A message with magic 1. Read as a current batch, its bytes would look like a control batch of a producer. */
+/** Returns a message in format v1. If it were misread as a v2 batch, it would look like a producer's control batch. */
 export function legacyMessage(offset: number, fill = 0x20): Buffer {
   const message = Buffer.alloc(100, fill)
   message.writeBigInt64BE(BigInt(offset), 0)
@@ -220,7 +226,7 @@ export function legacyMessage(offset: number, fill = 0x20): Buffer {
   return message
 }
 
-/** The leader epochs as text: `2@0 3@5` means that epoch 2 starts at offset 0, and epoch 3 at offset 5. */
+/** Returns the leader epochs as text: `2@0 3@5` means that epoch 2 starts at offset 0, and epoch 3 at offset 5. */
 export function epochsOf(log: PartitionLog): string {
   return log
     .epochEntries()
@@ -232,14 +238,17 @@ export function basesOf(log: PartitionLog): number[] {
   return log.state.segments.map(segment => segment.baseOffset)
 }
 
-/** The short names of the files in the folder of the log. */
+/** Returns the short names of the files in the folder of the log. */
 export function filesIn(disk: SimDisk): string[] {
   return names(disk, folder).map(shorten)
 }
 
 type Files = Record<string, Buffer | string>
 
-/** The files of a segment with these batches and empty indexes. A number is the offset of a batch of 200 bytes. */
+/**
+ * Returns the files of a segment with these batches and empty indexes.
+ * A number means a 200-byte batch at that offset.
+ */
 export function segmentFiles(baseOffset: number, ...batches: (Buffer | number)[]): Files {
   const buffers = batches.map(one =>
     typeof one === 'number' ? batchOfSize(200, { baseOffset: one, partitionLeaderEpoch: 0 }) : one,
@@ -247,7 +256,10 @@ export function segmentFiles(baseOffset: number, ...batches: (Buffer | number)[]
   return { [`${baseOffset}.log`]: Buffer.concat(buffers), [`${baseOffset}.index`]: '', [`${baseOffset}.timeindex`]: '' }
 }
 
-/** A directory whose log is closed, and has only these files. The keys are short names. */
+/**
+ * Returns a log directory whose closed log has only these files.
+ * The keys of `files` are short names such as `4.log`.
+ */
 export function withFiles(files: Files, changes: Partial<LogConfig> = {}): Watched {
   const made = watched(changes)
   made.log.release()
@@ -259,7 +271,7 @@ export function withFiles(files: Files, changes: Partial<LogConfig> = {}): Watch
   return made
 }
 
-/** Opens the folder of a closed log, by default as after a crash. `yields` counts the pauses for other work. */
+/** Loads a closed log again, by default as after a crash. `yields` counts how often the load yields to other work. */
 export function loadFolder(made: Watched, options: Partial<LoadLogOptions> = {}) {
   const { environment, topic, partition, config } = made.log.state
   const unclean = { isClean: false, logStartOffset: 0, recoveryPoint: 0, nowMs: startMs }

@@ -353,7 +353,7 @@ test('flush.ms counts from the first record that a sync has missed, and is annou
   await syncing
   assert.deepEqual(due, [101, 103])
 
-  // The sync after a roll does not cover the active segment, so the time stays.
+  // The sync after a roll does not cover the new active segment, so the flush deadline stays the same.
   log.roll(startMs)
   appendAt(5)
   await settled()

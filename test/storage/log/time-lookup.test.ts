@@ -113,7 +113,10 @@ const lookups: Record<string, (log: PartitionLog) => Promise<{ offset: number } 
   'for the greatest timestamp': log => log.offsetOfMaxTimestamp(),
 }
 
-/** Three segments whose timestamps descend, so that both lookups find the first record. */
+/**
+ * Returns three segments with descending timestamps.
+ * Lookups by time and by max timestamp both find the first record.
+ */
 function descending(): Watched {
   const made = watched()
   for (const timestamp of [30, 20, 10]) {

@@ -191,7 +191,7 @@ test('the roll of a segment that was cut a while ago does not hold up everything
 const cause = { kind: 'loss', reason: 'the leader does not have them', timeMs: startMs } as const
 const isOfIndex = (change: string) => /index|\.tmp$/.test(change)
 
-/** The changes that `run` makes before it returns, without those of indexes and temporary files. */
+/** Returns the disk changes that `run` makes synchronously, except those of indexes and temporary files. */
 function changesOf({ log, device }: Watched, run: (log: PartitionLog) => void): string[] {
   device.takeChanges()
   run(log)

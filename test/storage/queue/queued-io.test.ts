@@ -275,7 +275,8 @@ for (const [what, lookUp] of Object.entries(LOOKUPS)) {
       else if (remover === 'folder') await io.disk.removeDirectoryAsync('/data/a')
       else disk.remove('/data/a/old')
       await threads.release()
-      // A snapshot or checkpoint that another program has removed is rebuilt like a missing one.
+      // Reading the content of a removed file is no error, whoever removed it:
+      // snapshots and checkpoints can be rebuilt.
       assert.equal(await result, remover === 'other' && what !== 'content' ? 'ENOENT' : 'gone')
     }
   })

@@ -154,6 +154,6 @@ test('a file system is synced only through the lock of a directory, while that i
   const syncAll = await threads.fileSystemSync!(path)
   const isSynced = await syncAll?.()
   lock.release()
-  // Other systems, kernels and file systems have no such sync.
+  // `syncAll` is null if the operating system, kernel or file system cannot sync a whole file system at once.
   assert.deepEqual([isSynced, await syncAll?.()], syncAll === null ? [undefined, undefined] : [true, false])
 })

@@ -6,7 +6,7 @@ import { batchPositions } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { Peer } from '#src/peers/peer.js'
 
-/** Returns the response for the partition, which may have an error. */
+/** Produces one batch, and returns the response for its partition. The caller must check the error code. */
 export async function produceBatch(
   peer: Peer,
   [name, index]: readonly [topic: string, partition: number],
@@ -18,7 +18,10 @@ export async function produceBatch(
   return responses[0]!.partitionResponses[0]!
 }
 
-/** Returns the response for the partition, or else the error of the whole request. */
+/**
+ * Fetches from one partition.
+ * Returns the response for that partition, or the error if the whole request has failed.
+ */
 export async function fetchPartition(
   peer: Peer,
   [topic, partition]: readonly [topic: string, partition: number],
@@ -31,7 +34,7 @@ export async function fetchPartition(
   return responses[0]?.partitions[0] ?? refusal
 }
 
-/** The records of all batches from an offset on, with their values as text. */
+/** Yields the records of all batches from offset `from` on, with their values as text. */
 export function* recordsFrom(batches: Uint8Array | null, from = 0) {
   const bytes = Buffer.from(batches ?? [])
   for (const position of batchPositions(bytes)) {

@@ -77,7 +77,7 @@ interface FileNode {
   /** Operations that have reached the device. */
   done: number
   modifiedMs: number
-  /** Counts the changes of the size that no process has made. */
+  /** Counts how often `corrupt` has changed the file's size behind the back of the process. */
   resizes: number
 }
 
@@ -200,7 +200,7 @@ export class SimDisk implements Disk {
     }
   }
 
-  /** Moves a file and the names in its folder to the device, as the system may do at any time. */
+  /** Makes a file and the entries of its folder durable, as the kernel's writeback may do at any time. */
   writeBack(path: string): DiskChange[] {
     const [folder, name] = this.#locate(path)
     const node = folder.entries.get(name) as FileNode
@@ -212,7 +212,7 @@ export class SimDisk implements Disk {
     ]
   }
 
-  /** Replaces the content of a file that was written back, or deletes it. Neither the machine nor open files are told. */
+  /** Replaces the content of a durable file, or deletes the file. Neither the machine nor open handles are notified. */
   corrupt(path: string, content: Buffer | null): void {
     const [folder, name] = this.#locate(path)
     const node = folder.entries.get(name) as FileNode
@@ -551,7 +551,7 @@ class SimFile implements File {
     this.#knownSize = node.size
   }
 
-  /** Like a real file, it does not notice that another program has changed the size. */
+  /** The size as this handle knows it. Like a real handle, it does not notice a resize by another program. */
   get size(): number {
     return this.#resizes === this.#node.resizes ? this.#node.size : this.#knownSize
   }

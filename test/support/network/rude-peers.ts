@@ -1,4 +1,7 @@
-/** Peers on real sockets that half-close, reset, stall and vanish at seeded moments. */
+/**
+ * Misbehaving peers on real sockets.
+ * They half-close, reset, stall or vanish at moments that a random seed determines.
+ */
 
 import { once } from 'node:events'
 import net from 'node:net'
@@ -11,19 +14,19 @@ import { resetConnection } from './reset.js'
 export const MANNERS = ['half-close', 'reset', 'stall', 'vanish'] as const
 export type Manner = (typeof MANNERS)[number]
 
-/** How long a peer leaves its responses unread at most. */
+/** The longest time for which a peer leaves its responses unread. */
 const STALL_MS_MAX = 160
 /** A relay misbehaves after it has passed on at most this many bytes of a connection's responses. */
 const RELAYED_BYTES_MAX = 8_000_000
 
 export interface Conversation {
   readonly port: number
-  /** The authority that the peer trusts; null for a connection without TLS. */
+  /** The CA certificate that the peer trusts, or null for a connection without TLS. */
   readonly ca: string | null
   readonly requests: Buffer
   /** The peer closes the connection when it has this many responses. */
   readonly responses: number
-  /** Without it, the peer reads its responses at once. */
+  /** How the peer misbehaves. If this is absent, the peer reads its responses at once. */
   readonly rudeness?: { readonly manner: Manner; readonly random: SeededRandom }
 }
 
@@ -63,8 +66,8 @@ async function misbehave(socket: net.Socket, plain: net.Socket, manner: Manner, 
 }
 
 /**
- * Leads the connections that nodes of this process open to each other through a relay, except those to `sparedPorts`.
- * The relay misbehaves once on each connection, towards both ends. Returns how often it has done so.
+ * Routes the connections between the nodes of this process through a relay, except those to `sparedPorts`. The relay
+ * misbehaves once per connection, towards both ends. The returned object counts these interruptions.
  */
 export async function relayRudely(t: TestContext, sparedPorts: readonly number[], random: SeededRandom) {
   const targets = new Map<net.Socket, number>()
@@ -93,7 +96,7 @@ export async function relayRudely(t: TestContext, sparedPorts: readonly number[]
   const { connect } = net.Socket.prototype
   t.mock.method(net.Socket.prototype, 'connect', function (this: net.Socket, ...args: unknown[]) {
     const options = args[0] as net.TcpSocketConnectOpts
-    // Only the nodes pass their own name lookup.
+    // Recognize the nodes' connections by their `lookup` option, which the test's own clients do not pass.
     if (options.lookup !== undefined && !sparedPorts.includes(options.port)) {
       targets.set(this, options.port)
       args[0] = { ...options, port: (relay.address() as net.AddressInfo).port }

@@ -5,14 +5,14 @@ import { dirname, join } from 'node:path'
 
 type Cleaning = { after(cleanUp: () => void): void }
 
-/** Creates a folder that is removed after the test. With `{ after }` of node:test, it lasts for the whole file. */
+/** Creates a folder that is removed after the test. Pass node:test's `{ after }` to keep it for the whole test file. */
 export function scratchFolder(context: Cleaning, prefix = join(tmpdir(), 'ottla-test-')) {
   const folder = mkdtempSync(prefix)
   context.after(() => rmSync(folder, { recursive: true, force: true }))
   return folder
 }
 
-/** Writes a text or bytes, or any other value as JSON, and creates the folders above it. Returns the path. */
+/** Writes a file and its parent folders, and returns the path. Content other than text or bytes is written as JSON. */
 export function writeInto(folder: string, name: string, content: unknown): string {
   const path = join(folder, name)
   mkdirSync(dirname(path), { recursive: true })
@@ -20,14 +20,14 @@ export function writeInto(folder: string, name: string, content: unknown): strin
   return path
 }
 
-/** A folder with these files, which is removed after the test. */
+/** Creates a folder with these files. It is removed after the test. */
 export function folderWith(context: Cleaning, files: Readonly<Record<string, unknown>>): string {
   const folder = scratchFolder(context)
   for (const [name, content] of Object.entries(files)) writeInto(folder, name, content)
   return folder
 }
 
-/** A folder with the content of an archive, which is removed after the test. */
+/** Unpacks an archive into a new folder, which is removed after the test. */
 export function unpackedFolder(context: Cleaning, archive: string): string {
   const folder = scratchFolder(context)
   execFileSync('tar', ['-xzf', archive, '-C', folder])

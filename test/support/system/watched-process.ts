@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import type { TestContext } from 'node:test'
 
-/** Collects the output of a process whose start is under test. After the test, the process gets `signal`. */
+/** Collects the output of a child process, and sends it `signal` after the test. */
 export function watchProcess(context: TestContext, child: ChildProcess, signal: NodeJS.Signals = 'SIGKILL') {
   let output = ''
   for (const stream of [child.stdout, child.stderr]) {
@@ -16,7 +16,7 @@ export function watchProcess(context: TestContext, child: ChildProcess, signal: 
     await exited
   }
   context.after(stop)
-  /** Resolves with the output when it matches. */
+  /** Waits until the output matches `pattern`, and returns the output. */
   const printed = async (pattern: RegExp): Promise<string> => {
     while (!pattern.test(output)) {
       const next = await Promise.race([once(child, 'text'), ended])

@@ -37,14 +37,14 @@ const UNORDERED: Readonly<Record<string, string>> = {
   IncrementalAlterConfigs: 'responses',
 }
 
-/** Gives a batch of one record the time of the script, as a recording needs it. */
+/** Sets the timestamps of a one-record batch to `NOW`, so that the request matches the recording in every run. */
 function atScriptTime(batch: Buffer): object {
   for (const position of [27, 35]) writeInt64(batch, position, NOW)
   stampCrc(batch, 0)
   return { hex: batch.toString('hex') }
 }
 
-/** The script has bytes as text. */
+/** Converts all byte arrays in a request to text, because the script is JSON. */
 function withTextBytes(value: unknown, name = ''): unknown {
   if (value instanceof Uint8Array) {
     return name === 'records' ? atScriptTime(Buffer.from(value)) : Buffer.from(value).toString('base64')

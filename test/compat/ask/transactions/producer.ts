@@ -20,7 +20,7 @@ const UNORDERED = [
 /** Partitions of a topic, as several requests name them. */
 export const of = (name: string, ...partitions: number[]) => ({ name, partitions })
 
-/** The timeout outlasts the script, so that the states of transactions do not depend on its pace. */
+/** Builds an InitProducerId step. The timeout is longer than the script, so no transaction expires in a slow run. */
 export const init = (version: number, id: string | null, more: object = {}, step: Step = {}): Step =>
   ask('InitProducerId', version, { transactionalId: id, transactionTimeoutMs: 800_000, ...more }, step)
 

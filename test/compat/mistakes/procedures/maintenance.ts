@@ -180,7 +180,7 @@ export const maintenanceProcedures: readonly Procedure[] = [
     sections: ['quorum.md: New addresses'],
     async prepare(operator: Operator) {
       await startCluster(operator)
-      // The leader refuses this until all voters have reported their directory ids.
+      // Retry, because the KRaft leader refuses the upgrade until all voters have reported their directory ids.
       await eventually(() => operator.confirm('features upgrade kraft.version=1'), operator.patienceMs, 500)
       return operator
     },

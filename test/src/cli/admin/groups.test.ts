@@ -97,7 +97,7 @@ test('a misspelled topic is an error, not a topic without readers', async () => 
 
 test('a number that looks like a time is a time or is refused, and an offset beyond the end gives a warning', async () => {
   const records = [0, 1, 2].map(at => ({ value: String(at), timestamp: 1_700_000_000_000 + 1000 * at }))
-  // Retention would delete these old records if the broker has run for 30 seconds.
+  // Disable retention, which would delete these old records once the broker has run for 30 seconds.
   await ok('topics create backlog -c retention.ms=-1')
   await kafka.produce('backlog', records)
   const reset = 'groups reset-offsets late --topic backlog -y'

@@ -1,6 +1,6 @@
 import type { GroupConfig } from '#src/coordinator/group/group-config.js'
 
-/** The options of classic groups and offsets. A test overrides those that matter to it. */
+/** The configs for classic groups and committed offsets. Each test overrides those that matter to it. */
 export const GROUP_CONFIG = {
   sessionTimeoutMsMin: 6000,
   sessionTimeoutMsMax: 1_800_000,

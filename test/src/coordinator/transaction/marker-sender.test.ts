@@ -22,7 +22,7 @@ class Brokers {
   readonly slow = new Set<number>()
   readonly unreachable = new Set<number>()
   onMarker: (partition: string, marker: WriteTxnMarkersRequest['markers'][number]) => void = () => {}
-  /** Partitions whose results are left out of the responses: `t-0`. */
+  /** The partitions that brokers leave out of their responses, with names such as `t-0`. */
   readonly omitted = new Set<string>()
   readonly #waiting: { readonly nodeId: number; readonly respond: () => void }[] = []
 

@@ -144,7 +144,10 @@ test('adding partitions waits for the markers of the previous transaction, but n
   assert.equal(await run(added), ErrorCode.NONE)
 })
 
-/** Producer 1000/0 has an open transaction. Its log commits only within `committed`, or when the test says so. */
+/**
+ * Sets up an open transaction for producer 1000, epoch 0. The coordinator's log commits only when the test calls
+ * `committed` or `log.commit`.
+ */
 async function setUpOpen() {
   const parts = setUp()
   const { coordinator, clock } = parts
@@ -160,7 +163,7 @@ async function setUpOpen() {
   return { ...parts, log, committed }
 }
 
-/** The response if it has arrived, and otherwise 'pending'. */
+/** Returns the response if it has arrived, and otherwise 'pending'. */
 function arrived<T>(response: Promise<T>): Promise<T | 'pending'> {
   return Promise.race([response, 'pending' as const])
 }

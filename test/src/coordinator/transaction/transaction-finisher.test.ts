@@ -15,14 +15,17 @@ function decision(transactionalId: string, offset: number, topics = [{ name: 't'
   return { offset, order: { transactionalId, producerId: 7, isCommit: true, topics, ...epochs } }
 }
 
-/** A promise that the test settles. */
+/** Returns a promise that the test settles. */
 function held<T>() {
   let settle!: (value: T | Promise<T>) => void
   const promise = new Promise<T>(resolve => (settle = resolve))
   return { promise, settle }
 }
 
-/** A finisher after its first sweep at time 0. It sweeps every 10 s, and markers are written when the test says so. */
+/**
+ * Returns a finisher that has done its first sweep at time 0, and sweeps every 10 s.
+ * The test decides when markers are written.
+ */
 async function begin() {
   const clock = new VirtualClock()
   const logger = keepingLogger()
@@ -30,7 +33,7 @@ async function begin() {
     sweep: (_newProducerIds: readonly number[]): Promise<SweepResponse> => Promise.resolve(NOTHING),
     complete: (): Promise<null> => Promise.resolve(null),
   }
-  /** What the finisher has done: `markers 5`, `complete x 5 at 0` or `sweep at 0`. 5 is the offset of a decision. */
+  /** The finisher's actions, such as `markers 5` or `complete x 5 at 0`. Here 5 is the offset of the prepare record. */
   const events: string[] = []
   const writers = new Map<number, (isWritten: boolean) => void>()
   let producerId = 1000
@@ -70,7 +73,7 @@ function found(...decisions: TransactionDecision[]): SweepResponse {
   return { decisions, producerIdsNeeded: 0 }
 }
 
-/** Has the value of a promise as soon as that is resolved. */
+/** Returns an object whose `value` is 'pending' until the promise resolves, and then the promise's result. */
 function watched<T>(promise: Promise<T>): { value: T | 'pending' } {
   const outcome: { value: T | 'pending' } = { value: 'pending' }
   void promise.then(value => (outcome.value = value))
@@ -197,7 +200,7 @@ test('an unexpected error of a sweep is not hidden', async () => {
 
 test('an unexpected error while recording the end is thrown instead of retried', async t => {
   const { finisher, shard, after } = await begin()
-  // The test runner would fail the test for the unhandled rejection.
+  // Remove the test runner's listener, which would fail the test because of the expected unhandled rejection.
   const listeners = process.listeners('unhandledRejection')
   const errors: unknown[] = []
   process.removeAllListeners('unhandledRejection').on('unhandledRejection', error => errors.push(error))
@@ -238,7 +241,7 @@ heapTest('finished transactions, past sweeps and waits that have ended take no m
       }
       await after(10_000)
     }
-    // The test runner keeps an entry for each promise until a turn of the event loop after its collection.
+    // Measure twice. The test runner frees its entry for a promise one event loop turn after the promise is collected.
     liveMemory()
     await after()
     return liveMemory().heapUsed

@@ -8,7 +8,7 @@ import type { Client } from '#src/kafka-client/client.js'
 import { nodeConfig } from '../../controller/support.js'
 
 test('only Ottla nodes have options without effect, also in a mixed cluster', async () => {
-  // Broker 1 ignores the private tag, as Apache Kafka does.
+  // Broker 1 ignores Ottla's private tagged field, as Apache Kafka would.
   const client = {
     metadata: async () => ({ brokers: [{ nodeId: 1 }, { nodeId: 2 }] }),
     toBroker: async (id: number, _: unknown, request: DescribeConfigsRequest) => ({

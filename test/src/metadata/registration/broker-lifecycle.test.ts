@@ -60,7 +60,7 @@ function begin() {
   return { clock, controller, lifecycle, faults, logger }
 }
 
-/** A lifecycle whose broker is registered and ready. */
+/** Returns a lifecycle whose broker is registered and ready. */
 async function running() {
   const begun = begin()
   begun.lifecycle.start()

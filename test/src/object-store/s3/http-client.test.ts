@@ -11,7 +11,7 @@ test('a connection that is answered before its body has left is closed, so the c
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => void server.close())
-  // The client's socket is full: its write of the head and the body never completes.
+  // Simulate a full socket buffer: the client's write of the request never completes.
   const write = t.mock.method(net.Socket.prototype as Required<net.Socket>, '_writev', () => {})
   const client = new HttpClient(60_000, undefined)
   t.after(() => client.close())

@@ -24,7 +24,7 @@ const quick: Setup = { config: { quickElections: true } }
 /** The last record of the log removes node 1 from the voters. */
 const removed: Setup = { changes: [...storedVoters(votersOf(1, 2, 3)), { offset: 3, voters: votersOf(2, 3) }] }
 
-/** Tells the node of an epoch without a leader, through a pre-vote. */
+/** Sends the node a pre-vote request, from which it learns of an epoch that has no leader. */
 function hearOfEpoch(node: ScriptedNode, epoch: number): void {
   node.ask({ api: 'vote', voter: null, candidate: keyOf(3), epoch, lastEpoch: 0, lastOffset: 0, preVote: true })
 }

@@ -24,7 +24,10 @@ const bootstrapId = { endOffset: 0, epoch: 0 }
 /** The log starts at the older of two snapshots. */
 const trimmed: Setup = { startOffset: 10, log: [2, 2, 3, 3], snapshots: [snapshotId, { endOffset: 13, epoch: 3 }] }
 
-/** What a leader tells a replica whose log ends at this offset and epoch. The fetch is willing to wait. */
+/**
+ * Sends a fetch that may wait, from a replica whose log ends at this offset and epoch.
+ * Returns the leader's response.
+ */
 function adviceFor(node: ScriptedNode, fetchOffset: number, lastFetchedEpoch: number): string {
   return node.fetch(7, { fetchOffset, lastFetchedEpoch, ...waiting }).replace(/.* hw=\S+ /, '')
 }
@@ -38,14 +41,14 @@ function fetchSnapshot(node: ScriptedNode, changes: Partial<FetchSnapshotCall> =
   return node.ask({ api: 'fetchSnapshot', replica: keyOf(2), epoch: node.raft.epoch, ...part, ...changes })
 }
 
-/** A follower that has asked for the first part of a snapshot. */
+/** Returns a follower that has asked for the first part of a snapshot. */
 function downloading(setup: Setup = {}): ScriptedNode {
   const node = follower(setup)
   node.respond(2, { snapshotId })
   return node
 }
 
-// Leader
+// The leader's side of a fetch
 
 test('a malformed fetch is invalid', () => {
   for (const changes of [{ waitMsMax: -1 }, { fetchOffset: -1 }, { lastFetchedEpoch: -1 }, { lastFetchedEpoch: 5 }])
@@ -197,7 +200,7 @@ test('a voter that fetches a snapshot keeps the leader in office', () => {
   assert.equal(node.raft.role, 'leader')
 })
 
-// Follower
+// The follower's side of a fetch
 
 test('a follower appends batches with their voters, and raises its high watermark after the sync', () => {
   const node = follower({ holdsSyncs: true })
@@ -263,7 +266,7 @@ test('a follower truncates to the end of the last epoch that both logs have', ()
   assert.deepEqual(afterDiverging(2, 2), ['truncate to 3', 'call node-2: fetch epoch=3 log=3/1 hw=-1'])
 })
 
-/** An observer with two pending fetches: an older one to node 3, and a newer one to its leader, node 2. */
+/** Returns an observer with two pending fetches: an older one to node 3, and a newer one to its leader, node 2. */
 function fetchingTwice(): ScriptedNode {
   const node = follower({ config: { nodeId: 7, requestTimeoutMs: 60_000 } })
   node.fail(2)

@@ -19,7 +19,7 @@ import {
 } from '../support/scripted-node.js'
 
 const observer: Setup = { config: { nodeId: 7 } }
-/** Requests outlast every other timeout, so that they do not set the deadline. */
+/** A request timeout that is longer than all other timeouts, so that it never determines the node's next deadline. */
 const patient = { requestTimeoutMs: 60_000 }
 /** Voter 3 has no address on the quorum listener. */
 const unreachable: Setup = { changes: storedVoters([...votersOf(1, 2), { ...voterOf(3, true), endpoints: [] }]) }
@@ -259,7 +259,7 @@ test('an observer also asks a silent leader that is not among its voters, and as
   node.now += 20
   assert.deepEqual(node.fail(2), ['call node-9: fetch epoch=3 log=4/2 hw=-1'])
 
-  // The middle one of the three voters is drawn. With the leader listed twice, that would be node 3.
+  // The random choice picks the middle of the three voters, node 2. If the leader were listed twice, it would pick 3.
   const known = follower({ ...observer, holdsSyncs: true })
   known.now += 2000
   known.sync()

@@ -5,7 +5,10 @@ import { LeaderProgress } from '#src/raft/machine/progress.js'
 import { voterOf } from '../support/replica.js'
 import { keyOf, otherDiskOf, votersOf } from '../support/scripted-node.js'
 
-/** The view of node 1 at time 0. Its epoch starts at offset 4, its log ends at 10, and the fetch timeout is 2000 ms. */
+/**
+ * Returns the progress of leader 1 at time 0.
+ * Its epoch starts at offset 4, its log ends at offset 10, and the fetch timeout is 2000 ms.
+ */
 function leading(voters = votersOf(1, 2, 3)): LeaderProgress {
   const progress = new LeaderProgress(keyOf(1), voters, 4, 2000, 0)
   progress.setLocalEndOffset(10)

@@ -16,7 +16,10 @@ import {
   unattached,
 } from '../support/scripted-node.js'
 
-/** Node 3 asks in the node's own epoch, with a longer log. Returns the outcome without the epoch and the leader. */
+/**
+ * Sends a vote request from node 3, which has the same epoch as `node` and a longer log. Returns the response as text,
+ * without the epoch and the leader.
+ */
 function vote(node: ScriptedNode, changes: Partial<VoteCall> = {}): string {
   const log = { lastEpoch: 2, lastOffset: 9 }
   const keys = { voter: keyOf(1), candidate: keyOf(3) }

@@ -38,7 +38,7 @@ function upgrade(node: ScriptedNode, changes: Partial<UpgradeKRaftVersionCall> =
   return node.ask({ api: 'upgradeKRaftVersion', epoch, kraftVersion: 1, validateOnly: false, ...changes })
 }
 
-/** A leader that has asked node 0, an observer with the whole log, for its versions. */
+/** Returns a leader that is adding node 0 as a voter, and has sent it ApiVersions. Node 0 has the whole log. */
 function adding(changes: Partial<AddVoterCall> = {}, setup: Setup = {}): ScriptedNode {
   const node = leader(setup)
   node.fetch(0)
@@ -239,7 +239,7 @@ test('kraft.version stays the same for a repeated, lower, unknown or early upgra
   assert.match(upgrade(newLeader({ isStatic })), /REQUEST_TIMED_OUT/)
 })
 
-/** Lets a follower fetch for two fetch timeouts. Returns the line of the request that it then sends. */
+/** Lets a follower fetch for twice the fetch timeout, and returns the request that it sends next, as text. */
 function nextOwnRequest(node: ScriptedNode): string {
   for (let step = 0; step < 4; step++) {
     node.now += 1000

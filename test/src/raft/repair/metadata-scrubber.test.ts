@@ -184,7 +184,7 @@ for (const [what, byte, line] of [
 ] as const) {
   test(`a follower logs that it refuses a batch with a wrong ${what}`, async () => {
     const cluster = await threeVoters()
-    // The leader behaves like Kafka, which sends what its disk returns.
+    // Make the leader behave like Kafka, which sends whatever it reads from disk without checking it.
     const { driver } = cluster.leader
     const ask = driver.ask.bind(driver)
     driver.ask = async (call, onGone) => {

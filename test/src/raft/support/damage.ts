@@ -17,7 +17,7 @@ export const voters = staticVoters([1, 2, 3])
 export const quick = { quickElections: true, electWhenLeaderRefuses: true }
 export const topics = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
 
-/** Three voters with several segments and two snapshots each. The log starts at offset 0. */
+/** Starts three voters with several segments and two snapshots each. Their logs start at offset 0. */
 export async function filledCluster(options: NodeOptions = {}): Promise<Cluster> {
   const cluster = new Cluster()
   for (const nodeId of [1, 2, 3]) cluster.start(nodeId, { voters, config: quick, segmentBytes: 350, ...options })
@@ -45,7 +45,7 @@ export async function takeSnapshots(cluster: Cluster): Promise<void> {
   await cluster.clock.advance(10)
 }
 
-/** The path of a file of the metadata folder. A negative `index` counts from the newest file. */
+/** Returns the path of a file of the metadata log. A negative `index` counts from the newest file. */
 export function fileOf(disk: SimDisk, suffix: string, index: number): string {
   const names = disk.list(partitionPath).filter(({ name }) => name.endsWith(suffix))
   return `${partitionPath}/${names.at(index)!.name}`
@@ -60,7 +60,7 @@ export function change(disk: SimDisk, path: string, edit: (content: Buffer) => u
   file.close()
 }
 
-/** Flips a bit in a batch of a file. */
+/** Returns a function that flips a bit in one batch of a file. */
 function flip(suffix: string, fileIndex: number, batchIndex: number, byte: number, bit = 4) {
   return (disk: SimDisk): void =>
     change(disk, fileOf(disk, suffix, fileIndex), content => {

@@ -369,7 +369,7 @@ export class DriverSimulation {
       case 'stop':
         return this.#stop(important)
       case 'snapshot':
-        // The scrub fails only if the power does.
+        // Ignore errors of the scrub, which can fail only through a simulated power loss.
         host.node?.driver.scrub().catch(() => {})
         return void host.node?.driver.takeSnapshot()
       case 'resign':

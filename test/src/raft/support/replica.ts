@@ -93,7 +93,10 @@ export class Replica {
   effectsLeft = Infinity
   /** The node has lost power. */
   isGone = false
-  /** If false, a received snapshot is not installed, and the test passes the outcome to the machine. */
+  /**
+   * If false, the replica does not install received snapshots.
+   * The test then reports the result to the state machine.
+   */
   installsSnapshots = true
   readonly #randomBelow: (bound: number) => number
   #receiving: { id: SnapshotId; bytes: number; handle: ModelSnapshot | null } | null = null

@@ -1,8 +1,9 @@
 /**
- * One raft machine whose peers the test plays, so that it can send messages that a healthy cluster never sends.
+ * One Raft state machine whose peers are scripted, so that a test can send messages that a healthy cluster never sends.
  *
- * By default, the machine is node 1 of the voters 1, 2 and 3, with kraft.version 1. It starts in epoch 3, and its log has
- * two records of epoch 1 and two of epoch 2. Every random number is half of its bound, so an election timeout is 1500 ms.
+ * By default, the machine is node 1 of the voters 1, 2 and 3, with kraft.version 1. It starts in epoch 3, and its log
+ * has two records of epoch 1 and two of epoch 2. Every random number is half of its upper bound, so an election timeout
+ * is 1500 ms.
  */
 import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
@@ -27,7 +28,7 @@ export interface Setup {
   readonly voters?: readonly number[]
   /** The voters come from the configuration, and kraft.version is 0. */
   readonly isStatic?: boolean
-  /** The control records of the log and its snapshots. They replace `voters`. */
+  /** The control records in the log and its snapshots. If they are given, `voters` is ignored. */
   readonly changes?: readonly QuorumChange[]
   /** The epoch of each record, from `startOffset` on. */
   readonly log?: readonly number[]
@@ -43,11 +44,11 @@ type SentCall = Extract<RaftEffect, { type: 'call' }>
 type ResponseFields = InboundResult extends infer Result ? (Result extends unknown ? Partial<Result> : never) : never
 
 export const keyOf = (id: number): ReplicaKey => replicaKey(id, directoryOf(id))
-/** The key of a node whose disk was replaced. */
+/** Returns the key of a node whose disk was replaced. */
 export const otherDiskOf = (id: number): ReplicaKey => replicaKey(id, directoryOf(99))
 export const votersOf = (...ids: number[]): VoterSet => ids.map(id => voterOf(id, true))
 
-/** The control records of a log whose first record has these voters. */
+/** Returns the control records of a log whose first record has these voters. */
 export function storedVoters(voters: VoterSet): QuorumChange[] {
   return [{ offset: 0, kraftVersion: 1, voters }]
 }
@@ -80,10 +81,10 @@ export class ScriptedNode {
   /** The effects of the last step. */
   effects: RaftEffect[] = []
   now = 0
-  /** The ticket of the last request. */
+  /** The id under which the last request was passed to the state machine. Its response carries the same id. */
   ticket = 0
   holdsSyncs: boolean
-  /** The next random numbers, as a share of their bound. */
+  /** The value of all further random numbers, as a fraction of their upper bound. */
   chance = 0.5
   readonly #calls: SentCall[] = []
   readonly #syncTokens: number[] = []
@@ -101,7 +102,7 @@ export class ScriptedNode {
     return `${this.raft.role} epoch=${this.raft.epoch} leader=${this.raft.leaderId}`
   }
 
-  /** The effects of the last step, as in the transcripts. */
+  /** The effects of the last step, in the text format of the transcript tests. */
   get lines(): string[] {
     return this.effects.filter(effect => this.holdsSyncs || effect.type !== 'sync').map(describeEffect)
   }
@@ -159,7 +160,10 @@ export class ScriptedNode {
     return this.step({ type: 'disk', state: { isStalled: false, isFull: false, ...state } })
   }
 
-  /** Reports that a snapshot with these voters was installed. That can end after the node has changed its role. */
+  /**
+   * Tells the node that a snapshot with these voters is installed.
+   * This can happen after the node has changed its role.
+   */
   installVoters(...ids: number[]): void {
     const id = { endOffset: 10, epoch: this.raft.epoch }
     this.step({ type: 'snapshotInstalled', id, changes: storedVoters(votersOf(...ids)) })
@@ -181,7 +185,7 @@ export class ScriptedNode {
     return responses.find(({ ticket }) => ticket === this.ticket)?.response
   }
 
-  /** By default, the replica has the whole log and does not wait for more. */
+  /** Sends a fetch from replica `id`. By default, that replica has the whole log and does not wait for more records. */
   fetch(id: number, changes: Partial<FetchCall> = {}): string {
     const { epoch, endOffset } = this.raft
     const { fetchOffset = endOffset } = changes
@@ -190,7 +194,7 @@ export class ScriptedNode {
     return this.ask({ api: 'fetch', replica: keyOf(id), epoch, fetchOffset, lastFetchedEpoch, ...limits, ...changes })
   }
 
-  /** Answers the request to a node. By default, that node agrees, and it knows the same leader. */
+  /** Answers the pending request to `nodeId`. By default, the response is a success and names the same leader. */
   respond(nodeId: number, changes: ResponseFields = {}): string[] {
     const { correlationId, call } = this.callTo(nodeId)
     const handle = 'batches' in changes ? { handle: changes.batches } : {}
@@ -239,36 +243,39 @@ export function unattached(setup: Setup = {}): ScriptedNode {
   return new ScriptedNode(setup)
 }
 
-/** Follows node 2 in epoch 3, and has sent its first fetch. */
+/** Returns a follower of node 2 in epoch 3, which has sent its first fetch. */
 export function follower(setup: Setup = {}): ScriptedNode {
   return new ScriptedNode({ ...setup, election: { leaderId: 2, ...setup.election } })
 }
 
-/** Has sent pre-votes in epoch 3. */
+/** Returns a prospective node that has sent its pre-vote requests in epoch 3. */
 export function prospective(setup: Setup = {}): ScriptedNode {
   const node = new ScriptedNode(setup)
   node.wait(node.raft.role === 'follower' ? 2000 : 1500)
   return node
 }
 
-/** Has asked for votes in epoch 4. */
+/** Returns a candidate that has sent its vote requests in epoch 4. */
 export function candidate(setup: Setup = {}): ScriptedNode {
   return prospective(setup).agreeWhile('prospective')
 }
 
-/** Leads epoch 4, which begins with one record at offset 4. No voter has answered BeginQuorumEpoch or has fetched. */
+/**
+ * Returns the new leader of epoch 4, whose first record is at offset 4.
+ * No voter has answered BeginQuorumEpoch or fetched yet.
+ */
 export function newLeader(setup: Setup = {}): ScriptedNode {
   return candidate(setup).agreeWhile('candidate')
 }
 
-/** Leads epoch 4, and all voters have its whole log. */
+/** Returns the leader of epoch 4, after all voters have fetched its whole log. */
 export function leader(setup: Setup = {}): ScriptedNode {
   const node = newLeader(setup).agreeWhile('leader')
   for (const { key } of node.raft.voters) if (key.id !== node.replica.config.nodeId) node.fetch(key.id)
   return node
 }
 
-/** Has led epoch 4, and has sent EndQuorumEpoch. */
+/** Returns a node that has resigned as the leader of epoch 4, and has sent EndQuorumEpoch. */
 export function resigned(setup: Setup = {}): ScriptedNode {
   const node = leader(setup)
   node.step({ type: 'resign', epoch: node.raft.epoch })

@@ -99,7 +99,7 @@ export class StallingNode {
     this.#stalls.clear()
   }
 
-  /** Of several possible outcomes, takes the one in which most files lose their unsynced data. */
+  /** Simulates a power loss. Of 30 random outcomes, it picks the one in which the most files lose unsynced data. */
   losePower(): void {
     this.kill()
     const outcomes = Array.from({ length: 30 }, (_, seed) => this.#disk.crashed(seed))

@@ -185,7 +185,7 @@ test('the doctor names an uncleanable log until it is no longer compacted', asyn
   assert.deepEqual(findings(), [])
 })
 
-/** Runs a node whose cleaner options are changed after its start. Returns how many rounds compact 1500 keys. */
+/** Changes the cleaner configs of a running node, and returns how many rounds it then needs to compact 1500 keys. */
 async function roundsAfter(change: Partial<ReplicationConfig>): Promise<number> {
   const { broker, client, clock, logger } = await replicaSetting()
   broker.createTopic('t', 1, { config: { ...COMPACTED, segmentBytes: 1_000_000, minCleanableDirtyRatio: 0 } })

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
 import { alone, fill, type ReplicaOptions, refusalOf, settle, TestReplica } from './support.js'
 
-/** The two steps that a record may have to wait for, with the options that make it wait. */
+/** The two disk operations that a record may have to wait for, each with the settings that cause the wait. */
 const steps = {
   sync: { options: { config: { flushMessages: 1 } }, method: 'sync' },
   'queued write': { options: { ioMode: 'queued' }, method: 'whenWritten' },
 } as const
 
-/** Holds back the results of the log's syncs or writes. Each function in the list delivers one of them. */
+/** Delays the completion of the log's syncs or writes. Each function in the returned list completes one of them. */
 function hold({ partition: { log } }: TestReplica, method: 'sync' | 'whenWritten'): (() => Promise<void>)[] {
   const held: (() => Promise<void>)[] = []
   const start = log[method].bind(log)
@@ -24,7 +24,7 @@ function hold({ partition: { log } }: TestReplica, method: 'sync' | 'whenWritten
   return held
 }
 
-/** A follower that has just copied two committed records. */
+/** Returns a follower that has just copied two committed records. */
 async function catchingUp(options: ReplicaOptions): Promise<TestReplica> {
   const replica = new TestReplica(options).elect(2)
   await settle()
@@ -174,7 +174,7 @@ test('a replica that has just restarted its log at a later offset serves only wh
   assert.equal(replica.partition.isServing, true)
 })
 
-/** A leader with one record whose sync never ends, and a complete future replica. */
+/** Returns a leader that has a complete future replica, and one record whose sync never finishes. */
 async function moving(ioMode: 'inline' | 'queued') {
   const replica = new TestReplica({ ioMode, config: { flushMessages: 1 } }).elect(1)
   const future = replica.startMove(1, ioMode)

@@ -6,7 +6,7 @@ import { alone, refusalOf, TestReplica } from './support.js'
 
 const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
 
-/** The errors for a batch of a client with acks=all, and for a batch of a coordinator. */
+/** Tries to append a client's batch with acks=all, and then a coordinator's batch. Returns the two errors. */
 function refusals(replica: TestReplica): string[] {
   const { appender } = replica.partition
   return [refusalOf(() => replica.gather({}, true)), refusalOf(() => appender.appendFromCoordinator(batchOf(), 0))]

@@ -16,7 +16,7 @@ const hint = (leaderId: number, host: string | null, rack: string | null = null)
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
 
-/** The bytes that `write` puts into a used buffer, up to the end that it returns. */
+/** Calls `write` on a buffer full of garbage, and returns the bytes that it has written. */
 function written(write: (target: Buffer, at: number) => number): Buffer {
   const target = Buffer.alloc(64, 0xee)
   return target.subarray(3, write(target, 3))

@@ -235,7 +235,10 @@ test('only a follower outside the ISR is added, and only while no other change i
   assert.equal(state.expand(4, 100, 0), null)
 })
 
-/** Says whether follower 2, which was caught up at offset 100, holds back the high watermark and may join the ISR. */
+/**
+ * Returns whether follower 2, caught up at offset 100, holds back the high watermark,
+ * and whether it may join the ISR.
+ */
 function standingOf(brokers: Partial<BrokerView>, directory = 'second', brokerEpoch = 7) {
   const state = leader([1, 2], [1], 1, { ...brokersBut(), ...brokers })
   state.update({ ...image([1, 2], [1]), directories: ['first', directory] }, 0)

@@ -108,7 +108,7 @@ test('a tiered offset is told only if it is below the high watermark', async () 
   assert.deepEqual(await offsets(), [1, 'OFFSET_NOT_AVAILABLE'])
 })
 
-/** A leader whose offsets from 4 to 9 are only in the object store, and from 10 to 11 only local. */
+/** Returns a leader whose offsets 4 to 9 are only in the object store, and whose offsets 10 and 11 are only local. */
 async function withRemotePart(): Promise<TestReplica> {
   const replica = new TestReplica({ config: tiered() }).elect(2)
   const { partition } = replica

@@ -138,7 +138,7 @@ heapTest('completed waiters are released when the queue is empty, and in groups 
     const references = Array.from({ length: completed + pending }, (_, i) => new WeakRef(new TestWaiter(i + 1)))
     for (const reference of references) line.add(reference.deref()!)
     line.advance(completed)
-    // A WeakRef keeps its target until the end of the turn.
+    // Wait one turn of the event loop, because a WeakRef keeps its target alive until the end of the current turn.
     await new Promise(resolve => setImmediate(resolve))
     liveMemory()
     return references.filter(reference => reference.deref() !== undefined).length - line.size

@@ -281,7 +281,10 @@ test('new metadata wakes the fetches of a partition, if it has any', () => {
 
 /* ---- Changes of the ISR and of the topic config ---- */
 
-/** A leader with two inherited records, which has proposed to remove its lagging follower. */
+/**
+ * Returns a leader that has two records from an earlier epoch,
+ * and has proposed to remove its lagging follower from the ISR.
+ */
 function shrinking(minInsyncReplicas = 1) {
   const replica = new TestReplica({ records: 2, config: { minInsyncReplicas } }).elect(1)
   replica.host.nowMs = 40_000
@@ -365,7 +368,7 @@ test("a follower adopts the leader's offsets up to its own log end, and never lo
   assert.deepEqual(follow(9, 7), [5, 5])
 })
 
-/** A follower of the share state with three unsynced records. */
+/** Returns a follower of `__share_group_state` that has three unsynced records. */
 const shareFollower = () => new TestReplica({ topic: '__share_group_state', records: 3 }).elect(2)
 
 test('a follower syncs share state only to prune it, and only if it has all committed records', async () => {

@@ -14,7 +14,7 @@ import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../../support/disks/stalling-disk.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 
-/** Broker 1, as far as a partition sees it. It counts what the partition asks for. */
+/** A fake broker 1 with only the interface that a partition uses. It counts the partition's calls. */
 class TestHost implements PartitionHost {
   readonly nodeId = 1
   readonly replicaLagMsMax = 30_000
@@ -118,12 +118,12 @@ export class TestReplica {
     this.partition.updateConfig({ ...this.partition.config, ...changes })
   }
 
-  /** Stages the batch of a client, without writing it. */
+  /** Adds a client's batch to the pending append, without writing it to the log file yet. */
   gather(spec: BatchSpec = {}, needsAll = false) {
     return { ...this.partition.appender.appendFromClient(batchOf(spec), 0, startMs, needsAll) }
   }
 
-  /** Appends one record of a client, as a whole turn of the broker does. */
+  /** Appends and writes one record of a client, as the broker does in one turn of the event loop. */
   produce(): void {
     this.gather()
     this.partition.appender.write()
@@ -136,7 +136,7 @@ export class TestReplica {
     this.partition.advanceHighWatermark()
   }
 
-  /** Starts a write that waits. Its `outcome` is 'waiting', 'reached' or the name of an error. */
+  /** Starts waiting for an offset, as a produce request does. `outcome` is 'waiting', 'reached' or an error name. */
   wait(until: 'whenCommitted' | 'whenStored' | 'whenConfirmed', endOffset: number): { outcome: string } {
     const result = { outcome: 'waiting' }
     const onLost = (code: ErrorCode) => Object.assign(result, { outcome: errorName(code) })
@@ -144,7 +144,7 @@ export class TestReplica {
     return result
   }
 
-  /** Whether `action` wakes a fetch that waits for this partition. */
+  /** Returns whether `action` wakes a fetch that waits for this partition. */
   isWokenBy(action: () => unknown): boolean {
     const fetch: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved: () => {} }
     const before = this.host.asked.wakeUps
@@ -181,7 +181,7 @@ export function settle(): Promise<void> {
   return new VirtualClock().settle()
 }
 
-/** The name of the error code that a client gets for `error`. A bug is thrown again. */
+/** Returns the name of the error code that a client gets for `error`. Rethrows an unexpected error. */
 export function nameOf(error: unknown): string {
   if (!isExpectedError(error)) throw error
   return errorName(errorCodeOf(error))

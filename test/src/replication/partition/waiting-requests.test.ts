@@ -4,7 +4,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { OffsetWaiters } from '#src/replication/partition/offset-waiters.js'
 import { type WaitingFetch, WaitingRequests } from '#src/replication/partition/waiting-requests.js'
 
-/** The waiting fetches a, b and c. `wake` returns the names of those that were woken. */
+/** Sets up three waiting fetches, a, b and c. The returned `wake` wakes them, and lists those that were woken. */
 function threeFetches(onMoved: (name: string) => void = () => {}) {
   const waiting = new WaitingRequests()
   const fetches = new Map<string, WaitingFetch>()

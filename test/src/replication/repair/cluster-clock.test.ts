@@ -9,7 +9,10 @@ import { ALL, DamagedCluster } from './support.js'
 
 const YEAR = 365 * 86_400_000
 
-/** Node 1 and its peers 2, 3 and so on. Each number is a clock's error, null a broker that is down, Infinity one that hangs. */
+/**
+ * Sets up the cluster clock of node 1. `skews` has the clock errors of its peers 2, 3 and so on, in ms. A peer with
+ * null is down, and a peer with Infinity never responds.
+ */
 async function begin(
   skews: (number | null)[],
   own = 0,
@@ -40,7 +43,7 @@ async function begin(
       topics: { all: () => [{ partitions: [{ replicas }] }] },
     } as unknown as MetadataImage)
   }
-  /** The errors of the time in use, and of the time for expiry. */
+  /** Returns how far the node's wall time and its time for expiry are from the true time. */
   const errors = () => [made.port.wallTime() - trueTime(), made.expiryTime() - trueTime()]
   const after = async (ms: number) => {
     await clock.advance(ms)

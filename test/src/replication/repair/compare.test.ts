@@ -7,7 +7,10 @@ import type { SourceParts } from '#src/replication/repair/sources.js'
 
 const same = { kind: 'intact', nextOffset: 8, digest: 1, offsetCount: 4 }
 
-/** Node 2 compares the offsets 4 to 7. It asks node 3 first. A node without an answer runs Kafka. */
+/**
+ * Lets node 2 compare the offsets 4 to 7 with its peers, node 3 first. Returns the result and the peers that were
+ * asked. A peer that is missing from `answers` runs Apache Kafka.
+ */
 async function compare(
   answers: Record<number, AnswerFields | null>,
   offsetCount = 4,

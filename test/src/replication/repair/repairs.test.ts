@@ -46,7 +46,7 @@ test('a leader that has lost its first segments gets them back, and no follower 
 })
 
 test('a follower that refuses a batch makes its leader repair it', async t => {
-  // The value, the base offset, the length and the leader epoch.
+  // Damage in turn the batch's value, base offset, length and leader epoch.
   for (const at of [undefined, 6, 10, 14]) {
     const c = await DamagedCluster.start(t)
     await c.restart(2, () => {
@@ -128,7 +128,7 @@ test('a damaged replica is not handed over again and again once its directory ha
   c.flip(1, 5)
   c.log(1).state.environment.suspect(c.fileOf(5))
   await c.cluster.until(() => c.replicas(1).repairs.damaged().length > 0)
-  // The controller has not heard of the failure yet.
+  // Take the replica offline locally, before the controller has heard of the failure.
   Object.defineProperty(c.partition(1), 'isOffline', { value: true })
   await c.cluster.clock.advance(3000)
   assert.deepEqual([c.replicas(1).repairs.damaged().length, c.lines(1, /because of damage/)], [1, []])

@@ -27,7 +27,7 @@ test('the background scrubber finds damage in its next pass, and only if it is o
 })
 
 test('a slow pass keeps its rate, and goes on after a restart where it was', async t => {
-  // Each segment counts as 128 KiB, and so takes about 8 s.
+  // The scrubber counts each segment as 128 KiB, so at this rate a segment takes about 8 s.
   const c = await DamagedCluster.start(
     t,
     {},

@@ -14,13 +14,16 @@ import { BATCH_BYTES, batchAt, examineAll, filled, flip, reopen } from '../../..
 import { fileOf } from '../../../storage/log/support.js'
 import { batchOf, records, startMs } from '../../../storage/support.js'
 
-/** Another replica. `has` lists its offsets, by default all. Its values are its node id. */
+/**
+ * Another replica. `has` lists the offsets that it holds (default: all).
+ * Each record has the node's id as its value.
+ */
 interface Source extends AnswerFields {
   readonly has?: readonly number[]
   readonly damaged?: readonly number[]
   readonly epoch?: number
   readonly startOffset?: number
-  /** The answer to every question. */
+  /** The response that this replica gives to every request. */
   readonly answer?: AnswerFields
 }
 
@@ -49,7 +52,10 @@ function answerOf(id: number, source: Source, from: number, to: number): AnswerF
   return { kind: 'intact', nextOffset, batches: Buffer.concat(batches), ...facts }
 }
 
-/** Repairs the segment 4 of node 1. Shows for each offset who has supplied it: '.' for node 1, '_' for nobody. */
+/**
+ * Repairs node 1's segment at offset 4. Returns one character per offset, for the node that has supplied the record:
+ * its id, '.' for node 1 itself, or '_' if the record is missing.
+ */
 async function repair({ sources, damaged = [5], prepare, expendable = [], isTrial = false, ...setting }: Setting) {
   const { log } = await reopen(await filled(), disk => {
     for (const offset of damaged)
@@ -181,7 +187,7 @@ test('a wide repair changes its source only where no deleted key can return', as
   const { result, findings } = await repair({ sources: [first, { purgedBelow: 7 }, { kind: 'unavailable' }], prepare })
   assert.deepEqual([result, [...findings.unreachable].sort()], ['false, missing 5', [3, 4]])
   assert.equal(await resultOf({ sources: [first, { purgedBelow: 6 }], prepare }), '22222333........')
-  // The later segments of this replica lack a tombstone that the source has not compacted with.
+  // This replica has purged tombstones up to offset 14, but the source has compacted only up to offset 12.
   const later = (state: LogState) => state.integrity.notePurged(14)
   assert.equal(await resultOf({ sources: [{ cleanedBelow: 12 }], prepare: later }), 'false, missing ')
 })

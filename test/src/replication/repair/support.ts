@@ -64,7 +64,7 @@ export class DamagedCluster {
     return `/a/t-0/${offsetName(offset - (offset % 4))}.log`
   }
 
-  /** Changes one bit of the batch with this offset; by default in its value. */
+  /** Flips one bit in the batch at `offset`. By default, the bit is in the record's value. */
   flip(id: number, offset: number, at = this.batchBytes - 2): void {
     flip(this.node(id).disk, this.fileOf(offset), (offset % 4) * this.batchBytes + at)
   }
@@ -98,7 +98,7 @@ export class DamagedCluster {
     await this.cluster.clock.advance(300)
   }
 
-  /** The finished repairs of a node, such as '5 from 2'. */
+  /** Returns the finished repairs of a node. For example, '5 from 2' means that node 2 has supplied offset 5. */
   repairs(id: number): string[] {
     return this.status(id).repairs.map(({ ranges, sources }) => `${formatRanges(ranges)} from ${sources}`)
   }

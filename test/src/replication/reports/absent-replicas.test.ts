@@ -13,7 +13,10 @@ import { StallingCluster } from '../health/stalling-cluster.js'
 
 const FILE = '/absent-replicas'
 
-/** Broker 1, which leads one partition with the replicas 1, 2 and 3. A broker's epoch is ten times its id. */
+/**
+ * Sets up broker 1 as the leader of a partition with the replicas 1, 2 and 3.
+ * Each broker's epoch is ten times its id.
+ */
 async function begin(disk = new SimDisk(), { fenced = [] as number[], lineage = 'a' } = {}) {
   const clock = new VirtualClock()
   const logger = keepingLogger()
@@ -38,7 +41,10 @@ async function begin(disk = new SimDisk(), { fenced = [] as number[], lineage = 
     brokers.get(id)!.fenced = true
     return publish('brokers', ms)
   }
-  /** The statement, such as 'leader in 4 at 7: 3/30'. */
+  /**
+   * Describes the recorded absence. 'leader in 4 at 7: 3/30' means that broker 3 (broker epoch 30) was absent when this
+   * broker led in epoch 4 and its log ended at offset 7.
+   */
   const stated = () => {
     const absence = absent.absenceOf(partition as unknown as Partition)
     if (absence === undefined) return null
@@ -185,7 +191,7 @@ test('a statement survives a power failure, but not a run of another program', a
   assert.deepEqual([other.stated(), other.disk.exists(FILE)], [null, false])
 })
 
-/** Whole nodes. Node 1 is the one that goes away. */
+/** Starts a cluster of complete nodes with these topics. Node 1 is the node that the tests take offline. */
 async function withTopics(t: TestContext, topics: Readonly<Record<string, readonly [number[], minIsr: number]>>) {
   const timing = { 'broker.session.timeout.ms': '2000', 'broker.heartbeat.interval.ms': '500' }
   const cluster = await StallingCluster.start(t, timing)
@@ -211,7 +217,7 @@ async function withTopics(t: TestContext, topics: Readonly<Record<string, readon
       await cluster.finish(Promise.all(nodes.map(node => node.start())))
       await cluster.clock.advance(3000)
     },
-    /** The log end offset of each topic's leader; null without a leader. */
+    /** Returns the log end offset of each topic's leader, or null for a topic without a leader. */
     ends: () =>
       names.map(name => {
         const node = cluster.nodes[leaderOf(name) - 1]

@@ -6,7 +6,7 @@ import { controllerHandlers } from '#src/handlers/controller.js'
 import { auditedApis } from '#src/request/audit/audited-apis.js'
 
 const READING = /^(Describe|List)|Describe$|^(ApiVersions|OffsetFetch|OffsetForLeaderEpoch)$/
-/** They may create topics, which the controller logs as CreateTopics. */
+/** These APIs may create topics automatically. The controller audits that as CreateTopics. */
 const CREATING = 'Metadata FindCoordinator StreamsGroupHeartbeat'
 const OF_APPLICATIONS = `Produce Fetch ShareFetch ShareAcknowledge SaslHandshake SaslAuthenticate JoinGroup SyncGroup Heartbeat
   ConsumerGroupHeartbeat ShareGroupHeartbeat StreamsGroupTopologyDescriptionUpdate AddPartitionsToTxn AddOffsetsToTxn

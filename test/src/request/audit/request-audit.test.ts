@@ -58,7 +58,7 @@ const kafka = await startCluster({
   acls: [],
   options: { 'delegation.token.secret.key': 'key-secret' },
 })
-/** This broker is no controller, so it must forward. */
+/** This broker is not a controller, so it must forward admin requests. */
 const broker = await kafka.addNode()
 const [admin, guest] = [await logIn('admin'), await logIn('guest')]
 after(() => {
@@ -157,7 +157,7 @@ test('the refusal of every administrative API is logged with its error, and othe
       actions.add(guarded.api)
     }
   }
-  // That is every audited API except LeaveGroup, whose request here is that of a member.
+  // These are all audited APIs except LeaveGroup. Its sample request comes from a group member, which is not audited.
   assert.equal(actions.size, 28, [...actions].join())
 })
 

@@ -49,7 +49,7 @@ heapTest('cancelled timers with distant deadlines leave nothing in the heap', as
   let delayMs = 3_600_000
   const churn = async (): Promise<number> => {
     for (let count = 0; count < 10_000; count++) clock.at(clock.now() + (delayMs += 10), () => {}).cancel()
-    // The test runner tracks each timer until the next turn of the event loop.
+    // Wait one turn of the event loop, because the test runner holds on to each timer until then.
     await new Promise<void>(resolve => clock.soon(resolve))
     return liveMemory().heapUsed
   }

@@ -5,7 +5,7 @@ import { anonymousSession } from '#src/security/session.js'
 
 const [alice, bob] = [anonymousSession('10.0.0.1'), anonymousSession('10.0.0.2')]
 
-/** A cache in front of a check that allows every name except 'secret'. */
+/** Returns a cache in front of an authorization check that allows every name except 'secret'. */
 function begin() {
   const index = { changeNumber: 0 }
   let checks = 0

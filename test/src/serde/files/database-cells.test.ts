@@ -11,7 +11,7 @@ const list = (items: unknown) => ({ type: 'array', items })
 const TIMESTAMP = logical('long', 'timestamp-micros')
 const DURATION = { ...logical('fixed', 'duration'), name: 'Interval', size: 12 }
 
-/** Each column of the export: its Avro type, and its values. The remaining rows are null. */
+/** The Avro type of each exported column, followed by its values in the first rows. In all later rows, it is null. */
 const COLUMNS: Readonly<Record<string, readonly unknown[]>> = {
   id: ['int', 1, 2, 3, 4],
   ok: ['boolean', true, false],
@@ -45,7 +45,7 @@ const COLUMNS: Readonly<Record<string, readonly unknown[]>> = {
   moments: [list(TIMESTAMP), ['2025-01-31T12:00:00Z'], []],
 }
 
-/** Imports CSV with an Avro record of these fields, and returns what a consumer sees, or the reader's messages. */
+/** Imports CSV with an Avro schema of these fields. Returns the values that a consumer sees, or the import's errors. */
 async function stored(text: string, fields: Parameters<typeof record>[1]) {
   const schema = avro(record('R', fields))
   const { values } = await read(text, { format: 'csv', schema })

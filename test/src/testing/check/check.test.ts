@@ -1,4 +1,4 @@
-/** Checks that end before a client connects. The suite `check` runs real consumers. */
+/** Tests runs of `ottla check` that end before a client connects. The compat suite `check` covers real consumers. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { type CheckOptions, startBroker } from '#src/index.js'

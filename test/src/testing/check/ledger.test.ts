@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { NotShown } from '#src/testing/check/check-target.js'
 import { Ledger } from '#src/testing/check/ledger.js'
 
-/** Each letter is the key of a record in partition 0. */
+/** Returns a ledger with one record in partition 0 for each letter of `keys`. The letter is the record's key. */
 function ledgerOf(keys: string): Ledger {
   const ledger = new Ledger('work-crash')
   for (const [offset, key] of [...keys].entries())

@@ -263,7 +263,10 @@ test('the last backup of a replaced cluster stays while its successor has fewer 
   assert.equal((await pruneAll()).length, 1)
 })
 
-/** Each text is a backup: its sequence, its `fullSequence`, and optionally 'part', 'foreign' or 'damaged'. */
+/**
+ * Builds a chain with one backup for each text. A text has the backup's sequence number, its `fullSequence`, and
+ * optionally 'part' (only some topics), 'foreign' (of another cluster) or 'damaged'.
+ */
 async function chainOf(texts: readonly string[], takesOver = false) {
   const store = new MemoryStore()
   for (const [at, text] of texts.entries()) {
@@ -283,7 +286,8 @@ async function chainOf(texts: readonly string[], takesOver = false) {
 }
 
 test('a backup builds on the newest that covers it, but never across damage or another cluster', async () => {
-  // The results are the sequence, the position of the base, its generation, the repairs, and the number of notes.
+  // Each expected text has: the sequence number, the index of the base backup, the `fullSequence`, that of each backup
+  // in `repairs`, and the number of notes.
   for (const [texts, expected] of [
     [[], '0 none null [] 0'],
     [['1 1', '2 1'], '2 1 1 [] 0'],

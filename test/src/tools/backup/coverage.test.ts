@@ -52,7 +52,7 @@ test('two wildcards overlap only if their beginnings and their ends fit each oth
 const ALL = { topics: [], exclude: [], without: [] }
 const PROBLEM = { problems: ['loss'] }
 
-/** A manifest of topic t, whose only partition has the offsets 0 to 9. */
+/** Returns a manifest with topic t, whose only partition has the offsets 0 to 9. */
 function manifestWith(rest: object = {}, partition: object = {}, topic: object = {}): BackupManifest {
   const partitions = [{ log: 'same', startOffset: 0, endOffset: 10, ...partition }]
   const lists = { groups: [], acls: [], quotas: [], scramUsers: [], problems: [], notes: [] }

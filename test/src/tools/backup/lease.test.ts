@@ -1,4 +1,4 @@
-/** The small guards of a run: its lease, its mark in the cluster, and the check of --keep. */
+/** Tests the safeguards of a backup run: its lease, the mark that it leaves in the cluster, and the check of --keep. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'

@@ -90,7 +90,10 @@ export class ModelCluster {
   nowMs = 1_800_000_000_000
   /** False for a Kafka without topic ids and leader epochs in its metadata. */
   isModern = true
-  /** `ModelLog.compact` may remove the last batch, as the cleaner before Kafka 4 does. */
+  /**
+   * Whether the model reports itself as Kafka 4.
+   * Only older cleaners remove the last batch, as `ModelLog.compact` may.
+   */
   isKafka4 = false
   fetchedBytes = 0
   /** The most that a fetch returns, apart from its first batch. */
@@ -136,7 +139,7 @@ export class ModelCluster {
   }
 
   async #respond(api: Api, request: never): Promise<unknown> {
-    // Only the fetches that copy records wait for a third of the timeout.
+    // Tell the two kinds of fetches apart by `maxWaitMs`: only those that copy records wait for a third of the timeout.
     const { maxWaitMs = TIMEOUT_MS / 3 } = request as { maxWaitMs?: number }
     await this.before(maxWaitMs === TIMEOUT_MS / 3 ? api.name : 'checking Fetch')
     const response = this.handlers[api.name]?.(request)

@@ -20,7 +20,7 @@ test('at most 32 MiB are held, as copies, and the chunks of a log reach the writ
   assert.deepEqual([written, chunks.hasOverflowed], [[0, 2, 1, 3], false])
 })
 
-/** A writer of objects with 32 bytes. `puts` has the started uploads, and `gate` decides how each one ends. */
+/** Returns a writer of 32-byte objects. `puts` collects the started uploads, and `gate` can delay or fail each one. */
 function writerWith(gate: (name: string) => unknown = () => {}) {
   const puts = new Map<string, Buffer>()
   const put = async (key: string, bytes: Buffer) => {

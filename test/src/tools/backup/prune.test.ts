@@ -244,8 +244,8 @@ const DAY_MS = 24 * HOUR_MS
 const NOW = THEN + 100 * DAY_MS
 
 /**
- * Plans a prune of backups 1 and 2, which are long past. `others` has further keys with their ages and contents. In a
- * key, `#` stands for the random part of an id.
+ * Plans a prune of a store with the old backups 1 and 2. `others` adds more objects: it maps each key to the object's
+ * age and content. In a key, `#` stands for the random part of a backup id.
  */
 async function planWith(others: Record<string, readonly [ageMs: number, content?: string]>, isStoreFull = false) {
   const store = new MemoryStore()
@@ -265,7 +265,7 @@ async function planWith(others: Record<string, readonly [ageMs: number, content?
 
 test('a prune spares what a live lease, a receipt or a recent upload may need, and nothing else', async () => {
   const [lease, object, receipt] = ['running/3#.lease', 'data/3#-0.batches', 'progress/3#-0.json.gz']
-  // The newest object shows the time of the store.
+  // A prune takes the store's current time from its newest object, so add an object of age 0.
   const now = { 'data/9#-0.batches': [0] } as const
   const first = manifestKey('1-0123456789ab', THEN)
   const cases: [others: Parameters<typeof planWith>[0], deleted: string, isStoreFull?: boolean][] = [

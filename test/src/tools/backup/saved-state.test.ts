@@ -1,4 +1,4 @@
-/** Where a run starts from, and what its manifest says about partitions and groups. */
+/** Tests the state from which a backup run starts, and what its manifest says about partitions and groups. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeDocument } from '#src/tools/backup/format/document.js'
@@ -18,7 +18,7 @@ const ALL = { topics: [], exclude: [], without: [] }
 const ONE = { partitions: [{ batches: [data(0, ['a'])] }] }
 const FIRST = (await saveBackup(new MemoryStore(), { t: ONE })).topics[0]!.partitions[0]!
 
-/** A log of t-0 that continues `previous`, and has copied these offsets in this run. */
+/** Returns a saved log of t-0 that continues `previous`, and has copied these offsets in the current run. */
 function logWith(previous: SavedPartition | null, ...offsets: number[]): SavedLog {
   const log = new SavedLog({ topic: 't', partition: 0 }, previous)
   log.setSample(0, 9)
@@ -106,7 +106,7 @@ test('groups keep offsets in saved partitions, and previous ones only while a co
 
 const idOf = (letter: string) => `2-${letter.repeat(12)}`
 
-/** Stores the objects of an interrupted run, with one byte each, and their receipts. */
+/** Stores what an interrupted backup leaves behind: data objects with one-byte chunks, and their progress receipts. */
 async function interrupt(store: MemoryStore, letter: string, objects: number, start: object, rest: object = {}) {
   for (let at = 0; at < objects; at++) {
     const chunks = ['again', 'dropped'].map((log, position) => ({

@@ -1,4 +1,4 @@
-/** A backup of a source that is slow, old, damaged or restricted is complete, or says what it lacks. */
+/** Tests that a backup of a slow, old, damaged or restricted source is either complete or reports what it lacks. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -13,7 +13,7 @@ import { savedRecords } from './saved-records.js'
 
 const COMPACTED = { 'cleanup.policy': 'compact' }
 
-/** Topic `t` has one batch for each of `values`. */
+/** Sets up a cluster whose topic `t` has one batch for each character of `values`. */
 function setUp(values: string, options: Record<string, string> = {}) {
   const cluster = new ModelCluster()
   const log = cluster.create('t', 1, options)[0]!
@@ -38,7 +38,8 @@ test('empty responses for a compacted topic are a problem, and the next backup h
     await cluster.backUp(store)
     write('cd')
     log.isSilent = isSilent
-    // All records of the model have one timestamp, so only the broker's version shows that the last ones exist.
+    // All records have the same timestamp, so a lookup by time cannot find the last ones. The backup knows that they
+    // exist only because Kafka 4 never compacts away the last batch.
     cluster.isKafka4 = isSilent(3) && !isSilent(1)
     cluster.responseBytes = 1
     assert.deepEqual([brief(await cluster.backUp(store)), await saved()], [['partition-unreadable t 0'], 'ab'])

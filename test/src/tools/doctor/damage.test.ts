@@ -8,7 +8,10 @@ import { expectParses } from '../../cli/admin/dry-program.js'
 
 const DAY_MS = 86_400_000
 
-/** Examines the brokers 1, 2 and so on, one day after 1970. */
+/**
+ * Runs the integrity check on brokers 1, 2 and so on with these scrub statuses.
+ * The time is one day after the epoch.
+ */
 function examine(...brokers: readonly (Partial<ScrubStatus> | null)[]) {
   const statuses = new Map(brokers.map((changes, at) => [at + 1, changes && scrubStatus(changes)]))
   const { detail, findings } = examineIntegrity(statuses, DAY_MS)

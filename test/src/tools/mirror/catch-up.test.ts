@@ -10,7 +10,10 @@ import { fails, failure, Models, outage } from './models.js'
 const RUNNING = { number: 1, timeMs: 0, isRunning: true, isSourceReachable: true }
 const STOPPED = { heartbeat: { ...RUNNING, isRunning: false } }
 
-/** Waits for a mirror whose state after each number of polls comes from `script`. Tells the result and its time. */
+/**
+ * Waits for a fake mirror to catch up, and returns the elapsed time and the result.
+ * `script` supplies the mirror's state for each poll.
+ */
 async function waitFor(script: (polls: number, state: MirrorState) => object, models = new Models(), changes = {}) {
   const { state, clock } = await models.open()
   const startedAt = clock.now()

@@ -16,7 +16,7 @@ async function setUp(models = new Models()) {
   await opened.pump()
   const take = () => clock.run(checkpointer.step()).then(() => state.values.checkpoint!)
   const waits = () => checkpointer.listWaits().map(({ kind, topic = '' }) => `${kind} ${topic}`.trim())
-  /** Runs `change` once, after the last sample of the next checkpoint. */
+  /** Runs `change` once during the next checkpoint, just after the checkpoint has last sampled the end offsets. */
   const afterCut = (change: () => unknown) => {
     source.on.Metadata = async (send, { topics }) => {
       if (topics !== null) return send()
@@ -143,7 +143,7 @@ test('the offsets of a group are gone only if its coordinator says so', async ()
   await take()
   assert.deepEqual([...new Set(asked)].sort(), ['hidden', 'readable', 'unreadable'])
 
-  // The report names only the first 100 groups.
+  // Refuse more than 100 groups, because the report names only the first 100.
   for (let number = 0; number < 100; number++) refused.add(`g${number}`)
   for (const group of refused) if (group !== 'hidden') source.groups.set(group, at(1))
   await take()
@@ -286,7 +286,8 @@ test('the pause between checkpoints is short while batches are staged, and grows
 test('commits that come too late for the cut are listed, and stay out of the copy', async () => {
   const { source, target, state, take } = await setUp()
   await take()
-  // After the start offsets and each sample. The search ends with the fifth sample.
+  // Write one entry after each ListOffsets request. The first request reads the start offsets, and the others sample
+  // the end offsets. The search for a cut ends with the fifth sample.
   const writes = ['', '+b COMMIT', '', '', '+c COMMIT']
   source.on.ListOffsets = edits(() => source.write('t', writes.shift() ?? ''))
   await take()

@@ -38,7 +38,7 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
   const fetches = new Set<string>()
 
   const relay = new Relay()
-  /** Adding to `skippedMs` lets the mirror's patience run out at once. */
+  /** A test can add to `skippedMs` to move the clock forward, so that the mirror's timeouts expire at once. */
   const clock = { ...REAL_TIME, skippedMs: 0, now: (): number => REAL_TIME.now() + clock.skippedMs }
   const connectSource = async () => relay.attach(await connect(source.bootstrapServers))
 

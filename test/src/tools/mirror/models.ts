@@ -23,13 +23,13 @@ export const COMPACTED = { 'cleanup.policy': 'compact' }
 
 // biome-ignore lint/suspicious/noExplicitAny: the requests and responses of all APIs
 type Message = any
-/** Takes the place of a request. `send` passes it on to the cluster. */
+/** Intercepts a request. The hook can call `send` to forward the request to the cluster. */
 type Hook = (send: () => Promise<Message>, request: Message) => unknown
 
 export const failure = (code: number) => new Failure(`error ${code}`, Status.FAILED, code)
 export const outage = () => new Failure('no answer', Status.UNREACHABLE)
 export const fails = (error: Error) => () => Promise.reject(error)
-/** A hook that changes the response. */
+/** Returns a hook that forwards the request, and lets `edit` change the response. */
 export const edits =
   (edit: (response: Message, request: Message) => unknown): Hook =>
   async (send, request) => {
@@ -79,12 +79,12 @@ function withHelpers(cluster: ModelCluster) {
     brokerCount: 2,
     log: logOf,
 
-    /** Appends to a partition, with the words of `write`. */
+    /** Appends to a partition. `words` has the notation of `write` in verifying.ts. */
     write(topic: string, words: string, partition = 0): void {
       write(logOf(topic, partition), words)
     },
 
-    /** The values, markers and gaps of a partition. */
+    /** Returns the values, markers and gaps of a partition. */
     read(topic: string, partition = 0): string {
       const words: string[] = Array(logOf(topic, partition).end).fill('_')
       for (const { bytes } of logOf(topic, partition).batches) {
@@ -109,13 +109,13 @@ function withHelpers(cluster: ModelCluster) {
   })
 }
 
-/** A `ModelCluster` that also takes copies. */
+/** Returns a `ModelCluster` that can also be the target of a mirror. */
 function modelOn(clock: JobClock): Model {
   const model = withHelpers(new ModelCluster())
   const own = handlersOf(model)
   const plain = model.client.toAny.bind(model.client)
   const answer = async (api: Api, request: Message) => {
-    // A search for a cut ends only if time passes.
+    // Advance the virtual clock, because the search for a consistent cut would otherwise never reach its deadline.
     if (api.name === 'ListTransactions') await clock.pause(10)
     if (!api.name.startsWith('MirrorFetch')) return own[api.name]?.(request) ?? plain(api, request)
     const response: Message = await plain({ ...api, name: 'Fetch' }, request)
@@ -209,7 +209,7 @@ function writeCopy(
   return { errorCode: 0, leaderEpoch: 0, startOffset: log.start, endOffset: log.end, open }
 }
 
-/** Two clusters. The source has the topic 't' with these words. */
+/** A source and a target cluster in memory. The source has the topic 't', filled from the constructor's words. */
 export class Models {
   readonly clock = modelClock()
   readonly source = modelOn(this.clock)
@@ -246,7 +246,7 @@ export class Models {
     const topics = new TopicFollower(session, syncAcls)
     await topics.resume()
     const pumps = new Pumps(session, topics)
-    /** Follows the topics once, and the records from now on. */
+    /** Syncs the topics once, and starts the loops that copy their records. */
     const pump = async () => {
       await topics.sync()
       session.repeat('pumps', 100, async () => pumps.startLoops())
@@ -257,7 +257,7 @@ export class Models {
     return { source, target, clock, session, stored, state: stored.state, topics, pumps, pump, logOf }
   }
 
-  /** Runs a whole mirror for some time. `ended` has its error, or 'stopped'. */
+  /** Runs a complete mirror for `ms`. Once the mirror has ended, `ended` is its error message or 'stopped'. */
   async start(ms = 300) {
     const stopping = new AbortController()
     const stop = () => {

@@ -8,7 +8,7 @@ import type { PromotionJob } from '#src/tools/mirror/types.js'
 import { fails, failure, Models, outage, STATE_TOPIC } from './models.js'
 import { at } from './verifying.js'
 
-/** A mirror has taken a checkpoint of 'a b', and has then fetched `later`. */
+/** Sets up a mirror that has taken a checkpoint after the records 'a b', and has then fetched the records `later`. */
 async function setUp(later = '', models = new Models('a b')) {
   const opened = await models.open()
   const { source, session, topics, clock } = opened

@@ -32,7 +32,7 @@ const HISTORY = { ...ID, epochs: [], firstLeader: 1, stopped: null, mayLackTombs
 const PROGRESS = { ...ID, endOffset: 10, sourceEndOffset: 10, currentMs: null, stopped: null }
 const WRITER = { kind: 'mirror', epoch: 1, nonce: '', name: 'm' } as const
 
-/** The state of a mirror that has all of one partition, after the changes. */
+/** Returns the state of a mirror that has copied one partition completely, with `changes` applied. */
 function stateWith(...changes: StateChange[]): MirrorState {
   const state = new MirrorState()
   const rows = {

@@ -10,7 +10,7 @@ async function setUp(models = new Models()) {
   return opened
 }
 
-/** Runs `change` once, between the answer to the next request that `isWanted` and its arrival. */
+/** Runs `change` once, while a response is in flight: the next response of `api` for which `isWanted` is true. */
 function inFlight(source: Model, api: string, change: () => unknown, isWanted = (_: string) => true): void {
   source.on[api] = edits(response => {
     if (!isWanted(JSON.stringify(response))) return

@@ -10,16 +10,16 @@ import { message, wrapper } from '../../../protocol/records/legacy-messages.js'
 
 const MIB = 1024 * 1024
 
-/** Changes the responses that clients get, so that a healthy broker plays a slow, old or damaged one. */
+/** Changes the responses that clients get, so that a healthy broker appears slow, old or damaged. */
 export class Relay {
   /** Whether a fetch at this offset gets no records. */
   isSilent: (topic: string, offset: number) => boolean = () => false
-  /** Whether the source has no batch that begins at this offset. */
+  /** Returns true to hide the batch that begins at this offset, as if the source did not have it. */
   lacks: (topic: string, offset: number) => boolean = () => false
   edit: (batch: Buffer) => Buffer = batch => batch
-  /** Plays a broker without topic ids, leader epochs and group configs, whose logs have magic 1. */
+  /** Simulates a broker that has no topic ids, leader epochs or group configs, and whose logs use message format v1. */
   isOld = false
-  /** Plays a broker before Kafka 4 that is otherwise modern. */
+  /** Simulates a broker with the log cleaner of a version before Kafka 4, but with all modern APIs. */
   hasOldCleaner = false
   /** The topic that is listed with an error instead of its partitions. */
   failedTopic: string | null = null
@@ -44,7 +44,7 @@ export class Relay {
   }
 
   async #fetch(request: FetchRequest, send: (request: object) => Promise<FetchResponse>) {
-    // Ask for enough, so that a hidden batch is followed by the next one.
+    // Raise the size limits, so that the response still has a batch left after the relay has hidden one.
     const topics = request.topics.map(one => ({
       ...one,
       partitions: one.partitions.map(partition => ({
@@ -92,7 +92,7 @@ function withoutIds(metadata: MetadataResponse) {
   return { ...metadata, topics }
 }
 
-/** Converts a batch to a compressed message. */
+/** Converts a batch to a compressed message in format v1 (magic 1). */
 function toMagic1(batch: Buffer): Buffer {
   const records = [...readRecords(batch, 0)]
   const inner = records.map(({ timestamp, key, value }, offset) =>

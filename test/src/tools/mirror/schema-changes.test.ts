@@ -10,7 +10,7 @@ import { startPair } from './mirroring.js'
 
 const ID_MAX = 2 ** 31 - 1
 
-/** Applies one plan, and returns whether it had records. */
+/** Plans the schema changes once and applies them to the target. Returns whether there were any. */
 function follow(source: RegistryState, target: RegistryState): boolean {
   const { records } = planSchemaChanges(source, target, () => true)
   for (const record of records) target.replay(record)

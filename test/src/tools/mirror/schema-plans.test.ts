@@ -15,7 +15,10 @@ function wordOf(record: RegistryRecord): string[] {
   return [`${record.subject}/${record.version}=${id}:${schema}${deleted ? '-' : ''}`]
 }
 
-/** Each row has the source, what the mirror has written to the target, the target's own records, and the plan. */
+/**
+ * Checks one plan per row. A row has the source's records, the records already mirrored to the target, the target's own
+ * records, and the expected plan.
+ */
 function expectPlans(rows: readonly (readonly [string, string, string, string])[], isFromTopic = true): void {
   for (const [ofSource, mirrored, own, expected] of rows) {
     const keys = recordsOf(mirrored).map(encodeKey)

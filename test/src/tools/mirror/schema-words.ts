@@ -3,8 +3,9 @@ import type { CompatibilityLevel, RegistryRecord } from '#src/serde/registry/sto
 import type { ModelCluster } from '../backup/model-cluster.js'
 
 /**
- * `a/1=5:x` is version 1 of subject a, with id 5 and text x. A final `-` marks it as deleted, and `+` gives it encoding
- * rules. `a=FULL` is a config, and `?a=x` is a record of an unknown type.
+ * Parses a word into a registry record. `a/1=5:x` is version 1 of subject a, with id 5 and text x. A final `-` marks
+ * the version as deleted, and `+` gives it encoding rules. `a=FULL` is a config, and `?a=x` is a record of an unknown
+ * type.
  */
 function recordOf(word: string): RegistryRecord {
   const [, isUnknown, subject, version, value] = /^(\?)?([^/=]*)(?:\/(\d+))?=(.*)$/.exec(word)! as string[]

@@ -17,7 +17,7 @@ interface Start {
   readonly hasTransaction?: boolean
 }
 
-/** A log that is ready to be fetched. By default it is an unfinished first copy of a topic that is not compacted. */
+/** Returns a log that is ready to fetch. By default, its topic is not compacted and its initial copy is unfinished. */
 function resume(endOffset: number, start: Start = {}): SourceLog {
   const { leader = 1, history, isCompacted = false, wasComplete = false, topic = 't' } = start
   const open = start.hasTransaction ? [{ producerId: 7, producerEpoch: 0, firstOffset: 1 }] : []

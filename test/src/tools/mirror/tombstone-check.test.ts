@@ -4,7 +4,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { TombstoneChecks } from '#src/tools/mirror/tombstone-check.js'
 import { COMPACTED, edits, Models } from './models.js'
 
-/** A mirror has copied `copied`, and suspects that it lacks tombstones. */
+/** Sets up a mirror that has copied the records `copied`, and suspects that it has missed tombstones. */
 async function setUp(copied: string) {
   const opened = await new Models(copied, COMPACTED).open()
   const { source, session, state, pump, logOf } = opened

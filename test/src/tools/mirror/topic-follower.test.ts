@@ -17,7 +17,7 @@ const copiesIn = ({ topics }: Model) => [...topics.keys()].filter(name => name !
 const refusesCreation = (errorCode: number) => () => ({ topics: [{ errorCode }] })
 const refusesOptions = (errorCode: number) =>
   edits(({ results }) => results.map((one: object) => Object.assign(one, { errorCode })))
-/** Changes what the metadata says about each topic. */
+/** Returns a hook that applies `change` to each topic in a Metadata response. */
 const listing = (change: (name: string) => object | false) =>
   edits(({ topics }) => topics.map((one: { name: string }) => Object.assign(one, change(one.name))))
 

@@ -5,7 +5,10 @@ import { Freshness } from '#src/tools/mirror/source/freshness.js'
 import { TransactionTracker } from '#src/tools/mirror/source/transaction-tracker.js'
 import { data } from '../backup/restore/saved.js'
 
-/** Each step is `PRODUCER/EPOCH` for a batch, `PRODUCER:C` or `PRODUCER:A` for a marker, or `-` for a plain batch. */
+/**
+ * Feeds batches to a new tracker. Each word of `steps` is `PRODUCER/EPOCH` for a transactional batch, `PRODUCER:C` or
+ * `PRODUCER:A` for a COMMIT or ABORT marker, or `-` for a plain batch.
+ */
 function track(windowOffset: number, steps: string): TransactionTracker {
   const tracker = Object.assign(new TransactionTracker(), { windowOffset })
   for (const [offset, step] of steps.split(' ').entries()) {

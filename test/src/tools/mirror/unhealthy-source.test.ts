@@ -1,4 +1,4 @@
-/** A mirror of a source that is slow, old, damaged or restricted is complete, or says what it lacks. */
+/** Tests that a mirror of a slow, old, damaged or restricted source is either complete or reports what it lacks. */
 
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
@@ -23,7 +23,7 @@ const TABLE = { partitions: 1, config: { 'cleanup.policy': 'compact' } }
 const GROUP = { id: 'g', type: 'classic' }
 const GROUP_RESOURCE = 32
 
-/** Starts a pair whose source has one batch for each of `values` in topic `t`. */
+/** Starts a source and a target. The source's topic `t` has one batch for each character of `values`. */
 async function startWith(context: TestContext, values: string, options: StartBrokerOptions = { topics: ['t'] }) {
   const pair = await startPair(context, options)
   const write = async (more: string) => {
@@ -238,7 +238,7 @@ describe('a mirror', { concurrency: 4 }, () => {
       const topics = { t: kind === 'a stream' ? 1 : TABLE }
       const { source, target, relay, start, promote } = await startWith(context, '', { topics })
       relay.isOld = kind === 'an old table'
-      // Each round writes three offsets. The first plays the start of the transaction on Redpanda.
+      // Each round writes three offsets. Hide the first, because Redpanda begins each transaction with a hidden offset.
       relay.lacks = (_, offset) => !relay.isOld && offset % 3 === 0
       const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
       producer.recordKey = Buffer.from('k')

@@ -10,7 +10,10 @@ import { at, promotedAt, setUp } from './verifying.js'
 type Pair = ReturnType<typeof setUp>
 type Case = [RegExp, (pair: Pair) => unknown, Partial<VerifyJob>?]
 
-/** Compares two equal clusters after each change. '~' marks a harmless difference, and '?' an unchecked part. */
+/**
+ * For each case, changes one of two equal clusters and checks the findings. In the expected text, '~' marks a harmless
+ * difference, and '?' something that could not be checked.
+ */
 async function expectFindings(cases: readonly Case[], common: Partial<VerifyJob> = {}): Promise<void> {
   for (const [index, [expected, change, job]] of cases.entries()) {
     const pair = setUp('delete', 'a b')

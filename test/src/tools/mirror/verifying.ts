@@ -5,7 +5,10 @@ import { ModelCluster, type ModelLog } from '../backup/model-cluster.js'
 
 const PRODUCER = { producerId: 7, producerEpoch: 0 }
 
-/** Each word takes one offset. `_` is a gap, a word that begins with + is in a transaction, and commas join a batch. */
+/**
+ * Appends one batch per word, with commas between the values of its records. `_` leaves a gap, a leading `+` makes the
+ * record transactional, and COMMIT, ABORT and FILLER write those markers.
+ */
 export function write(log: ModelLog, words: string): void {
   for (const type of words.split(' ').filter(Boolean)) {
     if (type === '_') log.end++
@@ -41,7 +44,7 @@ export function setUp(policy: string, ofSource: string, ofTarget = ofSource) {
       signal: new AbortController().signal,
       ...changes,
     })
-  /** The findings that fail the command, one per line. */
+  /** Compares the clusters, and returns the findings that make the command fail, one per line. */
   const verify = async (changes?: Partial<VerifyJob>) => {
     const { wrong, unchecked } = await compare(changes)
     return [...wrong, ...unchecked.map(text => `? ${text}`)].join('\n')

@@ -8,8 +8,12 @@ import { group } from '../backup/restore/saved.js'
 import { hour, memoryBackups } from './jobs.js'
 
 /**
- * Each text is a backup, the oldest first. Its words are topics, and a `'` gives a topic another id. `only:A,B` is its
- * --topics, and `foreign`, `damaged`, `pruned` and `short` (its partitions are stale and empty) describe the backup.
+ * Saves one backup for each text, oldest first. The words of a text mean:
+ *
+ * - a letter: a topic in the backup. With a trailing `'`, the topic has a different id.
+ * - `only:A,B`: the backup's --topics
+ * - `foreign`, `damaged`, `pruned`: the backup is of another cluster, is damaged, or is deleted before it is read
+ * - `short`: the backup's partitions are stale and empty
  */
 async function backupsOf(texts: readonly string[]) {
   const backups = memoryBackups()

@@ -11,7 +11,10 @@ const offsets = [0, 1].map(partition => ({ topic: 't', partition, offset: 5, lea
 const GROUP = { id: 'g', type: 'classic', options: {}, offsets, skipped: null }
 const refused = (errorCode: number) => refusal({ errorCode }, "group 'g'")
 
-/** A coordinator with these offsets in topic t. Only the group 'busy' has a member. Commits fail with `error`. */
+/**
+ * Returns a fake coordinator with these offsets in topic t. Only group 'busy' has a member.
+ * Commits fail with `error`.
+ */
 function coordinator(present: readonly number[], error?: Error): Client {
   const partitions = present.map((committedOffset, partitionIndex) => ({ partitionIndex, committedOffset }))
   const toCoordinator = async (id: string, { name }: { name: string }) => {

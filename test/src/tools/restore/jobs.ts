@@ -1,4 +1,4 @@
-/** Restore jobs on backups in memory, with a clock that moves only in pauses. */
+/** Builds restore jobs for backups in memory. Their clock advances only when the code pauses. */
 import type { Client } from '#src/kafka-client/client.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { TopicRestoreJob } from '#src/tools/restore/job.js'

@@ -1,4 +1,7 @@
-/** Plans restores into one broker. The tests of the schemas and of waiting for a deletion share it. */
+/**
+ * Tests the planning of topic restores, including schemas and the wait for a topic deletion.
+ * All tests share a broker.
+ */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
@@ -32,7 +35,7 @@ const idOf = async (name: string) => (await client.topics([name]))[0]!.id
 const copy = (name: string, writer: ReturnType<typeof newCopyWriter>) =>
   createCopy(client, { name, partitions: 1, replicationFactor: 1, options: new Map() }, writer)
 
-/** Plans a restore and creates its copies, as a command that is then interrupted. */
+/** Plans a restore and creates its target topics, like a restore command that is interrupted at that point. */
 async function begin(job: TopicRestoreJob) {
   const plan = await planTopicRestore(job)
   await takeTopics(job, plan.topics, newCopyWriter('restore', plan.identity, null))

@@ -16,7 +16,7 @@ const brokerWith = (options: Record<string, string>) =>
 const BROKER = brokerWith(parse('min.insync.replicas=3 log.retention.ms=5000 log.segment.bytes=2000000'))
 const TIERED = 'remote.storage.enable=true'
 
-/** Returns the options of a topic with two replicas, and after each `|` a note. */
+/** Adapts the configs of a topic with two replicas. Returns the new configs and the notes, separated by `|`. */
 function adapt(options: string, inherited: string, keepsOldRecords = false, broker = BROKER): string {
   const changes = new Changes()
   const topic = { name: 't', options: parse(options), inherited: parse(inherited) }

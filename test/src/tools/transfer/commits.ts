@@ -3,7 +3,7 @@ import { OffsetCommitKey, OffsetCommitValue } from '#protocol/internal/group-rec
 import { type BatchHeaderOptions, buildBatch } from '#protocol/records/build.js'
 import { Writer } from '#protocol/writer.js'
 
-/** A batch of `__consumer_offsets` that commits an offset of t-0, or deletes it. */
+/** Returns a batch of `__consumer_offsets` that commits an offset for t-0, or deletes it if `offset` is null. */
 export function commitBatch(group: string, offset: number | null, options: BatchHeaderOptions = {}): Buffer {
   const [key, value] = [new Writer(), new Writer()]
   key.int16(OffsetCommitKey.key)

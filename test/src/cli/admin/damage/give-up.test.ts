@@ -12,7 +12,7 @@ const MISSING = [range(12, 15)]
 const IDLE = scrubStatus()
 const LOST = scrubStatus({ damaged: [damage({ missing: MISSING })] })
 const REPAIRED = scrubStatus({ repairs: [repair({ givenUp: MISSING, sources: [] })] })
-/** The responses up to that to 'give-up'. */
+/** The broker's scripted responses, up to and including its response to the 'give-up' request. */
 const ASKED = Array(4).fill(LOST)
 
 test('give-up-damaged sends the missing ranges to the damaged replicas, and waits for their repair', async () => {

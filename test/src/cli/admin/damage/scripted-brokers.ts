@@ -16,12 +16,15 @@ import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import { scrubStatus } from '../../../../support/fixtures/scrub-status.js'
 import { AnsweringNetwork, answerer } from '../../../../support/network/answering-network.js'
 
-/** A status, an error code, or another kind of response. */
+/** One scripted response: a scrub status, an error code, or the name of a special behaviour. */
 type Step = ScrubStatus | number | 'kafka' | 'hang' | 'offline'
 /** The responses of a broker, in order. The last one repeats. A broker without responses is fenced. */
 type Script = readonly Step[]
 
-/** Runs a command against simulated brokers with the ids 1, 2 and so on. Up to three of them have `orders-0`. */
+/**
+ * Runs a command against simulated brokers with the ids 1, 2 and so on.
+ * The first three have replicas of `orders-0`.
+ */
 export async function runScripted<Options extends object>(
   task: (session: AdminSession, options: Options) => Promise<void>,
   options: Options & { readonly json?: boolean; readonly dryRun?: boolean },
@@ -62,7 +65,7 @@ export async function runScripted<Options extends object>(
   const target = await resolveTarget({ bootstrapServer: 'broker.invalid:1' }, { OTTLA_PROFILE: '' }, timeout)
   const settings = { ...target.settings, network }
   const session = new AdminSession({ ...target, settings }, terminal, { ...options, timeout })
-  // A simulated network has no socket that keeps the process running until a request times out.
+  // Keep the process alive until requests time out. The simulated network has no socket that would do so.
   const release = keepProcessAlive()
   const status = await task(session, options).then(
     () => 0,

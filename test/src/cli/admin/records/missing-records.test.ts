@@ -55,7 +55,8 @@ test('a flipped bit in a base offset ends the command after the intact records',
 
 test('a missing segment is named and read past, unless compaction or the user explains it', async t => {
   const { ok, consume } = await startDamaged(t, directory => {
-    // Without its integrity record, the node serves the hole as Kafka does.
+    // Remove a segment and the integrity record.
+    // The node then cannot notice the gap, and serves the log as Kafka would.
     for (const name of readdirSync(directory)) if (/0030\.|^integrity/.test(name)) rmSync(join(directory, name))
   })
   const rest = [...keys(0, 30), ...keys(60, 90)]

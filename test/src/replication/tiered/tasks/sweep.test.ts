@@ -170,7 +170,8 @@ test('segments are still found after partitions were added to the metadata topic
   const node = await TieredNode.start(t, SWEEPING)
   await node.fill(2)
   await node.moved()
-  // Write the records directly: only a controller of Kafka or of an earlier version accepts CreatePartitions here.
+  // Write the metadata records directly.
+  // Ottla refuses CreatePartitions for this topic; Kafka and old releases allow it.
   await node.broker.parts!.controller!.driver.run(
     ({ image }) => {
       const { id, partitions } = image.topics.byName('__remote_log_metadata')!

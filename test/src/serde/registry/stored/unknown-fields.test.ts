@@ -84,7 +84,7 @@ test('a copy through the REST API has aliases, and the configs of contexts whose
   assert.deepEqual([copy.subjectNames().length, copy.contexts()], [300, ['.', '.gone']])
 })
 
-/** Plans for a target that has its range of ids already. */
+/** Plans the schema changes for a target registry that has already reserved its range of schema ids. */
 const planChanges: typeof planSchemaChanges = (source, target, ...rest) => {
   target.replay({ type: 'USED_ID', subject: ':.__GLOBAL:', id: 1_000_000 })
   return planSchemaChanges(source, target, ...rest)

@@ -43,7 +43,7 @@ test('rewind works for consumer, share and streams groups, and a share member ge
     await member.join()
     await kafka.produce(topic, ['a', 'b', 'c'])
     await member.finish(0, 2)
-    // This share session belongs to no member, like that of an evicted client that has not noticed yet.
+    // Open a share session without joining the group, like a client that has been evicted but has not noticed yet.
     using fetcher = await heartbeatMember(kafka.bootstrapServers, topic, topic)
     if (topic === 'share') await fetcher.acquire()
     await kafka.rewind(topic, { to: 1 })

@@ -1,4 +1,4 @@
-/** The Python package must keep up with the controls. `npm run compat -- wheel` runs its methods. */
+/** Checks that the Python package covers all HTTP test controls. `npm run compat -- wheel` tests its behaviour. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -20,7 +20,7 @@ test('each option of faults, reads and writes has a type in Python', () => {
   const faultFields = /^export interface FaultOptions \{$.*?^\}/ms
     .exec(faultTypes)![0]
     .match(/(?<=readonly )\w+(?=\?)/g)!
-  // Records always have their metadata in Python.
+  // Python needs no `metadata` option, because it always returns records with their metadata.
   const missing = [...faultFields, ...RECORDS_FIELDS, ...WRITING_FIELDS]
     .map(name => name.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`))
     .filter(name => name !== 'metadata' && !source.includes(`\n    ${name}: `))

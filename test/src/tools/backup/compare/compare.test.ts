@@ -171,7 +171,7 @@ test('a group must not continue before the saved records, unless it does so in t
   log.start = 3
   assert.equal(await wrong(manifest), '')
   assert.match(await wrong(withPartition(manifest, { startOffset: 3 })), /^Group 'app' .* offsets 1 to 2 .* lacks\.$/)
-  // A group without a saved offset may have started after the records were deleted.
+  // If the backup has no offset for the group, nothing is reported: the group may have started after the deletion.
   assert.equal(await wrong({ ...withPartition(manifest, { startOffset: 3 }), groups: [] }), '')
 })
 
@@ -239,7 +239,7 @@ test('writes, compaction and retention during the comparison are never called wr
 type Scene = ReturnType<typeof setUp> & { manifest: BackupManifest }
 type Change = (scene: Scene) => unknown
 
-/** Each case changes a cluster with one saved record, or its manifest, and expects one finding or none. */
+/** Runs each case: changes a cluster with one backed-up record, or its manifest, and expects one finding or none. */
 async function expectFindings(cases: readonly (readonly [RegExp, ...Change[]])[]) {
   for (const [expected, ...changes] of cases) {
     const parts = setUp('delete')

@@ -1,4 +1,4 @@
-/** What the readers of the format accept and refuse. */
+/** Tests which documents the readers of the backup format accept, and which they refuse. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'

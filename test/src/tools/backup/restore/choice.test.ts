@@ -1,4 +1,4 @@
-/** Which backup, topics and offsets a restore of a cluster takes. */
+/** Tests which backup, topics and offsets a cluster restore chooses. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { manifestKey } from '#src/tools/backup/format/keys.js'
@@ -11,8 +11,12 @@ import { data, group, marker, saveBackup, THEN, type TopicToSave } from './saved
 const hour = (number: number) => THEN + number * 3_600_000
 
 /**
- * Each text is a backup, the oldest first and one for each hour. Its letters are topics. `only:`, `not:` and `at:` give
- * its --topics, --exclude and hour. `old` has no selection, and `short` has a problem and empty partitions.
+ * Returns a store with one backup for each text, oldest first and one hour apart. The words of a text mean:
+ *
+ * - a single letter: a topic in the backup
+ * - `only:`, `not:` and `at:`: the backup's --topics, its --exclude, and its hour
+ * - `old`: the manifest has no `selection`
+ * - `short`: the backup has reported a problem, and its partitions are empty
  */
 async function storeWith(texts: readonly string[]) {
   const store = new MemoryStore()
@@ -121,7 +125,10 @@ test('the age of a topic is that of its oldest batch with a timestamp', () => {
   assert.equal(oldestMs.get('t'), 0)
 })
 
-/** `d5` is a record of producer 1 at time 5, and `C5` and `A5` are its markers. `^` raises the epoch of a batch by one. */
+/**
+ * Builds a log of producer 1 with one batch per word. `d5` is a record with timestamp 5, and `C5` and `A5` are COMMIT
+ * and ABORT markers. Each `^` raises the producer epoch of that batch by one.
+ */
 function logOf(text: string) {
   const batches = text.split(' ').map((word, offset) => {
     const producer = [1, word.split('^').length - 1] as const

@@ -1,4 +1,4 @@
-/** The options of a restored cluster: its defaults, and the retention that will trim its topics. */
+/** Tests the configs of a restored cluster: its defaults, and the retention that will apply to its topics. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { loadConfig } from '#src/cli/node/load-config.js'

@@ -116,7 +116,7 @@ test('segments roll by age only if records expire, at most a hundred times in th
   assert.deepEqual([-1, 0, 1000].map(segmentMsOf), [Infinity, 5, 10])
 })
 
-/** A writer on a log that only lists its calls. An append is listed by the offsets of its batches. */
+/** Returns a writer on a fake log that only records its calls. An append is recorded as the offsets of its batches. */
 function listingWriter(endOffset: number, config: object) {
   const calls: string[] = []
   const log = {

@@ -1,4 +1,7 @@
-/** What a backup reads besides records: options, security, groups, absent topics and a registry. */
+/**
+ * Tests what a backup reads besides records: configs, security settings, groups,
+ * absent topics and a schema registry.
+ */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -25,7 +28,10 @@ const groupOf = (id: string, type: string, count: number, options = {}) =>
 
 type Entry = readonly [name: string, value: string | null, configSource: number]
 
-/** `resources` has the options or the error of each resource, by `TYPE NAME`. `listed` answers ListConfigResources. */
+/**
+ * Sets up a model cluster. `resources` maps `TYPE NAME` to the configs or the error code of that resource, and `listed`
+ * is the response to ListConfigResources.
+ */
 function clusterWith(resources: Record<string, readonly Entry[] | number>, listed: readonly string[] | Error) {
   const cluster = Object.assign(new ModelCluster(), { isKafka4: true })
   answer<{ resources: { resourceType: number; resourceName: string }[] }>(cluster, 'DescribeConfigs', request => ({
@@ -109,7 +115,7 @@ test('groups get their options, and keep the previous ones if those are refused'
     assert.deepEqual([found.groups, found.said], expected)
   }
   await expect([`${BROKER} 1`, ...listed], [], previous, ['classic', 'denied=old', 'plain', 'unborn=new'], [problem])
-  // A list without brokers says nothing about groups.
+  // If ListConfigResources lists no broker, the backup does not trust its list of groups either.
   await expect(listed, [], previous, ['classic=new', 'denied=old', 'plain'], [problem])
   await expect([], [groupOf('denied', 'share', 1)], [], ['classic=new', 'denied', 'plain'], [problem])
   const bare = groupOf('denied', 'classic', 1)

@@ -11,7 +11,10 @@ import { answer, fill, partsOf, refused } from './parts.js'
 
 type FetchRequest = { maxWaitMs: number; topics: { partitions: { fetchOffset: number }[] }[] }
 
-/** Begins an attempt, and takes its sample. `fetches` lists the first offset of each request. */
+/**
+ * Begins a backup attempt, and samples the end offsets.
+ * The returned `fetches` lists the offset of each later fetch.
+ */
 async function sampled(cluster: ModelCluster, choices?: Parameters<typeof partsOf>[1]) {
   const parts = await partsOf(cluster, choices)
   const copier = new Copier(parts)
@@ -28,7 +31,7 @@ async function sampled(cluster: ModelCluster, choices?: Parameters<typeof partsO
   return { ...parts, copier, logs, log: logs[0]!, fetches, reasons, volatile, copy: () => copier.copy(logs) }
 }
 
-/** A cluster with one partition, of which a fetch returns one batch. */
+/** Returns a cluster with one partition, which sends only one batch per fetch. */
 function clusterWith(texts: string, options: Record<string, string> = {}) {
   const cluster = Object.assign(new ModelCluster(), { responseBytes: 1 })
   return { cluster, source: fill(cluster.create('t', 1, options)[0], ...texts.split(' ')) }
@@ -239,7 +242,7 @@ test('a first copy that may lack tombstones is read twice, and starts anew at mo
   assert.ok(log.holes.mayLackTombstones && log.holes.digest !== null)
 })
 
-/** Fetches at the offsets in `bad` fail. */
+/** Makes fetches at the offsets in `bad` fail with `errorCode`. */
 function damage(cluster: ModelCluster, bad: readonly number[], errorCode: number = ErrorCode.UNKNOWN_SERVER_ERROR) {
   answer<FetchRequest>(cluster, 'Fetch', ({ topics }, pass) => {
     const isBad = bad.includes(topics[0]!.partitions[0]!.fetchOffset)

@@ -1,4 +1,4 @@
-/** The parts of a backup that read a model cluster, without a store. */
+/** Builds the components of a backup that read from a model cluster. They need no object store. */
 import type { Client } from '#src/kafka-client/client.js'
 import { refusal } from '#src/kafka-client/failure.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
@@ -15,7 +15,7 @@ interface Choices {
   readonly topics?: readonly string[]
 }
 
-/** `written` lists the stored chunks as `TOPIC-PARTITION FROM..TO`. */
+/** Creates the components of a backup. `written` lists the chunks that they store, as `TOPIC-PARTITION FROM..TO`. */
 export async function partsOf(cluster: ModelCluster, { base, mark = 'found', topics = [] }: Choices = {}) {
   const [report, stop, written] = [new Report(), new AbortController(), [] as string[]]
   const from = { topics: [...(base?.topics ?? [])], base: base ?? null }
@@ -36,7 +36,10 @@ export function fill(log: ModelLog | undefined, ...texts: readonly string[]): Mo
   return log!
 }
 
-/** Answers the requests of one API without encoding them. `pass` asks the model, and `to` is a broker or a group. */
+/**
+ * Intercepts the requests of one API. `respond` gets the request, a function `pass` that forwards it to the model
+ * cluster, and the broker or group `to` which it was sent.
+ */
 export function answer<Q>(
   { client }: { readonly client: Client },
   name: string,

@@ -17,7 +17,7 @@ const acknowledged = (firstOffset: number, lastOffset: number) => ({
   ...{ deliveryState: 2, deliveryCount: 1 },
 })
 
-/** Topic t has two partitions that end at 10. The share groups have the stored start offset 2 in both. */
+/** Sets up topic t with two partitions that end at offset 10. The share groups' stored start offset is 2 in both. */
 async function start() {
   const cluster = new ModelCluster()
   const logs = cluster.create('t', 2).map(log => Object.assign(log, { end: 10 }))
@@ -41,7 +41,10 @@ async function start() {
   return { cluster, logs, asked, hooks, read, ...parts }
 }
 
-/** Also stores the states of group g: partition 0 has acknowledged 2 to 3 and 6 to 7, and partition 1 has none. */
+/**
+ * Like `start`, but also stores share state for group g. It has acknowledged the offsets 2 to 3 and 6 to 7 in partition
+ * 0, and none in partition 1.
+ */
 async function startWithStates() {
   const started = await start()
   const [log] = started.cluster.create('__share_group_state')

@@ -16,7 +16,10 @@ const commit = (log: ModelLog) =>
 const consume = (cluster: ModelCluster, topic: string) =>
   cluster.groups.set('g', [{ topic, partition: 0, offset: 0, leaderEpoch: -1, metadata: '' }])
 
-/** Takes a snapshot. `during` runs before each request, and gets the attempt once that has listed the groups. */
+/**
+ * Takes a snapshot, and calls `during` before each request.
+ * Its `attempt` is the number of attempts that have listed the groups so far.
+ */
 async function take(
   cluster: ModelCluster,
   during: (api: string, attempt: number, partitions: Partitions) => unknown = () => {},
@@ -24,7 +27,7 @@ async function take(
   const parts = await partsOf(cluster)
   let lists = 0
   cluster.before = api => {
-    // Each attempt lists the groups of two brokers.
+    // Each attempt sends ListGroups to two brokers, so count every second request.
     if (api === 'ListGroups' && ++lists % 2 === 1) return
     return during(api, Math.floor(lists / 2), parts.partitions)
   }
@@ -42,7 +45,7 @@ test('offsets of groups are exact only if __consumer_offsets can be read, or the
     [false, (_, offsets) => Object.assign(offsets, { leader: -1 })],
     [false, cluster => (cluster.errorOf = (_, topic) => (topic === OFFSETS ? ErrorCode.UNKNOWN_SERVER_ERROR : 0))],
     [false, cluster => (cluster.errorOf = api => (api === 'ListGroups' ? ErrorCode.UNKNOWN_SERVER_ERROR : 0))],
-    // Neither committed records nor a hanging transaction with a long tail are read.
+    // The backup reads neither old committed records, nor a long log behind a hanging transaction.
     [true, (_, offsets) => Object.assign(offsets, { end: 600_000 })],
     [false, (_, offsets) => Object.assign(offsets, { end: 500_001 }).open.set(7, 0)],
     [false, (_, offsets) => offsets.write(['\0\x01=cut off'], { ...PRODUCER, isTransactional: true })],
@@ -185,7 +188,7 @@ test('only the two longest series pause, before every second sample, so that lat
   await take(cluster, (api, attempt) => {
     if (api === 'ListGroups') [sample, hasPaused] = [0, false]
     if (api !== 'ListOffsets') return
-    // The model answers without a turn of the event loop.
+    // The model cluster responds within one turn of the event loop, so `hasPaused` is set only by a real pause.
     if (hasPaused) pauses.push(`${attempt}:${sample}`)
     hasPaused = false
     sample++

@@ -5,7 +5,10 @@ import type { GroupReading } from '#src/tools/mirror/source/group-reading.js'
 import type { TxnPart } from '#src/tools/transfer/source/cut.js'
 import { logAt, modelSession, take } from './sources.js'
 
-/** A search whose log has copied `words`. The source's end is that of the log, or the next of `ends`. */
+/**
+ * Sets up a search for a cut after the mirror has copied `words`. `ends` has the source's end offset for each sample.
+ * By default, the source ends where the mirrored log ends.
+ */
 function searchAfter(words: string, ends: number[] = [], parts: Partial<TxnPart>[] = []) {
   const [world, log] = [modelSession(), logAt(0)]
   take(log, words)
@@ -19,7 +22,10 @@ function searchAfter(words: string, ends: number[] = [], parts: Partial<TxnPart>
     if (api === 'ListTransactions' && events.at(-1) !== 'ask') events.push('ask')
     if (api === 'ListOffsets' && search.samples[0]!.length < ends.length) world.model.end = ends[sampled.length]!
   }
-  /** What happens while the search waits. The search must wait for exactly these steps. */
+  /**
+   * The events that happen while the search waits.
+   * The search must keep waiting until the last of them has happened.
+   */
   const steps: (() => unknown)[] = []
   const until = async (isDone: () => boolean) => {
     await null

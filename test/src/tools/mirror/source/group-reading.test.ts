@@ -5,7 +5,10 @@ import { GroupReading } from '#src/tools/mirror/source/group-reading.js'
 import { ModelCluster, type ModelLog } from '../../backup/model-cluster.js'
 import { commitBatch } from '../../transfer/commits.js'
 
-/** The coordinator tells offset 1. Then 2 and 3 are committed, and `change` runs before the sample. */
+/**
+ * Reads the offsets of group g. The coordinator reports offset 1. Then the group commits 2 and 3, and `change` runs
+ * before the end of `__consumer_offsets` is sampled.
+ */
 async function read(change: (model: ModelLog, cluster: ModelCluster) => unknown = () => {}, leader = 0) {
   const cluster = new ModelCluster()
   const model = Object.assign(cluster.create('__consumer_offsets')[0]!, { leader })

@@ -9,13 +9,13 @@ import { fill, logAt, modelSession } from './sources.js'
 type World = ReturnType<typeof modelSession>
 
 interface Case {
-  /** The source's leader epoch of the last copied batch, its epoch now, and where it says that the former has ended. */
+  /** The leader epoch of the last copied batch, the source's current epoch, and the source's end offset for `last`. */
   readonly epochs?: readonly [last: number, now: number, end?: number]
   readonly stopped?: string
   change?(world: World): unknown
 }
 
-/** Resolves with the verdict, or with the message of the error. */
+/** Checks whether the `source` log continues the `copied` log. Resolves with the verdict or with the error message. */
 function check(copied: string, source: string, { epochs = [0, 0], stopped, change }: Case = {}): Promise<string> {
   const world = modelSession()
   const [last, now, endOffset = -1] = epochs
@@ -108,7 +108,7 @@ test('only a batch without a leader epoch that ends with a record is known by th
   const isKnown = (epoch: number, options: Partial<BatchOptions> = {}) =>
     identifyBatch(buildBatch({ records, ...options }), 0, epoch).lastRecord !== null
   assert.deepEqual([isKnown(-1), isKnown(0), isKnown(-1, { lastOffset: 1 })], [true, false, false])
-  // The bits of the codec say zstd, which the old formats do not have.
+  // Set the compression bits to zstd, which the old message formats do not support.
   assert.equal(identifyBatch(buildBatch({ records }).fill(4, 22, 23), 0, -1).lastRecord, null)
 })
 

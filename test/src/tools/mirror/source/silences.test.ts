@@ -4,7 +4,10 @@ import { ErrorCode } from '#protocol/errors.js'
 import { Silences } from '#src/tools/mirror/source/silences.js'
 import { fill, logAt, modelSession, take } from './sources.js'
 
-/** The source has sent `words`, and then only empty responses, although its log ends at offset 3. */
+/**
+ * Sets up a source that has sent the batches `words` and then only empty responses,
+ * although its log ends at offset 3.
+ */
 function silent(responses = 3, words = '0 1') {
   const [world, log, silences] = [modelSession(), logAt(0), new Silences()]
   fill(world.model, words).end = 3

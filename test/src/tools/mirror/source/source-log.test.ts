@@ -51,7 +51,8 @@ test('markers may be gone only if the log may be compacted, and was read too lon
 
 test('a gap raises doubts about tombstones only if the copy may have their keys', () => {
   const table = { isCompacted: true }
-  // Each step is a response, `!` for having caught up, or `>` for a new start offset of 5.
+  // Commas separate the steps. A step is the batches of a fetch response, `!` (the mirror has caught up), or `>` (the
+  // log start offset moves to 5).
   const cases: [number, Start, string, number, number][] = [
     [0, {}, '0,2', 0, 0],
     [0, {}, '!,2', 0, 0],

@@ -16,7 +16,7 @@ export interface Start {
   readonly open?: readonly number[]
 }
 
-/** Partition t-0, ready to be fetched from broker 1 at time 0. Its tombstones last for 1000 ms. */
+/** Returns the log of t-0, ready to fetch from broker 1 at time 0. The topic retains tombstones for 1000 ms. */
 export function logAt(endOffset: number, start: Start = {}): SourceLog {
   const open = (start.open ?? []).map(id => {
     return { producerId: foreignProducerIdAt(batchesOf(`0p${id}`), 0), producerEpoch: 0, firstOffset: 0 }
@@ -42,7 +42,7 @@ export function fill(model: ModelLog, words: string): ModelLog {
   return model
 }
 
-/** A session whose clusters have an empty topic t. Its time passes only in pauses. */
+/** Returns a session whose two clusters have an empty topic t. Its clock advances only when the code pauses. */
 export function modelSession() {
   const [source, target] = [new ModelCluster(), new ModelCluster()]
   const world = { source, model: source.create('t')[0]!, copy: target.create('t')[0]!, now: 0, wakes: 0 }

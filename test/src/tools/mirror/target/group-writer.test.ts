@@ -7,7 +7,10 @@ import { type OffsetRow, offsetKey } from '#src/tools/mirror/target/state.js'
 import { ModelCluster } from '../../backup/model-cluster.js'
 import { ModelTarget, offsetRow } from './model-target.js'
 
-/** The copy t-0 ends at offset 10. `present` has the offsets of the target's groups there. */
+/**
+ * Sets up a target whose partition t-0 ends at offset 10.
+ * `present` has each group's committed offset in the target.
+ */
 async function withGroups(rows: OffsetRow[], present: Record<string, number> = {}) {
   const model = new ModelTarget()
   model.create('t')[0]!.end = 10

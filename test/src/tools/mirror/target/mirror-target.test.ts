@@ -7,7 +7,7 @@ import { TargetWatch } from '#src/tools/mirror/target/target-watch.js'
 import { batchesOf } from '../../transfer/batches.js'
 import { ModelTarget, offsetRow, STATE_TOPIC, TOPIC_ROW } from './model-target.js'
 
-/** A mirror whose state has these topics. Each has one partition with two records, and a cut after them. */
+/** Sets up a mirror target with these topics. Each has one partition with two records, and a checkpoint after them. */
 async function mirrorOf(cuts: Record<string, Partial<CutRow>>) {
   const model = new ModelTarget()
   const first = await model.open()

@@ -1,4 +1,7 @@
-/** A target cluster in memory. It takes copies, options and offsets, and leaves the rest to `ModelCluster`. */
+/**
+ * A target cluster in memory. It accepts mirrored batches, configs and offsets.
+ * `ModelCluster` handles other requests.
+ */
 import { ErrorCode } from '#protocol/errors.js'
 import type { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import type { OffsetCommit } from '#protocol/messages/offset-commit.js'
@@ -34,10 +37,10 @@ export class ModelTarget {
   readonly client = this.cluster.client
   readonly clock = { now: () => this.now, wallTime: () => this.now, pause: async () => {} }
   readonly writes: Write[] = []
-  /** The group of each request that changes offsets or options. */
+  /** The group id of each request that has changed committed offsets or group configs. */
   readonly changed: string[] = []
   readonly activeGroups = new Set<string>()
-  /** The error code for a request about a group. */
+  /** Returns the error code with which the target answers a request about a group. */
   refuses: (api: string, group: string) => number = () => ErrorCode.NONE
   now = 0
   #epoch = 0

@@ -13,7 +13,7 @@ function chunkOf(target: MirrorTarget, partition: number, words: string) {
   return { copy, afterOffset: Number.parseInt(words, 10), endOffset, records: batchesOf(words) }
 }
 
-/** Stages the chunks of each partition, which commas separate. */
+/** Stages batches in a new target. Each argument describes one partition, with commas between its chunks. */
 async function staged(...partitions: string[]) {
   const model = new ModelTarget()
   model.create('t', partitions.length)

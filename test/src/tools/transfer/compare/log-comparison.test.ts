@@ -1,4 +1,4 @@
-/** Compares two live logs through `verifyMirror`. The tests of backup/compare have a saved log as the copy. */
+/** Tests the comparison of two live logs through `verifyMirror`. The tests in backup/compare cover logs in a backup. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -167,7 +167,7 @@ test('a slow source is compared in full, and empty responses prove nothing', asy
   const unread = '? t-0 cannot be read: in the source, no records arrive from offset 0 on.'
   assert.equal(await verify(), unread)
 
-  // With --allow-gaps, a lookup by timestamp decides.
+  // With --allow-gaps, a lookup by timestamp decides whether the unread offsets have records.
   const { ListOffsets } = source.handlers
   for (const [offset, expected] of [
     [1, unread],

@@ -14,8 +14,9 @@ const SIDES = {
 const KINDS = ['extra', 'lacking', 'deleted', 'undeleted'] as const
 
 /**
- * Each word is a side, an offset, and a write of one key: `=` is a value, `-` a tombstone, and `+` a value in a
- * transaction. It may also be a marker, or `|` for the end of a pass.
+ * Feeds the history of one key to a `TableDifference`. Each word has the letter of a side (see `SIDES`), an offset, and
+ * an event: `=` for a value, `-` for a tombstone, `+` for a transactional value, or the name of a marker. The word `|`
+ * ends a pass.
  */
 function follow(words: string, isCopyCompacted = true, budget = { left: 9 }, keyOf = (_: number) => 'k') {
   const table = new TableDifference(budget, isCopyCompacted)

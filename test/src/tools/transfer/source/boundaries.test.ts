@@ -1,11 +1,12 @@
-/** Which transactions `findCut` keeps, by example. cut.test.ts shows only that it keeps no wrong ones. */
+/** Shows by example which transactions `findCut` keeps. cut.test.ts shows only that it never keeps a wrong one. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { findCut, type TxnPart } from '#src/tools/transfer/source/cut.js'
 
 /**
- * A word such as `a12C3/1@7` is a part in partition a, with batches in slots 1 and 2, and a COMMIT marker in slot 3.
- * Its epoch is 1, and the marker's timestamp 7. Without a marker, the part is open.
+ * Parses the part of a transaction that lies in one partition. `a12C3/1@7` is in partition a, and has batches in slots
+ * 1 and 2, a COMMIT marker in slot 3, producer epoch 1 and marker timestamp 7. A part without a marker is open. A slot
+ * is the number of the first sample of end offsets that includes the batch.
  */
 function partOf(word: string, producerId = 1, firstOffset = 0): TxnPart {
   const [, partition, slots, type, slot, epoch = 0, time = 0] = /^(\w)(\d+)(?:([AC])(\d))?(?:\/(\d))?(?:@(\d+))?$/.exec(
@@ -17,7 +18,8 @@ function partOf(word: string, producerId = 1, firstOffset = 0): TxnPart {
 }
 
 test('a cut keeps the fewest transactions that it can prove, or else guesses by the pauses between markers', () => {
-  // Each case has the parts, the last slot, the slots before which the coordinator was idle, and what is late.
+  // Each case has the transaction parts, the last slot, the slots before which the coordinator was idle, and the
+  // expected result: whether the cut is assumed or guessed, and which commits it excludes as too late.
   const cases: [string, number, number[], string][] = [
     ['a0', 1, [], 'assumed'],
     ['a0', 1, [1], ''],

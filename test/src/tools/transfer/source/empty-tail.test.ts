@@ -5,7 +5,10 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { isTailEmpty } from '#src/tools/transfer/source/empty-tail.js'
 import { ModelCluster } from '../../backup/model-cluster.js'
 
-/** The log has one character for each offset: the timestamp of its record, or '-' if it has none. The tail is 3 to 5. */
+/**
+ * Returns whether `isTailEmpty` finds no records at the offsets 3 to 5. `timestamps` has one character per offset of
+ * the log: the timestamp of its record, or '-' for a gap.
+ */
 function examine(
   timestamps: string,
   silent: string,

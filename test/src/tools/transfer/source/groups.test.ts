@@ -15,7 +15,7 @@ interface Source {
   readonly shareError?: Error
 }
 
-/** The source has groups a, b and s. `errorCode` is that of b. */
+/** Reads the groups of a source that has the groups a, b and s. `errorCode` is the error for group b. */
 async function ask({ isOld = false, errorCode = 0, shareError }: Source) {
   const { client } = new ModelCluster()
   const types = { a: '', b: 'Consumer', s: 'Share' }

@@ -8,7 +8,10 @@ import { ModelCluster } from '../../backup/model-cluster.js'
 
 const DENIED = 'CLUSTER_AUTHORIZATION_FAILED'
 
-/** A source with topics a, b and _schemas. `acls` is its answer to DescribeAcls, and `hidden` matches what it refuses. */
+/**
+ * Fakes a source with the topics a, b and _schemas. `acls` is its response to DescribeAcls. It denies access to the
+ * resources whose names match `hidden`.
+ */
 function sourceWith(acls: ErrorName | Error, hidden: RegExp, mayDelete = false) {
   const all = ['a', 'b', '_schemas'].map(name => ({ name }))
   const topicAuthorizedOperations = 1 << (mayDelete ? AclOperation.DELETE : AclOperation.DESCRIBE)

@@ -7,7 +7,7 @@ import { ModelCluster } from '../../backup/model-cluster.js'
 
 const DAY_MS = 86_400_000
 
-/** Each resource is refused with the error that it is named after. */
+/** Reads the configs of resources that are named after error codes. The broker answers each with that error code. */
 function read(kind: 'topic' | 'group', names: ErrorName[], isKafka4 = false, configs: object[] = []) {
   const results = names.map(resourceName => ({ resourceName, errorCode: ErrorCode[resourceName], configs }))
   const client = Object.assign(new ModelCluster().client, { supports: async () => isKafka4 })

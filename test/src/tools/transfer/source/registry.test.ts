@@ -5,7 +5,7 @@ import { readRegistry } from '#src/tools/transfer/source/registry.js'
 
 const level = (compatibilityLevel: string) => ({ compatibilityLevel })
 
-/** Reads a registry that answers these paths, and all others with 404. A path matches with any further parameters. */
+/** Reads a fake registry that serves `bodies` by path, ignoring extra query parameters. Other paths get a 404. */
 async function read(bodies: Record<string, unknown>): Promise<string[]> {
   const all = Object.entries({ '/subjects?deleted=true': [], ...bodies })
   const records = await readRegistry({

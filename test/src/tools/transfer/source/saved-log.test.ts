@@ -18,13 +18,13 @@ function logTo(samples: number[], previous: SavedPartition | null = null, fields
   return log
 }
 
-/** Returns the offsets of the batches that are taken, or the reason why none are. */
+/** Passes batches to the log. Returns the offsets of those that it accepts, or the reason why it accepts none. */
 function take(log: SavedLog, words: string, nowMs = 0): string | null {
   const taken = log.take(batchesOf(words), nowMs, nowMs)
   return taken === null || typeof taken === 'string' ? taken : listBatches(taken.bytes).join()
 }
 
-/** The entry of a complete backup at time 0. */
+/** Returns the manifest entry of a partition that was backed up completely at time 0. */
 function savedOf(words: string, end: number, fields: Partial<SavedLog> = {}): SavedPartition {
   const log = logTo([end], null, fields)
   take(log, words)
