@@ -1,4 +1,4 @@
-/** The value of a broker option. Numbers, booleans and lists are converted to the text of server.properties. */
+/** The value of a broker config. Numbers, booleans and lists are converted to the text of server.properties. */
 export type OptionValue = string | number | boolean | readonly (string | number | boolean)[]
 
 /** Options of server.properties by name, for example `{ 'num.partitions': 3 }`. */

@@ -1,10 +1,10 @@
 import type { AclRule } from './controls/control-types.js'
 
-/** Turns on TLS, logins and ACLs. By default there is no encryption, and every client may do everything. */
+/** Turns on TLS, SASL and ACLs. By default there is no encryption, and every client may do everything. */
 export interface SecurityOptions {
   /** Encrypts all connections with TLS, using a new certificate authority. Clients must trust the broker's `ca`. */
   readonly tls?: boolean
-  /** Passwords by user name. Clients must log in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. */
+  /** Passwords by user name. Clients must authenticate with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. */
   readonly users?: Readonly<Record<string, string>>
   /** Turns the authorizer on: clients may do only what these rules allow. */
   readonly acls?: readonly AclRule[]
@@ -29,6 +29,6 @@ export interface ClientCertificate {
 export interface EmbeddedTls {
   /** The certificate that clients must trust, as PEM text; '' without `tls`. */
   readonly ca: string
-  /** Issues a client certificate for this user; needs `tls`. With `users`, the SASL login sets the user instead. */
+  /** Issues a client certificate for this user; needs `tls`. With `users`, SASL sets the user instead. */
   clientCertificate(user: string): ClientCertificate
 }

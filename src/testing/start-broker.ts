@@ -35,7 +35,7 @@ export interface StartBrokerOptions extends SecurityOptions, ControlOptions {
   readonly port?: number
   /** Stores the data in this directory, and keeps it after `close`. Default: a temporary one that `close` deletes. */
   readonly dataDirectory?: string
-  /** Options of server.properties, for example `{ 'num.partitions': 3 }`. */
+  /** Broker configs, for example `{ 'num.partitions': 3 }`. */
   readonly options?: BrokerOptions
   /** Where the broker logs: `console`, or a logger with pino's methods. By default nothing is logged. */
   readonly logger?: Logger | ConsoleLogger

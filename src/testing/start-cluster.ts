@@ -27,9 +27,9 @@ export interface StartClusterOptions extends SecurityOptions, ControlOptions {
    * directory that `close` deletes.
    */
   readonly dataDirectory?: string
-  /** Options of server.properties for all nodes, for example `{ 'num.partitions': 3 }`. */
+  /** Broker configs for all nodes, for example `{ 'num.partitions': 3 }`. */
   readonly options?: BrokerOptions
-  /** Returns additional options for the node with this id. They override `options`. */
+  /** Returns additional broker configs for the node with this id. They override `options`. */
   readonly nodeOptions?: (nodeId: number) => BrokerOptions
   /** Where the nodes log: `console`, or a logger with pino's methods. By default nothing is logged. */
   readonly logger?: Logger | ConsoleLogger
@@ -43,7 +43,7 @@ export interface StartClusterOptions extends SecurityOptions, ControlOptions {
 export interface AddNodeOptions {
   /** The node's `process.roles`. Default: 'broker'. */
   readonly roles?: Roles
-  /** Options of server.properties for this node. They override the cluster's, and are not saved in `dataDirectory`. */
+  /** Broker configs for this node. They override the cluster's, and are not saved in `dataDirectory`. */
   readonly options?: BrokerOptions
 }
 

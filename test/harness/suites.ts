@@ -23,6 +23,8 @@ export interface SuiteRow {
   readonly load: Load
   /** True if the suite uses the fixed ports of the manual or the compose files. Only one such suite runs at a time. */
   readonly hasFixedPorts?: boolean
+  /** It uses no real network, disk or clock, so it runs on the Node.js of the container image, which is faster. */
+  readonly isSimulated?: boolean
 }
 
 /** The suites of each part. The GitHub workflows have a job for each part. */
@@ -87,6 +89,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--simulated $NEW_SEEDS'],
       budget: 200,
       load: 'background',
+      isSimulated: true,
     },
     sim: {
       script: 'sim',
@@ -95,6 +98,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--seed $SEED --runs 200 --brief'],
       budget: 130,
       load: 'background',
+      isSimulated: true,
     },
     'sim-kept': {
       script: 'sim',
@@ -103,6 +107,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--kept'],
       budget: 200,
       load: 'background',
+      isSimulated: true,
     },
     'sim-mutants': {
       script: 'sim',
@@ -111,6 +116,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--mutants'],
       budget: 120,
       load: 'background',
+      isSimulated: true,
     },
     'sim-backup': {
       script: 'sim:backup',
@@ -119,6 +125,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--from $SEED --runs 300', '--kept', '--mutants'],
       budget: 20,
       load: 'background',
+      isSimulated: true,
     },
     'sim-mirror': {
       script: 'sim:mirror',
@@ -127,6 +134,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--from $SEED --runs 200', '--episode restore --from $SEED --runs 50', '--kept', '--mutants'],
       budget: 30,
       load: 'background',
+      isSimulated: true,
     },
   },
   protocol: {

@@ -69,9 +69,11 @@ interface Simulator<Declared extends Flags, Run> {
 export function runSimulator<Declared extends Flags, Run extends { readonly seed: number }>(
   simulator: Simulator<Declared, Run>,
 ): Promise<never> {
-  // Make V8 optimize fewer functions: a run has thousands of moderately hot ones, and optimizing them all costs more
-  // than it saves. Versions of V8 after 11 do not have this flag.
-  if (process.versions.v8.startsWith('11.')) setFlagsFromString('--interrupt-budget=400000')
+  // A run has thousands of warm functions, and fully optimizing them all costs more than it saves. So Node.js 20
+  // optimizes only the hottest ones, and Node.js 24 uses only Maglev, its quick optimizing compiler.
+  const v8Major = Number.parseInt(process.versions.v8, 10)
+  if (v8Major === 11) setFlagsFromString('--interrupt-budget=400000')
+  if (v8Major >= 13) setFlagsFromString('--no-turbofan')
   const command = `npm run ${simulator.script} --`
   return defineSuite<Flags>({
     about: `${simulator.about} See docs/internals/simulator.md.`,

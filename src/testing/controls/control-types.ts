@@ -35,7 +35,7 @@ export type AclOperationName =
  *     { user: 'alice', allow: ['read', 'write'], topic: 'orders-*', group: 'billing' }
  */
 export interface AclRule {
-  /** The user's name: `*` for everybody, or `ANONYMOUS` for clients with neither a login nor a certificate. */
+  /** The user's name: `*` for everybody, or `ANONYMOUS` for clients with neither credentials nor a certificate. */
   readonly user: string
   readonly allow?: AclOperationName | readonly AclOperationName[]
   /** The operations to forbid. A denial wins over every rule that allows them. */

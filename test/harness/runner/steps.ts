@@ -19,6 +19,7 @@ export interface Step extends Job {
   readonly shellLine: string
   /** The command that a developer types to run this step. */
   readonly command: string
+  readonly isSimulated?: boolean
 }
 
 export interface RunPlan {
@@ -49,7 +50,7 @@ export function stepsOf({ names, isLong, seed, mayPull }: RunPlan): Step[] {
   }
   const scripts: Record<string, string> = JSON.parse(readFileSync('package.json', 'utf8')).scripts
   const chosen = SUITES.filter(({ name, part }) => names.length === 0 || names.includes(name) || names.includes(part))
-  return chosen.flatMap(({ name, part, script, short = [], long = [''], budget, load, hasFixedPorts = false }) =>
+  return chosen.flatMap(({ name, part, script, short = [], long = [''], budget, load, ...traits }) =>
     (isLong ? long : short).map((line, index, lines) => {
       const own = line.replace(
         /\$(\w+)/g,
@@ -64,7 +65,8 @@ export function stepsOf({ names, isLong, seed, mayPull }: RunPlan): Step[] {
         // Run `npm test` unchanged, to check the exact command that the README gives.
         shellLine: script === 'test' ? command : `${scripts[script ?? 'compat']!.replace(BUILD, '')} ${args}`,
         load,
-        hasFixedPorts,
+        hasFixedPorts: traits.hasFixedPorts ?? false,
+        isSimulated: traits.isSimulated ?? false,
         ...(isLong || budget === undefined ? {} : { budget }),
       }
     }),

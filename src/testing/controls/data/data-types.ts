@@ -4,7 +4,7 @@ import type { EncodingOptions, RecordEncoding, SchemaDefinitions, WritingOptions
 export interface TopicDefinition {
   readonly partitions?: number
   readonly replicationFactor?: number
-  /** Topic options, for example `{ 'cleanup.policy': 'compact' }`. */
+  /** Topic configs, for example `{ 'cleanup.policy': 'compact' }`. */
   readonly config?: Readonly<Record<string, string | number | boolean>>
 }
 
@@ -171,7 +171,7 @@ export interface GroupDefinition {
   readonly config?: Readonly<Record<string, string | number | boolean>>
 }
 
-/** Reads and writes without a Kafka client. These calls need no login, ignore faults, and are not traced. */
+/** Reads and writes without a Kafka client. These calls need no authentication, ignore faults, and are not traced. */
 export interface DataControls<Content = string> {
   /**
    * Creates topics and waits until they have leaders. An existing topic gets any missing partitions and options.

@@ -94,7 +94,7 @@ function clusterConfigOf(given: unknown, place: Place): ConfigMap {
   const config = parseConfig('broker', given, place)
   for (const entry of config) {
     const problem = checkBrokerChange(new Map([entry]), false, null)
-    if (problem !== null) throw place.at(entry[0]).error(`${problem}. Set it in the options of each node.`)
+    if (problem !== null) throw place.at(entry[0]).error(`${problem}. Set it in the broker configs of each node.`)
   }
   return config
 }

@@ -13,7 +13,7 @@ export interface Seed {
   /** The path of the seed file; null if the seed comes from the options of `startBroker` or `startCluster`. */
   readonly file: string | null
   readonly place: Place
-  /** Dynamic options of all brokers. */
+  /** Dynamic configs of all brokers. */
   readonly config: ConfigMap
   /** All topics to create, including those that appear only under `records`. */
   readonly topics: readonly InputTopic[]
