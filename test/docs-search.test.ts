@@ -1,0 +1,58 @@
+/** People must be able to find their page: the manual has the terms that they know, and stays short. */
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { test } from 'node:test'
+
+/** Terms from the headings of Apache Kafka's documentation, and the page that answers each. */
+const KAFKA_TERMS = {
+  Authentication: 'operate/sasl',
+  Authorization: 'operate/acls',
+  'Balancing leadership': 'operate/balancing',
+  'Broker Configs': 'reference/options',
+  'Consumer Rebalance Protocol': 'use/groups',
+  'Delivery Semantics': 'start/concepts',
+  'Expanding your cluster': 'operate/scaling',
+  'Geo-Replication': 'operate/active-active',
+  KRaft: 'operate/quorum',
+  'Log Compaction': 'use/cli',
+  Monitoring: 'operate/monitoring',
+  'Multi-Tenancy': 'operate/quotas',
+  'Share Groups': 'use/share-groups',
+  'Tiered Storage': 'operate/tiered-storage',
+  'Topic Configs': 'reference/options',
+}
+
+/** The same from Redpanda's documentation. */
+const REDPANDA_TERMS = {
+  'Access Control Lists': 'operate/acls',
+  'Audit Logging': 'operate/audit-log',
+  'Cluster Balancing': 'operate/balancing',
+  'Decommission Brokers': 'operate/quorum',
+  'Disaster Recovery': 'operate/standby',
+  'Follower Fetching': 'operate/replication',
+  'High Availability': 'operate/replication',
+  'Kafka Compatibility': 'reference/compatibility',
+  'Production Readiness Checklist': 'operate/production',
+  'Rack Awareness': 'operate/replication',
+  'Rolling Restart': 'operate/quorum',
+  'Schema ID Validation': 'use/registry',
+  Sizing: 'internals/performance',
+  'TLS Encryption': 'operate/tls',
+  'Topic Recovery': 'operate/restore',
+}
+
+const OTHER_TERMS = { JBOD: 'operate/disks', mTLS: 'operate/tls', Testcontainers: 'testing/runners' }
+
+test('each usual term is in a heading of the page that answers it', () => {
+  const missing = Object.entries({ ...KAFKA_TERMS, ...REDPANDA_TERMS, ...OTHER_TERMS }).filter(([term, page]) => {
+    const headings = readFileSync(`docs/${page}.md`, 'utf8').match(/^#+ .*/gm) ?? []
+    return !headings.some(heading => heading.toLowerCase().includes(term.toLowerCase()))
+  })
+  assert.deepEqual(missing, [])
+})
+
+test("the users' pages have at most 70,000 words", () => {
+  const pages = readdirSync('docs', { recursive: true, encoding: 'utf8' }).filter(path => /^(?!internals).*\.md$/.test(path))
+  const words = pages.flatMap(page => readFileSync(`docs/${page}`, 'utf8').match(/\S+/g) ?? []).length
+  assert.ok(words <= 70_000, `They have ${words}. Remove repetitions, or move what only contributors need to docs/internals/.`)
+})
