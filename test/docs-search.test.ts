@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 
-/** Terms from the headings of Apache Kafka's documentation, and the page that answers each. */
+/** Terms from the headings of Apache Kafka's documentation, and the page of our manual that covers each term. */
 const KAFKA_TERMS = {
   Authentication: 'operate/sasl',
   Authorization: 'operate/acls',
@@ -22,7 +22,7 @@ const KAFKA_TERMS = {
   'Topic Configs': 'reference/options',
 }
 
-/** The same from Redpanda's documentation. */
+/** Terms from the headings of Redpanda's documentation, and the page of our manual that covers each term. */
 const REDPANDA_TERMS = {
   'Access Control Lists': 'operate/acls',
   'Audit Logging': 'operate/audit-log',

@@ -29,6 +29,9 @@ export interface ClientCertificate {
 export interface EmbeddedTls {
   /** The certificate that clients must trust, as PEM text; '' without `tls`. */
   readonly ca: string
-  /** Issues a client certificate for this user; needs `tls`. With `users`, SASL sets the user instead. */
+  /**
+   * Issues a client certificate for this user. Requires `tls`. If `users` is set, the principal comes from SASL and not
+   * from the certificate.
+   */
   clientCertificate(user: string): ClientCertificate
 }

@@ -10,7 +10,7 @@ const TOP = 44
 const ROW_HEIGHT = 28
 const X_OF_ONE = 400
 const PIXELS_PER_DOUBLING = 56
-/** The bar of a ratio outside these is cut. Its number is still exact. */
+/** A bar is cut off if its ratio is outside these limits. Its label still shows the exact ratio. */
 const RATIO_MIN = 1 / 4
 const RATIO_MAX = 32
 const TICKS = [0.5, 1, 2, 4, 8, 16]

@@ -39,7 +39,7 @@ export const EXCEPT = text('WORD,...', 'leave out the rows whose name contains o
 export const SKIP_KAFKA = toggle('only measure Ottla')
 export const roundsFlag = (fallback: number) => positive('the number of rounds', fallback)
 
-/** Returns the flags of the benchmarks that warm the brokers up and then measure them in turns. */
+/** Returns the flags for benchmarks that first warm up the brokers, and then measure each broker in turn. */
 export function turnFlags(seconds: number, warm: number) {
   return {
     rounds: roundsFlag(3),

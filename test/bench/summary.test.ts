@@ -6,7 +6,7 @@ import { formatTable } from './table.js'
 
 const results = readFileSync(RESULTS, 'utf8')
 
-/** Returns the figures in which Kafka wins, if all figures have these two values. */
+/** Gives every metric these values for Ottla and Kafka, and returns the metrics that are listed as wins for Kafka. */
 function findLosses(ottla: number, kafka: number): string[] {
   const values = new Map(Object.entries({ Ottla: ottla, Kafka: kafka }))
   const units = Object.entries({ 'per CPU second': 'MiB', p99: 'ms', 'idle memory': 'MiB' })

@@ -1,4 +1,7 @@
-/** Derives from the tables of RESULTS.md their list of losses, and the table and the chart of the page on performance. */
+/**
+ * Summarizes the tables of RESULTS.md. It generates the list of results in which Kafka wins, and the table and the
+ * chart for the manual's performance page.
+ */
 import { readFileSync } from 'node:fs'
 import { headingAnchor } from '../support/markdown.js'
 import { formatCells } from './cells.js'
@@ -8,7 +11,7 @@ export const RESULTS = 'test/bench/RESULTS.md'
 export const PAGE = 'docs/internals/performance.md'
 const CHART = 'docs/images/performance.svg'
 
-/** The factors by which a ratio varies between runs. */
+/** How much a ratio varies between runs, as a factor. Ratios of p99 latencies vary more. */
 const NOISE = 1.25
 const NOISE_OF_P99 = 3
 const KAFKA_WINS = '**Kafka**'
@@ -46,7 +49,7 @@ export function judge(figure: string, ratio: string): string {
   return Number(ratio) < 1 / noise ? KAFKA_WINS : 'tie'
 }
 
-/** Returns the content that each file should have, given the text of RESULTS.md. */
+/** Takes the text of RESULTS.md, and returns the content of each generated file by path. */
 export function summarize(results: string): Map<string, string> {
   const comparisons = readComparisons(results)
   const headlines = HEADLINES.map(([label, work, figure]) => {

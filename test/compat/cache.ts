@@ -139,8 +139,8 @@ export async function succeeds(command: string, args: readonly string[]): Promis
 }
 
 /**
- * Installs Java and Maven, which Apache Kafka needs.
- * It only looks for the commands, as starting them takes a second.
+ * Installs Java and Maven, which Apache Kafka needs. To see whether they are installed, it looks the commands up in
+ * PATH, because running them would take a second.
  */
 export async function javaPackages(): Promise<void> {
   await systemPackages([

@@ -116,8 +116,8 @@ async function crashAndCheck(context: SuiteContext, flags: FlagValues<typeof FLA
   context.defer(() => stalling?.disk.close())
   const data = join(stalling?.disk.path ?? temporaryFolder(context, 'crash'), 'data')
   const port = await freePort()
-  // Take the next I/O mode in each round, and skip one in every third round. This way, each mode has to recover the
-  // files that each other mode has written.
+  // Cycle through the I/O modes, one per round, and skip a mode in every third round. The skip varies the order, so
+  // that every mode has to recover files written by every other mode.
   const modeOf = (round: number) => modes[(round + Math.floor(round / 3)) % modes.length]!
   const startFor = (round: number) =>
     spawnBroker({ port, data, overrides: { ...OVERRIDES, 'log.dir.io.mode': modeOf(round) } })

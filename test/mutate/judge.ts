@@ -14,16 +14,16 @@ import {
 
 const RECORDING_LIMITS = { cpu: 300, elapsed: 600 }
 /**
- * The `distanceOf` the tests in the source's own folder. Tests up to this distance always run, and their recordings
- * must come from the current code.
+ * The value of `distanceOf` for tests in the same folder as the source file. Tests up to this distance always run, and
+ * their recordings must come from the current code.
  */
 const OWN_FOLDER = 1
 
 export interface Verdict {
   readonly killer: string | null
   /**
-   * The number of test files that infect the mutant (the mutation changes a value or drops a statement in their run),
-   * and how many of those files ran against it.
+   * `infecting` counts the test files in which the mutation would change a value or drop a statement. `ran` counts how
+   * many of those files were run against the mutant.
    */
   readonly infecting: number
   readonly ran: number
@@ -34,10 +34,7 @@ export interface JudgeOptions {
   readonly sources: ReadonlyMap<string, { readonly text: string; readonly mutants: readonly Mutant[] }>
   readonly cpuSecondsPerMutant: number
   readonly distanceMax: number
-  /**
-   * If false, no mutant is run.
-   * A verdict then says only whether any test file reaches and is affected by the mutant.
-   */
+  /** If false, no mutant is run. A verdict then says only whether the mutant would affect any test file. */
   readonly runsMutants: boolean
 }
 

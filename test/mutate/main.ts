@@ -102,7 +102,7 @@ async function judgeAll(flags: Flags, { sources, groups }: ReturnType<typeof sel
   })
   for (const key of stale) console.log(`STALE entry in test/mutate/equivalent: ${key}`)
 
-  // With a time limit, the paths take turns, so that each gets its part of the time.
+  // With a time limit, take mutants from each path in turn, so that every path gets a share of the time.
   const turns = groups.flatMap(({ sample }) => sample.map((mutant, turn) => ({ mutant, turn })))
   if (flags.minutes < Infinity) turns.sort((a, b) => a.turn - b.turn)
   const queue = turns.map(({ mutant }) => mutant)

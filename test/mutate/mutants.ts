@@ -126,8 +126,8 @@ export function findMutants(path: string, text: string): Mutant[] {
   visit(program as Node, '-')
   return found.map(site => {
     const { name, node, change, edits, probe } = site
-    // Number identical mutants within a function, and put their total into the key. A newly added guard then cannot
-    // inherit the note that marks an older, identical guard as equivalent.
+    // Give identical mutants in a function keys such as "#1 of 2". Adding an identical guard then changes all their
+    // keys, so the new guard is not mistaken for an older one that is listed as equivalent.
     const equal = found.filter(other => other.name === name)
     const key = equal.length === 1 ? name : `${name} #${equal.indexOf(site) + 1} of ${equal.length}`
     const id = hashOf(key)

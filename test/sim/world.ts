@@ -214,7 +214,7 @@ export class World {
 
   #mindDiskChange(node: SimNode, change: DiskChange): void {
     this.logs.changed(node.id, node.disk, change)
-    // A vote counts when its file is durable. A node that is only a broker never votes, and may lose its metadata.
+    // Count a vote only once quorum-state is durable. Skip broker-only nodes: they never vote, and may lose metadata.
     const votePath = `${change.path}/quorum-state`
     if (change.kind === 'sync folder' && node.config.node.roles.controller && node.disk.exists(votePath))
       this.truth.voted(node.id, node.disk.readFile(votePath).toString())

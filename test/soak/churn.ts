@@ -169,7 +169,10 @@ async function transact(round: Round, transactionalId: string, variant: number):
   if (variant % 3 < 2) await ask(EndTxn, { ...producer, committed: variant % 3 === 0 }, one => one)
 }
 
-/** Caps the version of an API. The client's Produce requests are too old for the newer transaction protocol. */
+/**
+ * Caps the version of an API, to stay with the older transaction protocol. The newer protocol needs a Produce version
+ * that this client does not send.
+ */
 function upTo<Q extends Fields, R extends Fields>(version: number, api: Api<Q, R>): Api<Q, R> {
   return { ...api, versions: { ...api.versions, to: version } }
 }
@@ -297,7 +300,7 @@ async function registerSchema({ nodes, random }: Round, subject: string, variant
   await call('PUT', `/config/${subject}`, { compatibility: 'FULL' })
   await call('POST', `/subjects/${subject}/versions`, schemas[variant % 3])
   await call('POST', `/compatibility/subjects/${subject}/versions/latest`, schemas[variant % 3])
-  // Delete only the first subject as a whole, because each such deletion leaves a permanent DELETE_SUBJECT record.
+  // Delete the whole subject only in variant 0, because that leaves a permanent DELETE_SUBJECT record each time.
   const path = variant === 0 ? `/subjects/${subject}` : `/subjects/${subject}/versions/1`
   await call('DELETE', path)
   await call('DELETE', `${path}?permanent=true`)

@@ -14,7 +14,10 @@ import type { Holdings, Question } from './probe.js'
 export const HOST = '127.0.0.1'
 export const HTTP_TOKEN = 'the-token-of-the-metrics'
 export const NODE_IDS = [1, 2, 3]
-/** The expiry time of producers, transactional ids, members, offsets and tokens. Offsets allow no shorter retention. */
+/**
+ * The expiry time of producers, transactional ids, members, offsets and tokens. One minute is the minimum for
+ * offsets.retention.minutes.
+ */
 export const EXPIRY_MS = 60_000
 
 const CLUSTER_ID = 'b3R0bGEtc29hay0wMDAwMQ'
@@ -225,7 +228,7 @@ function receive<T>(program: Program, count: number): Promise<T> {
 
 /** Returns the size of each file below a path, and 0 for each folder. The nodes may delete files meanwhile. */
 function sizesIn(path: string): number[] {
-  // These files grow with each commit until they are reset at 64 KiB. Count that size, or they would look like a leak.
+  // Count these files as at least 64 KiB. They grow with each commit and are reset at that size, which is not a leak.
   if (/quorum-(committed|synced)$/.test(path)) return [Math.max(statSync(path).size, 64 * 1024)]
   try {
     const stats = statSync(path)

@@ -19,7 +19,7 @@ export interface Holdings {
 
 process.on('message', (message: Question | object) => {
   if (!('snapshot' in message)) return
-  // The second collection frees what only the weak callbacks of the first one have released.
+  // Collect twice, because objects that weak callbacks release in the first collection are freed only in the second.
   globalThis.gc!()
   globalThis.gc!()
   const { heapUsed: heap, external, rss: resident } = process.memoryUsage()

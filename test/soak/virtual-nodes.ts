@@ -8,8 +8,8 @@ import { keepProcessAlive, replaceTime, soon } from '#src/runtime/node/real-time
 import { VirtualClock } from '../support/virtual-clock.js'
 
 /**
- * While clients work, the clock follows real time.
- * Each step is capped at this, so a busy machine causes no timeouts.
+ * The longest step of the virtual clock. While clients work, the clock follows real time, and this cap keeps a pause on
+ * a busy machine from causing timeouts.
  */
 const STEP_MS_MAX = 50
 /** Between two rounds, the clock jumps this far at a time, so that each periodic task runs once for each jump. */

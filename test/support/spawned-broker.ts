@@ -51,8 +51,9 @@ export async function spawnBroker(options: SpawnOptions): Promise<SpawnedBroker>
   const whole = [...(options.launcher ?? []), process.execPath, ...args, '--log-level', 'warn', ...overrides]
   const logFile = join(tmpdir(), `ottla-broker-${process.pid}-${options.port}.log`)
   logFiles.add(logFile)
-  // Without a SIGINT handler, Ctrl-C ends this process before it can kill the broker. An IPC channel then makes the
-  // broker exit too. Suites and benchmarks have a handler, and get no channel, which could affect their measurements.
+  // If this process has no SIGINT handler, Ctrl-C ends it before it can kill the broker. So give the broker an IPC
+  // channel, and the broker exits when the channel closes. Suites and benchmarks have a handler and need no channel,
+  // which could affect their measurements.
   const hasChannel = process.listenerCount('SIGINT') === 0
   const program = new Program('the broker', whole, { logFile, niceness: 0, hasChannel })
   await program.untilServing(`127.0.0.1:${options.port}`)

@@ -150,8 +150,8 @@ export function adviceFor(trial: Trial): string[] {
 }
 
 /**
- * Returns the advice for lost records. Advice that follows from how the records were lost comes before the general
- * advice on client configs, because those may be right already.
+ * Returns the advice for lost records. It begins with specific advice, based on how the records were lost. The general
+ * advice on client configs comes later, because the user may have set those configs correctly already.
  */
 function adviceForLoss({ ledger, watch, plan, earlyCommit }: Trial): string[] {
   const client = recognize(watch.signs)

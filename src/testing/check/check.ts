@@ -140,8 +140,8 @@ class Check {
     const { ledger, plan } = trial
     trial.isFeeding = false
     const startedAt = now()
-    // If the consumer has lost nothing in a crash after an early commit, it has its own durable queue. It may poll that
-    // queue only now and then, so it gets a longer grace period.
+    // A consumer that committed early and still lost nothing in a crash must have its own durable queue. It may poll
+    // that queue only now and then, so it gets a longer grace period.
     const graceMs = Math.max(plan.graceMs, 3 * ledger.fastestMs, trial.warnings.has(SURVIVED) ? plan.timeoutMs / 2 : 0)
     const isSettled = async (): Promise<boolean> => {
       const quietMs = now() - Math.max(trial.reportedAt, startedAt)

@@ -20,9 +20,7 @@ export interface SeenRequest {
    * The offsets that the request commits for the checked topic and group. Empty if the request is not such a commit.
    */
   readonly ranges: readonly CommittedRange[]
-  /**
-   * The partition and offset of each first fetch, that is, for partitions that were not yet in `ClientWatch.fetched`.
-   */
+  /** The partitions that this request fetches for the first time since the consumer started, with the fetch offsets. */
   readonly starts: readonly (readonly [partition: number, offset: number])[]
 }
 

@@ -70,8 +70,8 @@ export class Instances {
           'group, and run the consumer itself, not a container or service that outlives the command',
       )
     }
-    // The command may use other groups too, such as one for retries, so wait briefly for their connections to close. A
-    // group that stays connected belongs to the test itself, and is left alone.
+    // Wait briefly for the connections of other groups to close, because the consumer may use those groups too, for
+    // example for retries. A group that stays connected belongs to the user's test, and is left alone.
     await poll(OTHER_GROUPS_MS_MAX, 5, () => [...connections.keys()].every(isGone))
     for (const [transactionalId, { closed }] of producers) {
       if (!closed && this.running.length > 0) continue

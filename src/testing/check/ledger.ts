@@ -169,7 +169,7 @@ export class Ledger {
     const cause = `the restarted consumer began at offset ${offset}; its last commit was ${commit}`
     for (const entry of this.#within(partition, 0, offset)) {
       if (commit === undefined) {
-        // Without a committed offset, starting at the end may be intended. So the record does not count as lost.
+        // Do not count the record as lost: without a committed offset, the consumer may be meant to start at the end.
         this.startsAtEnd = true
         this.open.delete(entry)
       } else {

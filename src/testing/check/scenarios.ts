@@ -14,8 +14,8 @@ import type { Trial } from './trial.js'
 export class Missed extends Error {}
 
 /**
- * How long we watch commits before the crash. Clients auto-commit every 5 s by default, even if the application also
- * commits, and this time covers two such commits.
+ * How long we watch commits before the crash. This is long enough to see two auto-commits, which clients send every 5 s
+ * by default, even if the application also commits.
  */
 const COMMITS_WATCHED_MS = 11_000
 const COMMITS_WATCHED = { min: 3, max: 8 }
@@ -107,10 +107,10 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
 }
 
 /**
- * Returns how many attempts a scenario needs, between `min` and `max`. A busy machine needs more.
+ * Returns how many attempts a scenario needs, between `min` and `max`. A busy machine needs more attempts.
  *
- * An attempt misses if the consumer moves on before our signal pauses or kills it. About three threads must wake up
- * before the signal takes effect, and we assume that each wakes up as late as this process does (`lagMs`).
+ * An attempt fails if the consumer moves on before our signal pauses or kills it. We estimate the signal's delay as
+ * three times `lagMs`, the timer delay of this process, because about three threads must wake up to deliver it.
  */
 function triesNeeded({ lagMs, ledger }: Trial, { min, max }: typeof WORK_CRASHES): number {
   const missChance = Math.min(0.9, (3 * lagMs) / Math.min(ledger.fastestMs, 2 * RECORD_MS_MIN))
@@ -125,8 +125,9 @@ function tooFast(): Missed {
 }
 
 /**
- * Crashes the consumer repeatedly while it processes a record. A consumer that deduplicates records loses or repeats
- * one only if it crashes at a particular step, so we aim at the middle and, with `exactlyOnce`, at the end.
+ * Crashes the consumer repeatedly while it processes a record. The crashes are timed for the middle of the processing
+ * and, with `exactlyOnce`, also for its end. Timing matters because a consumer that deduplicates can lose or repeat a
+ * record only at a particular step.
  */
 async function crashDuringWork(trial: Trial): Promise<string> {
   const aims = trial.plan.exactlyOnce ? [untilMiddleOfWork, untilEndOfWork] : [untilMiddleOfWork]
@@ -134,8 +135,8 @@ async function crashDuringWork(trial: Trial): Promise<string> {
   let crashes = 0
   while (crashes < triesNeeded(trial, WORK_CRASHES) * aims.length || now() - startedAt < REPEAT_MS) {
     await trial.restart(await aims[crashes++ % aims.length]!(trial))
-    // A share group gives up on a record after a few delivery attempts. So let a share consumer finish its whole
-    // backlog between crashes, to keep them from hitting the same record again and again.
+    // Let a share consumer finish its whole backlog between crashes. Otherwise the crashes could hit the same record
+    // each time, and a share group gives up on a record after a few delivery attempts.
     await trial.recover(trial.watch.isShareGroup ? trial.ledger.backlog : [])
   }
   await crashBeforeCommit(trial)
@@ -178,8 +179,8 @@ async function crashBeforeCommit(trial: Trial): Promise<void> {
   const { instances, ledger } = trial
   const startedAt = now()
   trial.strike = ({ ranges }) => (ranges.length > 0 ? 'crash before' : null)
-  // Wait only 500 ms for a commit. A consumer that commits more rarely nearly always has finished but uncommitted
-  // records, so it can be crashed at any moment.
+  // Wait only 500 ms for a commit, and then crash the consumer anyway. If it commits less often than that, it nearly
+  // always has records that are finished but not yet committed.
   const isDue = () => instances.running.length === 0 || (ledger.finishedSinceCommit > 0 && now() - startedAt > 500)
   if (!(await trial.until('work', isDue))) throw new Missed(`${within(trial)}, no record was finished or committed`)
   await trial.restart('a crash between work and commit')

@@ -246,7 +246,7 @@ export class Trial {
       await this.#collect()
       pending = [...((await this.finished.pending?.()) ?? []), ...(await this.#deadLetters.pending!())]
     } catch (error) {
-      // Skip this request, because topics cannot be read while the broker restarts. A later commit covers its records.
+      // Ignore this commit if we cannot read the topics, as during a broker restart. A later commit covers its records.
       if (error instanceof OperationError || error instanceof TimeoutError) return
       throw error
     }
@@ -305,8 +305,8 @@ export class Trial {
     const wanted = Math.min(Math.max(this.#finishTimes.length, BACKLOG.min), BACKLOG.max)
     const length = wanted - ledger.backlog.length
     if (length < wanted / 2) return
-    // Also limit the unfinished records. A consumer that commits early seems to have no backlog, and would otherwise
-    // get records faster than it finishes them.
+    // Also limit the number of unfinished records. A consumer that commits early seems to have no backlog, and would
+    // otherwise get records faster than it finishes them.
     if (ledger.open.size - this.#openAtRestart < BACKLOG.max) await this.#write(length)
   }
 

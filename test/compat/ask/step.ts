@@ -1,6 +1,6 @@
 /**
- * The timestamp of the test records, which both brokers accept. Any other timestamp in a script must differ from it by
- * whole hours: that is how a recording recognizes the timestamps that it must store relative to `NOW`.
+ * The timestamp of the test records, which both brokers accept. Any other timestamp in a script must differ from `NOW`
+ * by whole hours. A recording uses this rule to recognize timestamps, and stores them relative to `NOW`.
  */
 export { NOW } from '../../support/guarded-requests.js'
 

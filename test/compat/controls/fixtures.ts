@@ -1,6 +1,6 @@
 /**
- * Runs the JUnit fixture of docs/testing/http-controls.md as it is written. old-pytest/ is the example of version 0.13,
- * which users have copied: it must keep working unchanged.
+ * Runs the JUnit fixture exactly as docs/testing/http-controls.md shows it. The folder old-pytest/ holds the pytest
+ * example from version 0.13. Users have copied that example, so it must keep working unchanged.
  */
 
 import assert from 'node:assert/strict'

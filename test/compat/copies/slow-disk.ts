@@ -67,7 +67,7 @@ export async function stalledDisk(context: SuiteContext, copier: string): Promis
   const { site, disk } = await startOnSlowDisk(context, 'ottla', 10_000)
   await step(context, 'a mirror begins while the disk hangs for 7 s, and is promoted', async () => {
     await mirrorDuringStall(site, disk, copier, async () => {
-      // The mirror begins to fetch when the target has the topic.
+      // Wait until the topic exists in the target, because only then does the mirror begin to fetch.
       await site.targetClient.offset(TOPIC, 0, 'end')
       await pause(STALL_MS)
     })

@@ -86,7 +86,7 @@ async function createTopics(site: Site): Promise<void> {
   await eventually(async () => assert.ok((await readRecords(site.source, COMPACTED)).length < 2200), SETTLE_MS)
 }
 
-/** Waits until the source has new commits and new values of old keys, and the target shows them. */
+/** Overwrites old keys and waits for new commits in the source. Then waits until these changes reach the target. */
 async function untilProgressArrives(site: Site, ledger: Ledger): Promise<void> {
   await site.write(COMPACTED, 0, 10)
   await ledger.untilProgress()

@@ -34,8 +34,8 @@ async function surviveClock(cluster: Cluster, name: string, shift: () => Promise
   try {
     await shift()
     await cluster.lead([led.topic, OFFSETS], VICTIM)
-    // The victim's retention checks should delete nothing, so we cannot observe them.
-    // Wait for a healthy node's instead.
+    // Wait for three retention checks on a healthy node, to give the victim time for its own. We cannot observe the
+    // victim's checks directly, because they should delete nothing.
     for (let count = 0; count < 3; count++) await untilRetentionCheck(cluster, HEALTHY)
     await untilAllPass(cluster, [
       () => led.checkDisks(),

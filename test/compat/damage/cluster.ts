@@ -82,7 +82,7 @@ export class Cluster {
     })
     await site.install(3, { ...OPTIONS, ...options })
     for (const [id, intervalMs] of Object.entries(target.hasScrubber ? scrubIntervals : {})) {
-      // At the default rate, a pass over a thousand small segments would take over half a minute.
+      // Raise the scrub rate. At the default, a pass over a thousand small segments would take over half a minute.
       const rate = { 'log.scrub.interval.ms': String(intervalMs), 'log.scrub.bytes.per.second': '1000000000' }
       Object.assign(site.node(Number(id)).properties, rate)
     }

@@ -21,7 +21,7 @@ export function flipBit(file: string, position: number, mask: number): void {
   overwrite(file, position, Buffer.of(readByte(file, position) ^ mask))
 }
 
-/** Flips a bit of the byte at `distance` from the last occurrence of `content`. */
+/** Flips a bit in the byte that lies `distance` bytes after the start of the last occurrence of `content`. */
 export function flipBitNear(file: string, content: string | Buffer, distance: number, mask: number): void {
   const position = readFileSync(file).lastIndexOf(content)
   assert(position >= 0, `${file} does not contain ${content}`)

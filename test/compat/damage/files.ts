@@ -196,7 +196,7 @@ export async function damageFiles(context: SuiteContext, target: Target, isLong:
   }
   await judge(context, cluster, restarted)
 
-  // Without background passes, only the start, the command and a fetch can find the remaining damage.
+  // Turn off background scrubbing, so that only a node start, `ottla cluster scrub` or a fetch can find the damage.
   await site.kill(VICTIM)
   const killed = damage('killed')
   if (target.hasScrubber) site.node(VICTIM).properties['log.scrub.bytes.per.second'] = '0'
@@ -236,8 +236,8 @@ async function prepare(cluster: Cluster, scenario: Scenario): Promise<Prepared> 
 }
 
 /**
- * Verifies the scenarios after their damage. First the victim leads during a retention check, because a damaged leader
- * could then make its followers delete records.
+ * Verifies the scenarios after their files were damaged. It first makes the victim the leader and waits for a retention
+ * check, because that is when a damaged leader could make its followers delete records.
  */
 async function judge(context: SuiteContext, cluster: Cluster, scenarios: readonly Prepared[]): Promise<void> {
   if (scenarios.length === 0) return

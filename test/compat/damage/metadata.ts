@@ -27,7 +27,10 @@ export async function joinDamagedController(cluster: Cluster): Promise<void> {
   await ledger.untilIntact()
 }
 
-/** Throws unless all metadata logs are intact, and equal where they overlap. A snapshot may replace the start. */
+/**
+ * Throws unless all metadata logs are intact, and equal where they overlap. The logs may start at different offsets,
+ * because a snapshot can replace the oldest records.
+ */
 export function checkMetadataLogs(cluster: Cluster): void {
   const logs = onEachNode('metadata log', id => {
     const batches = checkBatches(readSegments(cluster.folder(METADATA, id)))

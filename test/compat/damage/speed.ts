@@ -1,4 +1,4 @@
-/** Measures how long it takes to find and to repair one bit in a large partition, while a producer writes to it. */
+/** Measures how long it takes to find and repair a flipped bit in a large partition, while a producer writes to it. */
 import assert from 'node:assert/strict'
 import { statSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'

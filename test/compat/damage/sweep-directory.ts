@@ -183,7 +183,7 @@ async function survive(cluster: Cluster, ledgers: readonly Ledger[], one: Case):
   assert(files.length > 0, 'there is no such file')
   for (const file of files) applyDamage(one.damage, file)
   if (one.situation !== 'stopped') {
-    // A node stops if a batch of its metadata log is damaged before it has applied it.
+    // A node exits if it finds damage in a metadata batch that it has not applied yet.
     const hasGivenUp = () => !node.isRunning && one.file.mayStop === true
     await untilAllPass(cluster, [() => hasGivenUp() || checkMetadataLogs(cluster), () => cluster.assertInSync(null)])
     await site.stop(node.id)

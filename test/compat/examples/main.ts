@@ -38,7 +38,10 @@ export const suite = defineSuite({
   },
 })
 
-/** Checks that the cached npm packages are those that an example asks for, or installs its cached Python packages. */
+/**
+ * Provides an example's packages from the cache. For a Python example, it installs them. For a Node.js example, it only
+ * checks that the cached npm packages have the required versions.
+ */
 async function useCachedPackages(folder: string): Promise<void> {
   const requirements = join(folder, 'requirements.txt')
   if (existsSync(requirements)) {

@@ -151,7 +151,7 @@ export class SuiteRun {
     return this.#record.on.kafka.cases
   }
 
-  /** Reports the failures, and prints a line that explains the difference from Apache Kafka. */
+  /** Reports the failures, and prints a line that compares the results with those on Apache Kafka. */
   #judge(units: readonly string[], results: ReadonlyMap<string, CaseResult>, flaky: number): void {
     const expected = this.#options.record === 'kafka' ? readRecord(this.#suite.name).on.kafka.cases : this.#expected
     const among = new Set(units)

@@ -51,7 +51,7 @@ async function testWithNode(wheel: string, folder: string): Promise<string> {
   cpSync('test/compat/controls/old-pytest', project, { recursive: true })
   mkdirSync(join(project, 'node_modules', '.bin'), { recursive: true })
   symlinkSync(join(dirname(python), 'ottla'), join(project, 'node_modules', '.bin', 'ottla'))
-  // The project's fixture must win over the plugin's.
+  // Check that the project's own `ottla` fixture overrides the plugin's fixture of the same name.
   writeFileSync(join(project, 'test_own.py'), 'def test_own(ottla):\n    assert not hasattr(ottla, "records")\n')
   // Keep npm offline, so that npx runs the linked `ottla` command and never downloads a package.
   assert.match(await pytest(python, [], { cwd: project, env: { PATH, npm_config_offline: 'true' } }), /^4 passed/)

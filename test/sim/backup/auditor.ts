@@ -232,8 +232,8 @@ export class Auditor {
         throw new Violation('last copy', `only ${gone.id} had offset ${row.offset} of ${log.name}`)
       }
     }
-    // If groups were already hidden from the removed backup, skip those that are hidden now. A later backup cannot tell
-    // whether such a group is still hidden or has been deleted.
+    // Skip the groups that ACLs hide now, if the removed backup had already reported hidden groups. A later backup
+    // cannot tell whether a missing group is still hidden or has been deleted.
     const wasRestricted = isReported(gone.restored.told.problemDetails, 'source-hides-groups', {})
     for (const { id, commits } of this.#cluster.userGroups) {
       if (wasRestricted && !this.#cluster.showsGroup(id)) continue

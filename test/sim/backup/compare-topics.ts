@@ -129,9 +129,9 @@ export class TopicComparison {
   }
 
   /**
-   * Lists the logs from which the backup of an unreadable partition may stem. Such a partition keeps its content from
-   * the previous backup. If the source has no topic ids, the backup cannot notice that the topic was recreated since
-   * then, so the content may be that of an earlier topic with the same name.
+   * Lists the source logs from which the saved content of an unreadable partition may come. A backup reuses the
+   * previous backup's content for such a partition. Without topic ids, it cannot notice that the topic was recreated in
+   * between, so the content may belong to an earlier topic with the same name.
    */
   #listStaleVersions(log: SourceLog): SourceLog[] {
     if (!this.#cluster.isOld) return [log]
@@ -140,8 +140,9 @@ export class TopicComparison {
   }
 
   /**
-   * Checks that the restore of an unreadable partition has no gap before its own end. Offsets that were once unreadable
-   * are exempt: an earlier backup may have skipped them, and now only the whole partition is reported.
+   * For a partition that the backup could not read, checks that the restored log has no gap before its last record.
+   * Offsets that were unreadable at some time are exempt. An earlier backup may have skipped them, and the current
+   * backup reports only the partition, not single offsets.
    */
   #expectCompleteToItsEnd({ log, branch, restored: { batches, start, rows } }: Match): void {
     const isDue = (row: Row) => !log.cleaned.has(row) && !log.isMissing(row.offset) && !log.wasUnreadable(row.offset)

@@ -33,11 +33,13 @@ export function isReported(problems: readonly Problem[], kind: ProblemKind, subj
 }
 
 /**
- * Returns whether the loss of an offset in a missing segment is reported, or need not be.
+ * Returns true if the loss of this offset in a missing segment is reported, or needs no report.
  *
- * A backup or mirror may have copied the start of the segment before it vanished. A transaction may then lack only its
- * marker, so a report of the marker's offset counts too. The segment's last offset needs no report in a log with
- * transactions, because a gap of one offset looks like the start of a transaction on Redpanda.
+ * A report about the marker of the offset's transaction counts too: a backup or mirror may have copied the records
+ * before the segment vanished, and lack only the marker.
+ *
+ * In a log with transactions, the segment's last offset needs no report, because a gap of one offset looks like the
+ * start of a transaction on Redpanda.
  */
 export function isMissingReported(problems: readonly Problem[], log: SourceLog, offset: number): boolean {
   const isLast = log.missing.some(({ endOffset }) => endOffset === offset + 1)

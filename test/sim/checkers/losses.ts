@@ -98,11 +98,11 @@ export class LossChecker {
   }
 
   /**
-   * Calls `forget`, which drops the records that a fault has removed from the end of a log, and notes if their last
-   * copy is gone.
+   * Calls `forget`, which drops the records that a fault has removed from the end of a log. If no other replica has
+   * these records, it marks them as destroyed.
    *
-   * At the time of the fault, each record also existed on another replica. But a process keeps writing to a deleted
-   * segment, and if it was the only in-sync replica, those later records exist nowhere else.
+   * A fault removes only records that another replica has too. However, a process keeps appending to a segment that a
+   * fault has deleted. If that process was the only in-sync replica, the appended records exist nowhere else.
    */
   shortened(nodeId: number, name: string, forget: () => void): void {
     const { logs } = this.#world

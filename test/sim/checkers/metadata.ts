@@ -203,7 +203,8 @@ export class MetadataTruth {
 
   /**
    * Checks a batch that a node has truncated from its metadata log. A committed batch may be truncated only if a
-   * snapshot covers it, or if a fault has damaged the node's log. That node must not lead until it has the batch again.
+   * snapshot covers it, or if a fault has damaged the node's log. A damaged node must not become leader until it has
+   * fetched the batch again.
    */
   cutOff(nodeId: number, batch: LoggedBatch): void {
     this.#coverage.count('metadata log truncated')

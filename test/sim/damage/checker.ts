@@ -85,7 +85,7 @@ export class DamageChecker {
     if (file === undefined && threatened.length === 0) return true
     if (content !== null && this.#fakesDivergence(node, path, content)) return false
     const keepers = this.#keepersOf(partition).filter(other => other !== node)
-    // A process keeps writing to a deleted segment, and those records are lost. So one replica must keep its last file.
+    // Keep the active segment of at least one replica, because records appended to a deleted segment are lost.
     const isWritingToNothing = ({ id }: SimNode) => logs.log(id, partition)?.inOrder().at(-1)?.loss === 'deleted'
     if (content === null && file !== undefined && keepers.every(isWritingToNothing)) return false
 
@@ -94,9 +94,9 @@ export class DamageChecker {
   }
 
   /**
-   * Returns whether the damage gives a batch in the last segment a higher leader epoch that could really exist. If a
-   * power failure then made it the last batch, the log would look like one that has diverged, and the leader election
-   * would wait for an operator.
+   * Returns whether the damage raises the leader epoch of a batch in the last segment to a plausible value. A power
+   * failure could make that batch the last one in the log. The log would then seem to have diverged, and the leader
+   * election would wait for an operator.
    */
   #fakesDivergence({ id }: SimNode, path: string, content: Buffer): boolean {
     const { logs, truth } = this.#world
@@ -242,8 +242,8 @@ export class DamageChecker {
   }
 
   /**
-   * Returns whether a replica may have been offline while compaction removed tombstones on the others. Such a replica
-   * replaces its segments as if they were damaged, which is not a false alarm.
+   * Returns whether a replica may have been offline while compaction removed tombstones on the other replicas. Such a
+   * replica replaces its segments as if they were damaged, so its damage report is legitimate.
    */
   #mayMissTombstones(partition: string): boolean {
     const { logs, truth, plan, scheduler } = this.#world
@@ -309,8 +309,8 @@ export class DamageChecker {
 
     for (const file of log.inOrder().slice(0, -1)) {
       const read = (suffix: string) => contentOf(node, { path: file.path.replace(/log$/, suffix) })
-      // Check only the indexes that a fault has damaged. A node need not rebuild one that a power failure has
-      // shortened.
+      // Check only the indexes that a fault has damaged. An index that a power failure has shortened need not be
+      // rebuilt.
       const isHit = (suffix: string) => this.#damagedPaths.has(`${node.id} ${file.path.replace(/log$/, suffix)}`)
       if (isHit('index') && !isOffsetIndexOf(file, read('index'))) return `${file.path} has a wrong index`
       if (isHit('timeindex') && !isTimeIndexOf(file, read('timeindex'))) return `${file.path} has a wrong time index`

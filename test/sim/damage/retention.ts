@@ -20,7 +20,8 @@ export class RetentionChecker {
   check(nodeId: number, name: string): void {
     const { plan, nodes, history, logs, losses, scheduler } = this.#world
     const known = history.partitions.get(name)
-    // Skip runs without damage. They shift the clocks of several nodes by minutes, so no majority has the true time.
+    // Skip runs without damage. In those runs, several clocks may be off by minutes, so the nodes cannot find the true
+    // time by majority.
     if (plan.damage === null || plan.tiered !== null || known === undefined) return
     const node = nodes[nodeId - 1]!
     const log = node.logOf(...splitPartition(name))

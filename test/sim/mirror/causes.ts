@@ -65,7 +65,7 @@ function listCauses(world: MirrorWorld, source: Source, checkpointMs: number): C
     'partition-unreadable': problem => isAway() || anyLog(isTroubled)(problem),
     'partition-stopped': mayStop,
     'partition-behind': problem => mayBeBehind() || mayStop(problem) || wasLost(problem),
-    // A promotion that resumes an interrupted one cannot know that the source's producers had stopped.
+    // If a promotion was interrupted, the next attempt cannot know that the source's producers had stopped.
     'records-after-checkpoint': () => mayBeBehind() || world.hadInterruptedPromotion,
     'records-lost-in-target': problem => wasLost(problem) || wasDeleted(problem),
     'topic-left-out': problem => mayStop(problem) || wasDeleted(problem),

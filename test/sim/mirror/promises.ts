@@ -45,7 +45,8 @@ export class Promises {
   expectHonest(): void {
     const { cluster } = this.#source
     const { missingDetails, unprovenProducers, hasExactOffsets, checkpointMs } = this.#told
-    // With --group-offsets, groups that are ahead in the target are not reported as problems, but still need a cause.
+    // With --group-offsets, a group that is ahead in the target is not reported as a problem. The model must still
+    // explain why it is ahead.
     const ahead = this.#told.groupsAhead.map(one => ({ ...one, kind: 'group-ahead' as const, text: one.group }))
     expectCauses(this.#world, this.#source, [...missingDetails, ...ahead], checkpointMs ?? Infinity)
     if (checkpointMs === null) return
@@ -133,8 +134,9 @@ export class Promises {
   }
 
   /**
-   * Returns whether the target may lack values that the source has just compacted away. The mirror cannot tell their
-   * gaps from those that transactions leave, so this is excused if an unplanned promotion reports it.
+   * Returns whether the target may lack values that the source has just compacted away. The mirror cannot tell the gaps
+   * left by compaction from the gaps left by transactions. So missing values are allowed if the promotion was unplanned
+   * and has reported the uncertainty.
    */
   mayLackValues(log: SourceLog): boolean {
     const hasCause = !this.#isPlanned && log.cleanedMs >= this.timeMs

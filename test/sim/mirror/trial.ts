@@ -1,4 +1,7 @@
-/** The group of a trial consumer. It exists in the source too, but consumes only in the target, where it gets ahead. */
+/**
+ * A trial consumer tests the target before the promotion. Its group exists in both clusters but consumes only in the
+ * target, so its offset there gets ahead of the source's.
+ */
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import type { Promotion } from '#src/tools/mirror/types.js'
 import { readTargetOffsets } from '#src/tools/transfer/group-offsets.js'

@@ -49,7 +49,7 @@ test('the log and the doctor name overridden durability settings, at the start a
   const minIsr = 'min.insync.replicas'
   await expectOverridden(`${minIsr}=2`, `the cluster default ${minIsr}=1`, `${set} --cluster ${minIsr}=2`)
 
-  // No warning is due for a dynamic config that equals the static one, or that the properties file does not set.
+  // Expect no warning if a dynamic config equals the static value, or if the properties file does not set that config.
   await ok('configs set --cluster log.retention.ms=1h log.cleanup.policy=compact,delete log.retention.bytes=5 -y')
   await ok('configs set --cluster unclean.leader.election.enable=false')
   await ok('configs set --cluster log.retention.ms=5000 -y')

@@ -23,8 +23,8 @@ async function send(client: Client, producerId: number, baseSequence: number, va
 test('the record of a producer that is not restarted at the switch is stored', async t => {
   const { source, target, connect, start, promote } = await startPair(t, { topics: { t: { partitions: 1 } } })
   const [old, fresh] = [await connect(source.bootstrapServers), await connect(target.bootstrapServers)]
-  // Make the target's broker allocate a block of producer ids before mirroring starts. The next id in that block is the
-  // one that `moving` gets from the source.
+  // Make the target's broker allocate a block of producer ids before mirroring starts. The next id in that block equals
+  // `moving`, the id that the source assigns below.
   for (const client of [old, fresh]) await newProducerId(client)
   const moving = await newProducerId(old)
   await send(old, moving, 0, 'before')

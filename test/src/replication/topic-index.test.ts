@@ -72,7 +72,7 @@ heapTest('the lookup caches keep no slab of the buffer pool, and no removed topi
       const { name, id } = index.add(random.uuid(), random.uuid(), 1)
       index.byNameBytes(Buffer.from(name), 0, name.length)
       index.byIdBytes(idBytes(id), 0)
-      // Fill the current slab of Node's buffer pool, as other code would, so that each topic meets a new slab.
+      // Use up the current slab of Node's buffer pool, as other code would, so that each topic gets a new slab.
       for (let piece = 0; piece < 3; piece++) Buffer.allocUnsafe(4000)
     }
   }

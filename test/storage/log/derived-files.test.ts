@@ -9,7 +9,7 @@ import { SimDisk } from '../../support/disks/sim-disk.js'
 import { append, batchOf, marker, names, put, type Rig, restarted, rig, startMs } from '../support.js'
 import { tiered } from '../tiered-support.js'
 
-/** Segments are larger than one read of batch headers, so that their offset indexes are used. */
+/** Make segments too large to scan in one read of batch headers, so that lookups must use the offset indexes. */
 const config = { segmentBytes: 10_000, indexIntervalBytes: 1500 }
 const folder = '/data/events-0'
 const of = (producerId: number, baseSequence: number) => ({ producerId, producerEpoch: 0, baseSequence })

@@ -5,7 +5,7 @@ import { RecentBatches } from '#storage/log/recent-batches.js'
 test('the sixteen newest batches are found at every position of the ring, and older ones are not', () => {
   const recent = new RecentBatches()
   assert.equal(recent.slotOf(0), -1)
-  // Batch n has the offsets 4n to 4n + 2, so a gap follows it. It has 100 bytes.
+  // Batch n has 100 bytes and the offsets 4n to 4n + 2. Offset 4n + 3 is a gap.
   for (let count = 1; count <= 34; count++) {
     recent.add(4 * (count - 1), 4 * (count - 1) + 2, 100 * (count - 1))
     for (let offset = 0; offset <= 4 * count; offset++) {

@@ -275,8 +275,8 @@ for (const [what, lookUp] of Object.entries(LOOKUPS)) {
       else if (remover === 'folder') await io.disk.removeDirectoryAsync('/data/a')
       else disk.remove('/data/a/old')
       await threads.release()
-      // Reading the content of a removed file is no error, whoever removed it:
-      // snapshots and checkpoints can be rebuilt.
+      // Reading a removed snapshot or checkpoint is not an error, no matter who removed the file, because these files
+      // can be rebuilt.
       assert.equal(await result, remover === 'other' && what !== 'content' ? 'ENOENT' : 'gone')
     }
   })

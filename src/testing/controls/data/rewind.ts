@@ -89,8 +89,8 @@ async function commit(operation: Operation, groupId: string, offsets: Committed[
 async function alterStartOffsets(operation: Operation, groupId: string, offsets: Committed[]): Promise<ApiOutcome[]> {
   const request = buildAlterStartOffsets(groupId, offsets)
   const response = (await callCoordinator(operation, groupId, AlterShareGroupOffsets, request))!
-  // Unload the group's state from the partition leaders. If an evicted member went on fetching, they still have the old
-  // state in memory.
+  // Make the partition leaders drop their cached state of the group. They still have the old state in memory if an
+  // evicted member has kept fetching.
   for (const { parts } of operation.nodes) parts!.broker?.shareDelivery.leader().unload(groupId)
   return [response, ...response.responses.flatMap(({ partitions }) => partitions)]
 }

@@ -225,7 +225,7 @@ function sequenceSteps(): Step[] {
   const send = (v: number, sequence: number, about: string) =>
     produce(v, id, 0, sequence, [about], { topic: MARKED, index: 1, step: { about } })
   return [
-    // Write a record first: unlike Kafka 4.4.0, Ottla requires sequence 0 in a partition that has never had one.
+    // Write a record first: unlike Kafka 4.4.0, Ottla requires sequence 0 for the first record ever in a partition.
     start('earlier'),
     produce(12, 'earlier', 0, 0, ['earlier'], { topic: MARKED, index: 1 }),
     end(5, 'earlier', 0, 'commit'),

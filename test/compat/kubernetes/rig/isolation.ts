@@ -9,9 +9,9 @@ import { filesOf } from './layout.js'
 import { INIT } from './programs.js'
 
 /**
- * Runs a module with the arguments `FOLDER ...args` in new mount, network and PID namespaces. It prints the result of
- * each check as a line of JSON. When the module ends, the kernel ends all processes in there and drops their mounts and
- * networks. That leaves the cgroups and the folder, which are removed with the part.
+ * Runs a module with the arguments `FOLDER ...args` in new mount, network and PID namespaces. The module prints the
+ * result of each check as a line of JSON. When it ends, the kernel kills all processes in the namespaces, and removes
+ * their mounts and networks. The cgroups and the folder are removed when this part of the suite ends.
  */
 export async function runIsolated(context: SuiteContext, programs: string, module: string, args: readonly string[]) {
   if (process.getuid?.() !== 0) throw new Error('only root can start containers')

@@ -21,7 +21,7 @@ type Mistake<Step> = ({ readonly leftOut: Step } | { readonly swapped: readonly 
 
 interface Table<Setting, Step extends string> {
   readonly name: string
-  /** The headings and bold titles under which the manual has it, such as 'quorum.md: Changing voters'. */
+  /** The headings and bold titles of this procedure in the manual, such as 'quorum.md: Changing voters'. */
   readonly sections: readonly string[]
   /** Whether the long form also runs it without a mistake, because no other suite does. */
   readonly runsAsWritten?: boolean

@@ -171,9 +171,9 @@ export class SourceBroker {
   }
 
   /**
-   * Returns whether this client's fetch must fail because the log was truncated since its previous fetch. A real
-   * truncation would interrupt the client, but the model's takes no time. Without leader epochs, an error is the only
-   * sign that the client gets.
+   * Returns whether this client's fetch must fail because the log was truncated since its previous fetch. A source
+   * without leader epochs reveals a truncation only by interrupting its clients. The model truncates instantly, so it
+   * must inject that interruption here.
    */
   #hasLostConnection({ name, branch }: SourceLog): boolean {
     if (!this.#cluster.isOld) return false

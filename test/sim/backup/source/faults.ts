@@ -51,7 +51,7 @@ interface Stall {
 export class SourceFaults {
   /** Whether new faults begin. */
   isOn = true
-  /** The latest time until which any broker's responses may be delayed. */
+  /** The time at which the last period of delayed responses ends, across all brokers. */
   lateUntilMs = -Infinity
   readonly #cluster: SourceCluster
   readonly #random: SeededRandom

@@ -35,7 +35,8 @@ export class SourceLog {
   /** The records that compaction has removed. */
   readonly cleaned = new Set<Row>()
   /**
-   * When compaction last changed a batch, and when the start of a transaction last used up an offset, as on Redpanda.
+   * `cleanedMs` is when compaction last changed a batch. `skippedMs` is when the log last skipped an offset at the
+   * start of a transaction, as Redpanda does.
    */
   cleanedMs = -Infinity
   skippedMs = -Infinity
@@ -52,8 +53,8 @@ export class SourceLog {
   /** The true offsets of the batches whose base offset a fault has lowered. A reader may see only a gap there. */
   readonly lowered: OffsetRange[] = []
   /**
-   * The gaps of one offset that transactions left before their first batch, where a truncation has since removed that
-   * batch. To a reader, such a gap looks like a lost record.
+   * On Redpanda, a transaction leaves a gap of one offset before its first batch. This lists the gaps whose batch a
+   * truncation has since removed. To a reader, such a gap looks like a lost record.
    */
   readonly #orphanedGaps: OffsetRange[] = []
   /** The batch that has a flipped bit. The bit is in the base offset, or under the checksum if `offsetBit` is null. */

@@ -81,7 +81,7 @@ class Outage {
     return this.report(id, endOffset, log)
   }
 
-  /** Returns a replica's report that broker 1 was absent `age` leader epochs ago, when the replica's log ended at 7. */
+  /** Returns a replica's report that broker 1 was absent `age` leader epochs ago, when the log end offset was 7. */
   absence(age: number, wasLeader: boolean, changes: Partial<Absence> = {}): Partial<LogEnd> {
     const brokers = [{ id: 1, epoch: this.controller.image.cluster.broker(1)?.epoch ?? -1 }]
     return {

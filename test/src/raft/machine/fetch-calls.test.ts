@@ -72,7 +72,7 @@ test('a leader finds where a log diverges from its own', () => {
   assert.equal(adviceFor(node, 3, 1), 'diverging=2/1')
   assert.equal(adviceFor(node, 4, 3), 'diverging=4/2')
   assert.equal(adviceFor(node, 6, 4), 'diverging=5/4')
-  // An empty log matches every log, whatever epoch it names.
+  // A follower with an empty log never diverges, whatever epoch its fetch names.
   assert.equal(adviceFor(node, 0, 3), 'records from 0')
 })
 

@@ -259,7 +259,8 @@ test('an observer also asks a silent leader that is not among its voters, and as
   node.now += 20
   assert.deepEqual(node.fail(2), ['call node-9: fetch epoch=3 log=4/2 hw=-1'])
 
-  // The random choice picks the middle of the three voters, node 2. If the leader were listed twice, it would pick 3.
+  // The observer picks a voter at random, which in this test means the middle one: node 2. If the leader were in the
+  // list twice, the observer would pick node 3.
   const known = follower({ ...observer, holdsSyncs: true })
   known.now += 2000
   known.sync()

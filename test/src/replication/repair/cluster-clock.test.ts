@@ -43,7 +43,7 @@ async function begin(
       topics: { all: () => [{ partitions: [{ replicas }] }] },
     } as unknown as MetadataImage)
   }
-  /** Returns how far the node's wall time and its time for expiry are from the true time. */
+  /** Returns the errors of two clocks: the node's wall clock, and the clock that it uses to expire data. */
   const errors = () => [made.port.wallTime() - trueTime(), made.expiryTime() - trueTime()]
   const after = async (ms: number) => {
     await clock.advance(ms)

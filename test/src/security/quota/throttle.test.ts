@@ -173,7 +173,7 @@ heapTest('the throttle of a connection keeps no slab of the buffer pool', () => 
   const quotas = { version: 0, rateOf: () => null } as unknown as ClientQuotas
   const before = liveMemory().arrayBuffers
   const throttles = Array.from({ length: 100 }, () => {
-    // Fill the current slab of Node's buffer pool, as other code would, so that each connection meets a new slab.
+    // Use up the current slab of Node's buffer pool, as other code would, so that each connection gets a new slab.
     for (let piece = 0; piece < 3; piece++) Buffer.allocUnsafe(4000)
     return new Throttle(quotas, { clientId: 'client' } as QuotaClient, { mute() {} }, new VirtualClock())
   })

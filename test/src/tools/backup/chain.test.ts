@@ -286,8 +286,8 @@ async function chainOf(texts: readonly string[], takesOver = false) {
 }
 
 test('a backup builds on the newest that covers it, but never across damage or another cluster', async () => {
-  // Each expected text has: the sequence number, the index of the base backup, the `fullSequence`, that of each backup
-  // in `repairs`, and the number of notes.
+  // Each expected text has five fields: the sequence number, the index of the base backup, the `fullSequence`, a list
+  // with the `fullSequence` of each backup in `repairs`, and the number of notes.
   for (const [texts, expected] of [
     [[], '0 none null [] 0'],
     [['1 1', '2 1'], '2 1 1 [] 0'],

@@ -91,8 +91,8 @@ export class ModelCluster {
   /** False for a Kafka without topic ids and leader epochs in its metadata. */
   isModern = true
   /**
-   * Whether the model reports itself as Kafka 4.
-   * Only older cleaners remove the last batch, as `ModelLog.compact` may.
+   * Whether the model reports itself as Kafka 4, whose log cleaner never removes the last batch. `ModelLog.compact` may
+   * remove that batch, as older cleaners do.
    */
   isKafka4 = false
   fetchedBytes = 0
@@ -139,7 +139,8 @@ export class ModelCluster {
   }
 
   async #respond(api: Api, request: never): Promise<unknown> {
-    // Tell the two kinds of fetches apart by `maxWaitMs`: only those that copy records wait for a third of the timeout.
+    // Tell fetches that copy records from fetches that only check the log. Only the first kind sets `maxWaitMs` to a
+    // third of the timeout.
     const { maxWaitMs = TIMEOUT_MS / 3 } = request as { maxWaitMs?: number }
     await this.before(maxWaitMs === TIMEOUT_MS / 3 ? api.name : 'checking Fetch')
     const response = this.handlers[api.name]?.(request)

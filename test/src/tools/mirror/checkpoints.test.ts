@@ -16,7 +16,7 @@ async function setUp(models = new Models()) {
   await opened.pump()
   const take = () => clock.run(checkpointer.step()).then(() => state.values.checkpoint!)
   const waits = () => checkpointer.listWaits().map(({ kind, topic = '' }) => `${kind} ${topic}`.trim())
-  /** Runs `change` once during the next checkpoint, just after the checkpoint has last sampled the end offsets. */
+  /** Runs `change` once during the next checkpoint, just after its final sample of the end offsets. */
   const afterCut = (change: () => unknown) => {
     source.on.Metadata = async (send, { topics }) => {
       if (topics !== null) return send()

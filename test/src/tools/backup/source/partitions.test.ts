@@ -160,7 +160,7 @@ test('the logs of __consumer_offsets are none if it is absent, and null if it is
   assert.equal(await partitions.offsetLogs(), null)
 })
 
-/** Backs up topic t with one record. The returned `changed` gives the manifest with changes to its partition. */
+/** Backs up topic t with one record. The returned function `changed` copies the manifest and edits its partition. */
 async function saved(options: Record<string, string> = {}, isModern = true) {
   const cluster = Object.assign(new ModelCluster(), { isModern })
   const source = fill(cluster.create('t', 1, options)[0], 'a=1')

@@ -37,8 +37,8 @@ export function fill(log: ModelLog | undefined, ...texts: readonly string[]): Mo
 }
 
 /**
- * Intercepts the requests of one API. `respond` gets the request, a function `pass` that forwards it to the model
- * cluster, and the broker or group `to` which it was sent.
+ * Intercepts the requests of one API. `respond` gets three arguments: the request, a function that forwards it to the
+ * model cluster, and the broker or group to which it was sent.
  */
 export function answer<Q>(
   { client }: { readonly client: Client },

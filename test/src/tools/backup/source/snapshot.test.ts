@@ -45,7 +45,8 @@ test('offsets of groups are exact only if __consumer_offsets can be read, or the
     [false, (_, offsets) => Object.assign(offsets, { leader: -1 })],
     [false, cluster => (cluster.errorOf = (_, topic) => (topic === OFFSETS ? ErrorCode.UNKNOWN_SERVER_ERROR : 0))],
     [false, cluster => (cluster.errorOf = api => (api === 'ListGroups' ? ErrorCode.UNKNOWN_SERVER_ERROR : 0))],
-    // The backup reads neither old committed records, nor a long log behind a hanging transaction.
+    // The backup must not read through a long offsets log, whether its records are committed or follow a hanging
+    // transaction.
     [true, (_, offsets) => Object.assign(offsets, { end: 600_000 })],
     [false, (_, offsets) => Object.assign(offsets, { end: 500_001 }).open.set(7, 0)],
     [false, (_, offsets) => offsets.write(['\0\x01=cut off'], { ...PRODUCER, isTransactional: true })],

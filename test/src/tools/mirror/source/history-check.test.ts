@@ -9,7 +9,10 @@ import { fill, logAt, modelSession } from './sources.js'
 type World = ReturnType<typeof modelSession>
 
 interface Case {
-  /** The leader epoch of the last copied batch, the source's current epoch, and the source's end offset for `last`. */
+  /**
+   * `last` is the leader epoch of the last copied batch, and `now` the source's current leader epoch. `end` is the
+   * offset at which epoch `last` ends in the source.
+   */
   readonly epochs?: readonly [last: number, now: number, end?: number]
   readonly stopped?: string
   change?(world: World): unknown
