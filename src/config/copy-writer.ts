@@ -9,7 +9,8 @@ export const STAGING_PARTITION = 1
 
 /**
  * Whether this is the partition in which a mirror stages batches of the mirrored topics. Reading it would bypass the
- * ACLs of those topics. So a reader also needs ALTER on the cluster, which would let it change those ACLs anyway.
+ * ACLs of those topics. So a reader also needs ALTER on the cluster: with that permission, the reader could change the
+ * ACLs anyway.
  */
 export function isStagingPartition(topic: string, index: number): boolean {
   return index === STAGING_PARTITION && topic.startsWith(MIRROR_TOPIC_PREFIX)

@@ -26,7 +26,8 @@ const OFFSET_BYTES = 8
 /** A confirming fetch asks for the batch plus this many bytes, so that it also gets the header of the next batch. */
 const SUCCESSOR_BYTES = 1024
 /**
- * The wait of a confirming fetch. A broker may need it for a cold disk or object store, but otherwise answers at once.
+ * The maximum wait of a confirming fetch. A broker normally answers at once, but may need this time to read from a cold
+ * disk or an object store.
  */
 const PROBE_WAIT_MS = 500
 const LOG_CHANGES: readonly number[] = [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
@@ -81,7 +82,10 @@ export async function trustBatches(
   return cutAt(verdict === 'right' ? rest : last, verdict === 'wrong' ? WRONG_OFFSET : null)
 }
 
-/** Scans batches while they are intact and their offsets rise. `first` and `last` skip batches before `offset`. */
+/**
+ * Scans batches while they are intact and their offsets rise. In the result, `first` and `last` are the first and last
+ * good batch that has records at or after `offset`.
+ */
 function scan(records: Uint8Array, offset: number) {
   let first = null as PlacedBatch | null
   let last = null as PlacedBatch | null
@@ -118,7 +122,10 @@ function offsetAfter(records: Uint8Array, at: number): number | null {
   return records.length >= at + OFFSET_BYTES ? claimedOffset(records, at) : null
 }
 
-/** Returns the first offset of a batch. A compressed legacy message must be decoded, as its header has the last one. */
+/**
+ * Returns the first offset of a batch. A compressed legacy message must be decoded, because its header has only the
+ * last offset.
+ */
 function claimedOffset(records: Uint8Array, at: number): number {
   const offset = batch.baseOffset(records, at)
   if (!sizeAt(records, at) || batch.magic(records, at) >= batch.CURRENT_MAGIC) return offset
@@ -154,7 +161,7 @@ async function probe(
     return successorOffset < claimed.endOffset ? 'wrong' : 'right'
   }
   const isOutOfRange = errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
-  // The log may start within a batch.
+  // The log start offset may lie inside the batch, so an out-of-range error is no sign of damage here.
   if (isOutOfRange && offset < position.offset) return 'right'
   const isBeyondEnd = isOutOfRange || (errorCode === ErrorCode.NONE && offset >= highWatermark)
   if (first === null && !isBeyondEnd) return 'unknown'

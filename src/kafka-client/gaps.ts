@@ -65,9 +65,9 @@ export class GapFinder {
   }
 
   /**
-   * Determines the cause of a gap. Each transactional producer can account for one missing offset, by beginning a
-   * transaction. Between two non-transactional batches, we accept only one such offset in total. By default, the gap is
-   * assumed to follow the last batch seen.
+   * Determines the cause of a gap. On some brokers, beginning a transaction uses up one offset. So transactions explain
+   * a gap of at most one offset per transactional producer. If neither batch next to the gap is transactional, they
+   * explain at most one offset. `isBesideTransaction` defaults to whether the last batch seen was transactional.
    */
   explain(range: OffsetRange, isBesideTransaction = this.#endsWithTransaction): Gap {
     const offsetsMax = Math.min(this.#producers?.size ?? 0, isBesideTransaction ? Infinity : 1)

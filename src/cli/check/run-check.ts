@@ -33,7 +33,7 @@ export interface CheckFlags extends ImportFlags {
 const STATUSES: Readonly<Record<CheckReport['verdict'], number>> = { pass: 0, fail: 1, 'not shown': 3 }
 const INPUT_FLAGS = /^(format|encoding|startLine|keySeparator|delimiter|decimalMark|headerLine|\w+Columns?)$/
 
-/** Runs `ottla check`, and returns its exit status. Status 1 is a verdict, so a check that cannot run returns 2. */
+/** Runs `ottla check`, and returns its exit status: the status of the verdict, or 2 if the check cannot run. */
 export async function runCheck(command: readonly string[], flags: CheckFlags): Promise<number> {
   const terminal = new Terminal(process)
   let status = 0

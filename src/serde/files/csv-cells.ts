@@ -69,7 +69,7 @@ function explainText(sample: readonly string[]): string | undefined {
 
 /**
  * Creates the reader of a column whose type is inferred from `sample`. A cell that does not fit that type stays text.
- * In a text column, a null cell becomes null if `hasNulls` is true, and empty text otherwise.
+ * In a text column, a missing value becomes null if `hasNulls` is true, and an empty string otherwise.
  */
 export function untypedReader(
   sample: readonly string[],

@@ -167,8 +167,9 @@ function valuePaths(names: readonly string[], options: ColumnOptions): Column[] 
 }
 
 /**
- * Returns whether a column name is the path of a nested field. The option `columnDots` decides if it is set. Otherwise
- * the schema decides if it has the field. Otherwise the name is a path unless a dot looks like punctuation.
+ * Returns whether a column name, such as `a.b`, is the path of a nested field. The option `columnDots` takes
+ * precedence. Without that option, we follow the schema if it has a matching field. If neither applies, the name is a
+ * path unless one of its dots looks like punctuation.
  */
 function isNested(name: string, options: ColumnOptions): boolean {
   const steps = name.split('.')

@@ -81,8 +81,8 @@ class CsvReader {
   /** Whether `""` is empty text. Otherwise it is a missing value, like an empty cell without quotes. */
   readonly #hasEmptyText: boolean
   /**
-   * Whether a row with only null cells is imported as a record. Such a row is data in a database export, but only
-   * padding in a spreadsheet.
+   * Whether a row in which every value is missing is imported as a record. Such a row is data in a database export, but
+   * only padding in a spreadsheet.
    */
   readonly #keepsNullRows: boolean
   #hasTotals = false

@@ -7,7 +7,7 @@ import type { Note } from './entries.js'
 const POSTGRESQL_BYTES = /^\\x[\da-f]*$/
 const DUCKDB_BYTE = /\\x([\dA-F]{2})/g
 /**
- * Matches the bytes cells that could come from either PostgreSQL or DuckDB. DuckDB escapes only `"`, `'`, `\` and
+ * Matches a binary value whose notation fits both PostgreSQL and DuckDB. DuckDB escapes only `"`, `'`, `\` and
  * unprintable bytes, so a cell that begins with any other escaped byte is from PostgreSQL.
  */
 const BYTES_OF_BOTH = /^\\x([0189]\d|22|27)[\da-f]*$/

@@ -24,7 +24,10 @@ export function selectionOf({ selection }: Pick<BackupManifest, 'selection'>): S
   return selection ?? EVERYTHING
 }
 
-/** Whether the backup would contain this topic if it had existed: it is selected, and no problem may have hidden it. */
+/**
+ * Whether the backup would contain a topic of this name, had the topic existed. The name must be selected, and the
+ * backup must have no problem that could have caused the topic to be left out.
+ */
 export function wouldHaveTopic(manifest: BackupManifest, name: string): boolean {
   const mayLack = manifest.problemDetails?.some(
     ({ kind, topic = name }) => topic === name && TOPIC_OMISSIONS.includes(kind),
@@ -101,9 +104,11 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
 }
 
 /**
- * Returns a function that tests whether `newer` may have failed to read a topic or group. A problem that names no topic
- * or group could concern any, but counts only if `older` lacks it. Otherwise a user with restricted ACLs, whose backups
- * always have such a problem, could never prune a backup that has a deleted topic or group.
+ * Returns a function that tests whether the backup `newer` may have failed to read a topic or group.
+ *
+ * A problem that names no topic or group could concern any of them. We ignore such a problem if `older` has one too.
+ * The reason is that every backup of a user with restricted ACLs has one. That user could otherwise never prune a
+ * backup that contains a deleted topic or group.
  */
 function findUnread(newer: BackupManifest, older: BackupManifest, kinds: readonly string[], field: 'topic' | 'group') {
   const listNames = ({ problemDetails = [] }: BackupManifest) =>
@@ -118,8 +123,8 @@ export function omissionsText(omissions: readonly string[]): string {
 }
 
 /**
- * Whether `newer` lacks offsets that `older` has. An unreadable group may be partly saved, from commits seen during the
- * backup.
+ * Whether `newer` lacks offsets that `older` has. Even if a backup could not read a group, it may have some of the
+ * group's offsets, from commits that it saw while running.
  */
 function lacksOffsets(newer: SavedGroup | undefined, older: SavedGroup): boolean {
   const partitions = new Set(newer?.offsets.map(nameOf))

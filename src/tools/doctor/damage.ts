@@ -98,7 +98,7 @@ export function giveUpCommand({ topic, partition }: TopicPartition): string {
   return `ottla cluster give-up-damaged --topic ${shellWord(topic)} --partition ${partition}`
 }
 
-/** Ends a broker's text with exactly one full stop. */
+/** Returns a message from a broker with a full stop at its end. */
 export function sentence(text: string): string {
   return text.replace(/\.?$/, '.')
 }

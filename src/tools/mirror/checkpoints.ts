@@ -34,7 +34,7 @@ const PAUSE_MS_PER_ROW = 0.1
 const QUIET_MS = 750
 /** If the last checkpoint is older than this, the status lists what the next one is waiting for. */
 const OVERDUE_MS = 2000
-/** A gap in a compacted log that transactions could explain abandons at most this many checkpoint attempts in a row. */
+/** How many checkpoint attempts in a row we abandon because a compacted log has an ambiguous gap. See `#judgeGaps`. */
 const GAP_ATTEMPTS_MAX = 3
 /** A checkpoint lists at most this many producers with open transactions. A strict promotion fails with even one. */
 const OPEN_PRODUCERS_MAX = 10
@@ -69,7 +69,10 @@ export class Checkpointer {
     this.#changedAt = session.job.clock.now()
   }
 
-  /** Lists what delays the next checkpoint, or the checkpoint without new records that a promotion waits for. */
+  /**
+   * Lists what delays the next checkpoint. It also lists the partitions that still receive records, because a promotion
+   * waits until the source is idle.
+   */
   listWaits(): Problem[] {
     const { logs, job, target } = this.#session
     const running = logs.filter(log => log.stopped === null)
@@ -159,7 +162,8 @@ export class Checkpointer {
     if (hasNewOffsets || session.logs.length > logs.length + leftOut.length)
       throw checkpointAbandoned('partitions were added')
     const unprovenTables = this.#judgeGaps(logs.filter((log, at) => log.gapCounts.ofTransactions > gapCounts[at]!))
-    // Batches may have arrived after a gap at the end of a log. The checkpoint is invalid until they are stored.
+    // A log that seemed to end with a gap may have received batches since. Abandon the checkpoint if they are not
+    // stored in the target yet.
     const unstored = logs.find((log, at) => log.withEmptyTail(log.storedOffset) < search.samples[at]!.at(-1)!)
     if (unstored !== undefined) throw checkpointAbandoned(`${unstored.name} has new records after a gap`)
     const late = groupBy(cut.late, ({ partition }) => partition)
@@ -203,9 +207,9 @@ export class Checkpointer {
   }
 
   /**
-   * Abandons the checkpoint if a compacted log has a new gap that transactions could explain. The gap could also be a
-   * value that compaction removed, and its replacement may lie beyond the checkpoint. After GAP_ATTEMPTS_MAX attempts
-   * we accept the gaps, and return their partitions for the report.
+   * Abandons the checkpoint if a compacted log has a new, ambiguous gap. Such a gap may be a harmless side effect of a
+   * transaction. But compaction may also have removed a value there, and the key's newer value may lie beyond the
+   * checkpoint. After GAP_ATTEMPTS_MAX attempts we accept the gaps, and return their partitions for the report.
    */
   #judgeGaps(withGaps: readonly SourceLog[]): TopicPartition[] {
     const tables = withGaps.filter(log => log.compaction.isOn)

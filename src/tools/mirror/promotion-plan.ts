@@ -88,7 +88,9 @@ function reportPartitions(state: MirrorState, ends: ReadonlyMap<string, number> 
   }
 }
 
-/** Adds problems to a plan or a result. Results of earlier versions have only sentences. */
+/**
+ * Adds problems to a promotion's plan or result. A result from an older Ottla version lists its problems as text only.
+ */
 export function withProblems<T extends PromotionPlan>(plan: T, problems: readonly Problem[]): T {
   const report = new Report()
   report.add(plan.missingDetails ?? plan.missing.map(text => ({ kind: 'other', text })))
@@ -96,7 +98,10 @@ export function withProblems<T extends PromotionPlan>(plan: T, problems: readonl
   return { ...plan, groupsAhead: plan.groupsAhead ?? [], missing: report.problems, missingDetails: report.details }
 }
 
-/** Lists the groups whose offsets would differ from the source's after a promotion, unless the user has chosen that. */
+/**
+ * Lists the groups whose offsets would differ from the source's after a promotion. `choice` is the value of
+ * --group-offsets. Differences that this flag settles are left out.
+ */
 export function describeGroups({ ahead, active }: GroupDifferences, choice: PromotionJob['groupOffsets']): Problem[] {
   const keep = 'To keep its offsets in the target, add --group-offsets target.'
   const ofAhead = ahead.map(({ offset, sourceOffset, ...subject }): Problem => {

@@ -54,7 +54,10 @@ export class Pumps {
   /** The leaders whose loops are running. */
   readonly #pumping = new Set<number>()
   readonly #checking = new Set<number>()
-  /** When each partition last received batches, or had room in a response but got none. The time is monotonic. */
+  /**
+   * When each partition was last served, in monotonic time. A partition counts as served if a fetch response has
+   * batches for it, or had room for them.
+   */
   readonly #servedAt = new Map<SourceLog, number>()
   /** For each partition, a promise that resolves when its chunks so far are stored. */
   readonly #stored = new Map<SourceLog, Promise<void>>()
@@ -206,9 +209,9 @@ export class Pumps {
     // Before we report a gap as a loss, reread the topic config: compaction may have been turned on a moment ago.
     if (gaps.some(gap => log.isLoss(gap)) && !log.history.missing) await this.#topics.readCompaction(log.topic)
 
-    // A gap may hide the marker of an open transaction. Compaction removes a marker only after all records of its
-    // transaction, and a lost segment may have held both. The producer's next marker would then wrongly commit or abort
-    // the records that we have mirrored. So we check that the source still has the transaction's last batch.
+    // Check that the source still has the last mirrored batch of each open transaction, because a gap may hide the
+    // transaction's marker. If we missed that marker, the producer's next marker would wrongly commit or abort the
+    // mirrored records. Compaction removes the batch before the marker, and a lost segment may have held both.
     for (const { batches } of log.findTransactionsAtRisk({ records, gaps }, clock.wallTime())) {
       const { offset } = batches.at(-1)!
       const probe = await fetchOne(source.client, log, offset)
@@ -232,7 +235,8 @@ export class Pumps {
   }
 
   /**
-   * Applies one partition's response to its log. `hadRoom` is true if other partitions cannot have filled the response.
+   * Applies one partition's response to its log. `hadRoom` is true if the response certainly had room for batches of
+   * this partition.
    */
   #take({ log, generation, arrival }: Asked, { highWatermark }: LeaderFetch, sentMs: number, hadRoom: boolean) {
     const { job, silences } = this.#session

@@ -1,8 +1,9 @@
 /*
- * Finds the records that the target has deleted, although the source has them and no retention limit explains that.
+ * Finds records that the target has deleted too early: the source still has them, and they are within the retention
+ * limits.
  *
- * Each cluster applies retention by itself, and has its own segments. So the target's log may well start later. But
- * if retention.ms is lowered and raised again, only one cluster may have acted on it.
+ * Each cluster has its own segments and applies retention by itself, so it is normal for the target's log to start
+ * later. An early deletion can happen if retention.ms is lowered briefly, and only the target acts on the lower value.
  */
 import { unique } from '../../base/lists.js'
 import { leaderLogs } from '../../kafka-client/admin/leader-logs.js'
@@ -32,7 +33,8 @@ export async function findEarlyDeletions({ job, target, logs }: MirrorSession): 
     const lost = ofTopic.filter(({ name }) => (kept.get(name) ?? -1) >= 0 && kept.get(name)! < starts.get(name)!)
     if (lost.length === 0) continue
 
-    // Retention by size leaves at least retention.bytes. Compaction or tiering may shrink the local log after that.
+    // A log that is smaller than retention.bytes was normally not trimmed by size. We cannot conclude this with
+    // compaction or tiered storage, because they may shrink the local log further.
     const mayShrink = configs['cleanup.policy']?.includes('compact') || configs['remote.storage.enable'] === 'true'
     const partitions = (await target.client.topics([topic]))[0]?.partitions ?? []
     const sizes = await leaderLogs(new Survey(target.client), partitions)

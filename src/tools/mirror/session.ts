@@ -63,7 +63,7 @@ export class MirrorSession {
     return this.target.stagedBytes / (this.job.settings.stagedBytesMax ?? STAGED_BYTES_MAX)
   }
 
-  /** Replaces the problems that `task` has reported with one problem of this `kind` for each text. */
+  /** Replaces the problems that `task` reported earlier. Each of the `texts` becomes a problem of this `kind`. */
   report(task: string, kind: ProblemKind, texts: readonly string[]): void {
     this.problems.set(
       task,

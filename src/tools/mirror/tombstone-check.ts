@@ -20,14 +20,18 @@ import { EARLIEST, LATEST, listOffsets } from '../../kafka-client/offsets.js'
 import type { MirrorSession } from './session.js'
 import type { SourceLog } from './source/source-log.js'
 
-/** The most keys without a later record that the check tracks. Beyond that, it assumes that tombstones were missed. */
+/**
+ * The check tracks at most this many keys for which it has not yet found a later record. If there are more, it assumes
+ * that tombstones were missed.
+ */
 const KEYS_MAX = 500_000
 /** A check that found deleted keys is repeated with a growing back-off, because new records may repair those keys. */
 const REPETITIONS = { firstMs: 2000, factor: 8, maxMs: Infinity }
 
 interface Plan {
-  /** The number of suspect gaps that the check covers, and the end of the log after the last of them. */
+  /** How many suspect gaps the check covers. */
   suspectGaps: number
+  /** The end offset of the log after the last of those gaps. */
   endOffset: number
   dueAt: number
   readonly backOff: BackOff

@@ -29,9 +29,11 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 
 /** How long a topic that could not be created waits for the next attempt. */
 const REFUSAL_MS = 2000
-/** How long checkpoints wait for a topic that cannot be copied during an outage, such as a restart of the target. */
+/**
+ * If an outage, such as a restart of the target, keeps a topic from being mirrored, checkpoints wait this long for it.
+ */
 const OUTAGE_WAIT_MS = 5 * 60_000
-/** The intervals of the check for topics and groups that ACLs hide: normally, and while something is hidden. */
+/** How often we check whether ACLs hide topics or groups. While something is hidden, HIDDEN_RECHECK_MS applies. */
 const HIDDEN_CHECK_MS = 60_000
 const HIDDEN_RECHECK_MS = 10_000
 const DELETED = 'the topic was deleted at the source, or this user may not see it'

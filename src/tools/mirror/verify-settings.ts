@@ -54,7 +54,7 @@ export async function readCluster(job: VerifyJob, side: 'the source' | 'the targ
   return { reading, topics, absent, groups, configs, ranges: await surveyRanges(reading, topics) }
 }
 
-/** Compares the target with two views of the source, one read before it and one after it. */
+/** Compares the target with the source. The source was read twice: before and after the target. */
 export function compareSettings(job: VerifyJob, views: readonly [ClusterView, ClusterView, ClusterView]): Findings {
   const [[first, target, last], findings] = [views, new Findings()]
   for (const name of target.absent) findings.add('wrong', `The target lacks topic '${name}'.`)
@@ -96,7 +96,10 @@ function isTooSmall(name: string, value: string): boolean {
   return name === 'segment.bytes' && Number(value) < 1024 * 1024
 }
 
-/** Compares a group's offsets. They move under load, so the target's must lie between two readings of the source. */
+/**
+ * Compares a group's offsets. They may advance during the comparison, so the target's offset must lie between the
+ * source's offsets from the first and the second read.
+ */
 function compareGroup(job: VerifyJob, findings: Findings, id: string, views: readonly ClusterView[]): void {
   const [first, own, last] = views.map(({ groups }) => new Map(groups.get(id)?.map(one => [nameOf(one), one])))
   const target = views[1]!
@@ -109,8 +112,8 @@ function compareGroup(job: VerifyJob, findings: Findings, id: string, views: rea
     const [range, offset, after] = [target.ranges.get(name), own!.get(name)?.offset, last!.get(name)]
     if (range === undefined || after === undefined) continue
     const lowest = Math.min(before, after.offset, views[0]!.ranges.get(name)?.end ?? Infinity)
-    // A share group's start offset trails its acknowledgements. So we derive an upper bound from its lag, which counts
-    // only the unfinished records.
+    // A share group may have acknowledged records beyond its start offset, so the target's offset may be higher. Its
+    // lag counts only the unfinished records, so the end offset minus the lag is an upper bound.
     const sourceEnd = views[2]!.ranges.get(name)?.end ?? range.end
     const highest = Math.max(before, after.offset, sourceEnd - (after.lag ?? Infinity))
     const text = `Group '${id}' has offset ${after.offset} in ${name} in the source, and ${offset ?? 'none'} in the target.`
@@ -127,7 +130,10 @@ function compareGroup(job: VerifyJob, findings: Findings, id: string, views: rea
   }
 }
 
-/** Reports what the source may hide, and reads its schemas. Returns a function that compares them with the target's. */
+/**
+ * Reports topics and groups that the source's ACLs may hide, and reads the source's schemas. Returns a function that
+ * compares those schemas with the target's.
+ */
 export async function noteSource(job: VerifyJob, { reading: { client, findings }, topics }: ClusterView) {
   const unmatched = job.selection.topics.filter(pattern => ![...topics.keys()].some(name => matches(pattern, name)))
   for (const pattern of unmatched) findings.add('incomplete', `No selected topic matches '${pattern}'.`)

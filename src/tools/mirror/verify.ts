@@ -91,8 +91,8 @@ function openLogs({ clock, promotedEnds, ...job }: VerifyJob, name: string, targ
     isCompacted: theirs['cleanup.policy']?.includes('compact') ?? true,
     mayLoseTombstones: () => isOlder(startMs, tombstoneMs),
     isExpired: (ms: number) => policy !== 'compact' && isOlder(ms, retentionMs),
-    // Retention by size leaves at least retention.bytes. With compaction, or with records after the compared range,
-    // `bytes` is not the size that retention saw, so we assume that the log was full.
+    // Retention by size applies only to a log that has reached retention.bytes. If the log is compacted, or has records
+    // after the compared range, `bytes` may understate its size. We then assume that the limit was reached.
     isFull: (bytes: number) =>
       policy !== 'compact' && retentionBytes >= 0 && (policy !== 'delete' || copy.end > end || bytes >= retentionBytes),
   }

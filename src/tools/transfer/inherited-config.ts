@@ -12,9 +12,11 @@ interface Registries {
 }
 
 /**
- * Adds to a registry config from the source the settings that its scope inherits in the target. Configs are not merged,
- * so writing it unchanged would hide those settings. We skip a setting if the source's parent scope has the same value,
- * because the config already hid that setting in the source.
+ * Prepares a registry config from the source for writing to the target.
+ *
+ * A registry does not merge configs: once a subject or context has its own config, it inherits nothing. So we add the
+ * settings that `scope` inherits in the target. We leave out a setting that has the same value in the source's parent
+ * scope, because `config` disables that setting in the source too.
  */
 export function withInherited(
   { source, target, isOwn }: Registries,

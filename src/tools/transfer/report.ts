@@ -38,7 +38,7 @@ export function textOf({ text, remedy }: Problem): string {
   return remedy === undefined ? text : `${text} ${remedy}`
 }
 
-/** Picks the subject of a problem from a larger object that describes a partition. */
+/** Returns only the `topic` and `partition` of an object, for use in a problem. */
 export function partitionOf({ topic, partition }: Required<Pick<ProblemSubject, 'topic' | 'partition'>>) {
   return { topic, partition }
 }

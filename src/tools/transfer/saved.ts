@@ -55,7 +55,7 @@ export interface UnfinishedLog {
   readonly producerIdMax: number
   /** The lowest `delete.retention.ms` seen since the partition was last backed up completely. */
   readonly tombstoneMs: number
-  /** When the saved log last met offsets removed by compaction, in ms after `SavedPartition.timeMs`. -1 if never. */
+  /** When we last found a compaction gap while saving this log, in ms after `SavedPartition.timeMs`. -1 if never. */
   readonly holeAgeMs: number
   /** Whether compaction may have removed records in favour of newer values that are not saved yet. */
   readonly needsLaterValues: boolean

@@ -16,7 +16,7 @@ export class ByteThrottle {
     this.#usedUntil = clock.now()
   }
 
-  /** Counts the bytes, and waits until the limit allows them, but at least `leastMs`. */
+  /** Counts the bytes, and waits until the rate limit allows them. It always waits at least `leastMs`. */
   async spend(bytes: number, signal: AbortSignal, leastMs = 0): Promise<void> {
     const nowMs = this.#clock.now()
     this.#usedUntil = Math.max(this.#usedUntil, nowMs - BURST_MS) + (1000 * bytes) / this.#bytesPerSecond

@@ -27,7 +27,7 @@ export class BrokerWatch {
   readonly node: number
   /** The repairs that the broker has finished since its first response. */
   readonly repairs: Repair[] = []
-  /** The number of finished repairs that `repairs` lacks, of any topic, because a response lists only the latest. */
+  /** How many finished repairs, of any topic, are missing from `repairs`. A response lists only the latest repairs. */
   unlistedRepairs = 0
   /** Null before the first response. */
   status: ScrubStatus | null = null

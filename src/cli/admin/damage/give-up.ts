@@ -1,4 +1,4 @@
-/** `ottla cluster give-up-damaged`: states which records no replica has intact, and then drops only those. */
+/** `ottla cluster give-up-damaged`: lists the records that are damaged on every replica, and then drops them. */
 
 import { ascending, unique } from '../../../base/lists.js'
 import { Failure, shellWord } from '../../../kafka-client/failure.js'
@@ -68,8 +68,8 @@ async function readLoss({ terminal }: AdminSession, watches: readonly BrokerWatc
   terminal.progress('Waiting for repairs')
   await pollBrokers(watches, () => watches.every(watch => watch.hasTriedRepairs))
   const damaged = watches.flatMap(watch => (watch.failure === null ? watch.damaged : []))
-  // A broker that does not support scrubbing is not unreachable: it can still serve records for a repair. If it did
-  // not, the damaged replicas report it as unreachable themselves.
+  // A broker that does not support scrubbing can still serve records for a repair, so we do not count it as
+  // unreachable. If a damaged replica cannot reach that broker, the replica reports this in `unreachable`.
   const silent = watches.filter(({ failure }) => failure !== null && failure.reason !== 'unsupported')
   const unreachable = ascending(unique([...damaged.flatMap(one => one.unreachable), ...silent.map(({ node }) => node)]))
   return { ranges: mergeRanges(damaged.flatMap(({ missing }) => missing)), unreachable, damaged }

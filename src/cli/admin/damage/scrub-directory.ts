@@ -38,7 +38,7 @@ export async function scrubDirectory(session: AdminSession, { dir, topic }: Opti
   }
 }
 
-/** Locks the log directory, so that no broker uses it during the check. Its writes would look like damage. */
+/** Locks the log directory during the check, because the writes of a running broker would look like damage. */
 function lockDirectory(disk: Disk, directory: string, terminal: Terminal): Lock | null {
   const path = `${directory}/${lockName}`
   // Without a lock file, no broker is running. Skip the lock then, because taking it would create the file.

@@ -52,7 +52,7 @@ export async function scrub(session: AdminSession, { topic }: { readonly topic?:
 async function findNodes(client: Client, topic: string | undefined): Promise<number[]> {
   const nodes = (await choosePartitions(client, topic === undefined ? [] : [topic])).flatMap(one => one.replicas)
   if (topic === undefined) {
-    // Any broker may have topics that this user cannot see.
+    // Include all brokers, because any broker may have replicas of topics that this user cannot see.
     nodes.push(...(await client.metadata([])).brokers.map(({ nodeId }) => nodeId))
     nodes.push(...(await registeredBrokers(client)).map(({ brokerId }) => brokerId))
   }

@@ -147,8 +147,8 @@ async function removeVoters(client: Client, quorum: WatchedQuorum, ids: readonly
 /**
  * Unregisters a broker and deletes its dynamic configs. Returns advice for the user.
  *
- * Deleting the options lifts the cordon, so the broker could get new replicas. They are therefore deleted last if
- * possible. But Kafka changes only a registered node's options, so they may have to be deleted first.
+ * Deleting the configs uncordons the broker, which could then get new replicas. So we unregister first if possible. On
+ * Kafka, we may have to delete the configs first, because Kafka changes the configs of registered nodes only.
  */
 async function unregister(client: Client, { id, address, options }: LeavingNode): Promise<string[]> {
   const clearsLast = options?.isController || (await clearThroughOther(client, id, true))

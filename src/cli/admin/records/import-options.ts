@@ -30,7 +30,7 @@ export interface ImportFlags {
 }
 
 const CSV_FLAGS = ['delimiter', 'headerLine', 'textColumns', 'decimalMark', 'columnDots', 'nullCells'] as const
-/** These flags apply to the fields of JSON too. */
+/** These flags name a column of a CSV file, or a field if the input is JSON. */
 const FIELD_FLAGS = ['keyColumn', 'timestampColumn'] as const
 
 export function addImportOptions(command: Command): Command {

@@ -45,7 +45,7 @@ export class MissingRecords {
     const values = await topicValues(this.#client, [{ name }], ['cleanup.policy'])
     const policy = values.get(name)?.get('cleanup.policy')
     if (typeof policy === 'string') return !policy.includes('compact')
-    // Most consumers have only the permission Read, and must still be able to read a compacted topic.
+    // Only warn: most consumers may not describe configs, and they must still be able to read a compacted topic.
     this.#warn(`${fact}. That is normal only in a compacted topic. To check it, this user needs DescribeConfigs`)
     return false
   }

@@ -7,7 +7,8 @@ export interface Context extends Reading {
   /** Whether the backup was made from this cluster. Any other cluster is assumed to be restored from it. */
   readonly isSource: boolean
   /**
-   * True if the Ottla version that wrote the backup could silently omit data. Inconclusive differences are errors then.
+   * True if the backup was written by an Ottla version that could silently omit data. For such a backup, inconclusive
+   * differences count as errors.
    */
   readonly isSuspect: boolean
   /** The topics that may have gaps without compaction, with `*` as a wildcard. */

@@ -35,7 +35,10 @@ export const RESTORED_BROKER_EPOCH = 0
 /** The gap before the first new producer id. It skips ids that the old cluster issued after the backup. */
 const PRODUCER_ID_GAP = 100_000_000
 
-/** Returns a producer id that neither cluster has used. It depends on `label`, so all machines of a restore agree. */
+/**
+ * Returns a producer id that neither cluster has used. The id is derived from the manifest and `label`, so all machines
+ * of a restore compute the same id.
+ */
 export function unusedProducerId({ id, producerIdMax }: BackupManifest, label: string): number {
   // Ignore the huge random ids of some hosted services, which this cluster's ids will never reach. Also
   // ignore the foreign ids of copies, which backups of earlier versions have counted.

@@ -162,8 +162,8 @@ export class Copier {
   }
 
   /**
-   * Reports that a new partition lost its first records before we could save them. A restored partition also starts
-   * above offset 0, so we report nothing if its first record is older than the partition.
+   * Reports that a new partition lost its first records before we could save them. We report nothing if the partition's
+   * first record is older than the partition itself: that partition was restored, which explains its start above 0.
    */
   async #reportEarlyLoss(log: SavedLog, start: number, createdAfterMs: number): Promise<void> {
     const [first] = (await listFromLeader(this.#parts.partitions.client, [log], 0).catch(nullIfFailure)) ?? []

@@ -11,11 +11,17 @@ import { describeBatch, type SourceBatch } from '../../transfer/source/same-hist
 const PRODUCER_EPOCH_AT = 51
 
 export interface LastBatch extends SourceBatch {
-  /** A hash of the last record, for batches without a leader epoch. Their bytes may vary after format conversion. */
+  /**
+   * A hash of the last record. It identifies a batch without a leader epoch, whose bytes may vary because the broker
+   * converts the record format.
+   */
   readonly lastRecord: string | null
 }
 
-/** Whether the mirror itself added this batch, as a filler or an ABORT marker. Only those markers lack a timestamp. */
+/**
+ * Whether the mirror itself added this batch, as an ABORT marker or as padding for a gap. The mirror's own control
+ * batches are the only ones without a timestamp.
+ */
 export function isAdded(bytes: Uint8Array, at: number): boolean {
   return batch.isControl(bytes, at) && batch.maxTimestamp(bytes, at) === batch.NO_TIMESTAMP
 }

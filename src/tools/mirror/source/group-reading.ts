@@ -40,8 +40,8 @@ export class GroupReading {
 
   /**
    * Fetches the committed offsets from the group coordinators, including those of `known` groups that are no longer
-   * listed. This must finish before the high watermarks are sampled. `ends` has end offsets of the source's partitions
-   * from before this call.
+   * listed. This must finish before the high watermarks are sampled. `ends` has the end offsets of the source's
+   * partitions, which must have been read before this call.
    */
   async begin(
     offsetsTopic: ClusterMetadata['topics'][number] | undefined,

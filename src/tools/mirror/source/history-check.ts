@@ -24,7 +24,10 @@ import { identifyBatch, isAdded, type LastBatch } from './batch-identity.js'
 import { findEpochEnd, listAll, positionAt } from './requests.js'
 import type { SourceLog } from './source-log.js'
 
-/** For a stopped partition, the check fetches this many bytes after the last batch, to see if the damage is gone. */
+/**
+ * For a stopped partition, the check also fetches this many bytes beyond the last mirrored batch, to see whether the
+ * source's log is still damaged there.
+ */
 const STOPPED_FETCH_BYTES = 4 * 1024 * 1024
 
 /**
@@ -76,7 +79,10 @@ async function readLastBatch({ client, signal }: MirrorTarget, log: SourceLog): 
   if (bytes !== null) log.setLastBatch(bytes, 0)
 }
 
-/** Reads the batch at or after `led.offset`. Resolves with null if it is deleted, or undefined if none is returned. */
+/**
+ * Reads the source's batch at or after `led.offset`. Resolves with null if that offset is below the log start offset,
+ * and with undefined if the fetch returns no batch.
+ */
 async function readSourceBatch(source: Client, log: SourceLog, led: FetchPosition) {
   const fetched = await fetchOne(source, led, led.offset, log.history.stopped === null ? 1 : STOPPED_FETCH_BYTES)
   const isOutOfRange = fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE

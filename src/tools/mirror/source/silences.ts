@@ -13,7 +13,7 @@ const EXAMINATIONS = doubling(250, 5000)
 
 interface Silence {
   count: number
-  /** The monotonic times of the first empty response, and of the next examination. */
+  /** When the first empty response arrived, in monotonic time. */
   readonly sinceAt: number
   dueAt: number
   readonly backOff: BackOff
@@ -45,7 +45,8 @@ export class Silences {
   }
 
   /**
-   * Checks whether the silent partitions really have no further batches. Without proof, they still count as lagging.
+   * Checks whether the partitions with empty responses really have no further batches. A partition counts as lagging
+   * until that is confirmed.
    */
   async examine(session: MirrorSession): Promise<void> {
     const { clock, source, settings } = session.job

@@ -65,7 +65,7 @@ export class SourceLog implements TopicPartition {
   #endOffset: number
   #emptyTailEnd = 0
   #lastBatch: LastBatch | null | undefined
-  /** The source's log start offset, if it has overtaken `endOffset`, and the time of each producer's last write. */
+  /** Set by `skipTo`: the log start offset to which we skipped, and when each producer last wrote to the source. */
   #start = { offset: 0, idleSinceMs: new Map() as ReadonlyMap<number, number> }
   /** 'resumed' means that the source may have got records while no mirror ran. */
   #pass: 'new' | 'resumed' | 'caught up'
@@ -132,7 +132,10 @@ export class SourceLog implements TopicPartition {
     return this.#leader.epoch < this.#leader.highestEpoch
   }
 
-  /** Increases with each error, leader change and removal of records. Older responses and samples are then invalid. */
+  /**
+   * A counter that increases with each error, leader change and removal of records. An increase invalidates all earlier
+   * fetch responses and samples of the high watermark.
+   */
   get generation(): number {
     return this.#generation
   }
@@ -170,7 +173,7 @@ export class SourceLog implements TopicPartition {
     return this.#history.epochs.findLast(([, offset]) => offset < this.#endOffset)?.[0] ?? -1
   }
 
-  /** Returns `offset`, extended over the empty tail of the source's log if `offset` is the end of the last batch. */
+  /** Returns `offset`, unless the source's log has only a gap from there on. In that case, returns the gap's end. */
   withEmptyTail(offset: number): number {
     return offset === this.#endOffset ? this.reachedOffset : offset
   }
@@ -233,8 +236,8 @@ export class SourceLog implements TopicPartition {
     const startOffset = Math.max(this.fetchOffset, this.reachedOffset)
     // Skipping is no loss at the start of the initial copy: those records were deleted before the mirror began.
     const isLoss = this.#endOffset > 0 || this.#wasComplete || this.hasCaughtUp
-    // Kafka Streams deletes the records of a repartition topic once it has read them, which is no loss. Only records
-    // before the last checkpoint count, because the groups in that checkpoint may still need them.
+    // Kafka Streams deletes the records of a repartition topic once it has read them, which is normally no loss. We
+    // report only deleted records before the last checkpoint, because that checkpoint's groups may still need them.
     const endOffset = REPARTITION_TOPIC.test(this.topic) ? Math.min(offset, cutOffset) : offset
     if (isLoss && endOffset > startOffset) {
       this.remember({ deleted: widen(this.#history.deleted, { startOffset, endOffset }) })
@@ -256,7 +259,7 @@ export class SourceLog implements TopicPartition {
     this.#completeMs = sentMs
   }
 
-  /** Records that the source has no batches before `endOffset`. The next fetch still starts at the same offset. */
+  /** Notes that the source has no further batches up to `endOffset`. This does not advance the fetch offset. */
   seeEmptyTail(endOffset: number, nowMs: number): void {
     assert(endOffset > this.fetchOffset)
     this.#addGap(this.gaps.explain({ startOffset: this.fetchOffset, endOffset }), nowMs)
@@ -291,7 +294,8 @@ export class SourceLog implements TopicPartition {
       return null
     }
 
-    // This batch lies in a tail that we took to be empty, so invalidate the samples of a checkpoint in progress.
+    // We had assumed that the log has no batches at these offsets. A checkpoint in progress may rely on that, so
+    // invalidate its samples.
     if (baseOffset < this.#emptyTailEnd) this.#generation++
     this.#emptyTailEnd = 0
     for (const gap of gaps) {
@@ -340,7 +344,10 @@ export class SourceLog implements TopicPartition {
     return !this.#wasComplete && this.#endOffset < (this.#history.caughtUpOffset ?? Infinity)
   }
 
-  /** True while we copy records that were produced while no mirror ran. The topic may have been compacted then. */
+  /**
+   * True while we copy records that were produced while no mirror ran. We cannot know whether compaction was turned on
+   * during that time.
+   */
   get #readsUnwatched(): boolean {
     return this.#pass === 'resumed' && this.#endOffset > this.#start.offset
   }
@@ -357,8 +364,8 @@ export class SourceLog implements TopicPartition {
   }
 
   #addGap({ cause }: Gap, nowMs: number): void {
-    // Only a gap from removed records invalidates a checkpoint in progress. Some brokers leave a gap for every
-    // transaction, so no checkpoint would ever complete if those counted too.
+    // A gap invalidates a checkpoint in progress only if records were removed there. Some brokers leave a gap for every
+    // transaction. If those gaps counted too, no checkpoint would ever complete.
     const isRemoval = cause !== 'transactions'
     if (isRemoval) this.#generation++
     else this.#gapCounts = { ...this.#gapCounts, ofTransactions: this.#gapCounts.ofTransactions + 1 }

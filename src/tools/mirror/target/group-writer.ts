@@ -29,7 +29,10 @@ export class GroupWriter {
     this.#target = target
   }
 
-  /** Commits the source's offsets in the target, and returns its refusals. Skips groups that have members there. */
+  /**
+   * Commits the source's offsets in the target, and returns a problem for each group whose commit is refused. Skips
+   * groups that have members in the target.
+   */
   async write(): Promise<Problem[]> {
     const { state, copies, clock } = this.#target
     if (clock.now() - this.#renewedAt > RENEWAL_MS) [this.#written, this.#renewedAt] = [new WeakSet(), clock.now()]
@@ -73,7 +76,7 @@ export class GroupWriter {
 /** The groups whose offsets differ between target and source, and that the mirror's own commits will not fix. */
 export interface GroupDifferences {
   readonly ahead: GroupAhead[]
-  /** The groups that have members in the target, and other offsets than in the source. */
+  /** The groups that have members in the target, and whose offsets there differ from the source's. */
   readonly active: string[]
 }
 

@@ -68,7 +68,10 @@ export interface TopicRow {
 export interface CutRow extends TopicPartition {
   readonly startOffset: number
   readonly endOffset: number
-  /** Where the source's log ends, if it has no batches from `endOffset` on. A promotion pads the copy up to there. */
+  /**
+   * Set if the source's log has only a gap after `endOffset`. A promotion pads the mirrored partition up to this
+   * offset, which is the end of the gap.
+   */
   readonly paddedEndOffset?: number
   /** The offsets of the COMMIT markers before `endOffset` whose transactions the checkpoint does not include. */
   readonly lateCommits: readonly number[]
@@ -95,7 +98,7 @@ export interface HistoryRow extends TopicPartition {
   readonly missing?: OffsetRange | null
   /** The range of the records that the source deleted before they were copied. */
   readonly deleted?: OffsetRange | null
-  /** The end offset of a filler that was wrongly written at offsets where the source has records. */
+  /** The end of an offset range that a mirror wrongly padded as a gap, although the source has records there. */
   readonly skippedBefore?: number
 }
 

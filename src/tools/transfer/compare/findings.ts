@@ -77,7 +77,7 @@ export function offsetsText(start: number, end: number): string {
 
 /** What the steps of a comparison need to read one cluster. */
 export interface Reading {
-  /** What messages call the cluster, if a comparison reads two. */
+  /** The name of the cluster in messages. It is set if a comparison reads two clusters. */
   readonly name?: string
   readonly client: Client
   readonly findings: Findings

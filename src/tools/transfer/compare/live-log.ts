@@ -138,8 +138,8 @@ export class LiveLog {
 
   /**
    * Throws unless a response has new batches that are intact and in order. No checksum covers the base offset, so a
-   * damaged base offset looks like a gap. The offset of the next batch exposes the damage. If there is no next batch, a
-   * second fetch must return the same batch.
+   * damaged base offset looks like a gap. We detect the damage by checking that the next batch has higher offsets. If
+   * there is no next batch, a second fetch must return the same batch.
    */
   async #checkOffsets(records: Uint8Array, highWatermark: number): Promise<void> {
     const damaged = (offset: number, code?: number) =>

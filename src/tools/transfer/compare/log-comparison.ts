@@ -15,10 +15,10 @@ const SCANS_MAX = 10
 const SHORT_GAP_MAX = 16
 
 export interface LogParts {
-  /** What messages call the two sides. */
+  /** The names of the copy and the original in messages. */
   readonly nouns: { readonly copy: string; readonly original: string }
   readonly original: LiveLog
-  /** A mirrored partition or a saved log. The former may be compacted or trimmed by retention while we compare. */
+  /** A mirrored partition, or a log in a backup. Compaction and retention may change a mirrored partition meanwhile. */
   readonly copy: LiveLog | { readonly start: number }
   /** The end of the compared range. */
   readonly end: number
@@ -48,8 +48,9 @@ export class LogComparison {
   isStopped = false
   readonly parts: LogParts
   readonly #table: TableDifference
-  /** The records that only the original has, counted separately at or after the copy's start offset and before it. */
+  /** The records that only the original has, at or after the copy's start offset. */
   readonly #lacking = new OffsetTally()
+  /** The records that only the original has, before the copy's start offset. */
   readonly #deleted = new OffsetTally()
   /** The offsets that neither side has. */
   readonly #gaps = { short: new OffsetTally(), long: new OffsetTally() }
@@ -239,8 +240,8 @@ export class LogComparison {
   }
 
   /**
-   * Reports the keys whose latest value is missing from `log`. It first scans `log` beyond the compared range, because
-   * a later record of the key explains why compaction removed the value.
+   * Reports the keys whose latest value is missing from `log`. It first scans `log` beyond the compared range: if a key
+   * has a later record there, compaction was right to remove the value.
    */
   async #judgeKeys(kind: 'lacking' | 'extra', log: LogParts['copy'], prefix: string, suffix = '') {
     const { original, copy, end, mayLoseTombstones } = this.parts
@@ -264,8 +265,9 @@ export class LogComparison {
     }
     const keys = tally()
     if (keys.count === 0) return
-    // The keys may have been deleted by tombstones that have since expired. Tombstones after the compared range leave
-    // at least one missing offset per key. If they were within the range, the other log has dropped the values by now.
+    // The values may be missing because of tombstones that have since expired. There are two signs of that. Tombstones
+    // after the compared range leave gaps there, of at least one offset per key. Tombstones within the range were in
+    // the other log too, so that log has also dropped the values by now.
     const other = log === copy ? original : copy
     const isDropped = async () =>
       other instanceof LiveLog && (await other.find(keys.start))?.record.offset !== keys.start

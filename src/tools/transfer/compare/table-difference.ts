@@ -32,8 +32,11 @@ interface Write {
 }
 
 /**
- * How a key differs. 'extra': only the copy has its last value. 'lacking': only the original has it. 'deleted': only
- * the original has its tombstone. The pass 'copy again' turns that into 'undeleted' if the copy still has a value.
+ * How a key differs:
+ * - 'extra': only the copy has the key's last value.
+ * - 'lacking': only the original has the key's last value.
+ * - 'deleted': only the original has the key's tombstone.
+ * - 'undeleted': as 'deleted', and the pass 'copy again' has found that the copy still has a value for the key.
  */
 type Kind = 'extra' | 'lacking' | 'deleted' | 'undeleted'
 

@@ -1,14 +1,14 @@
 /*
- * Decides whether a log has no batches at its end.
+ * Decides whether a log ends with an empty tail: offsets below the high watermark that no batch follows.
  *
- * The cleaner of older brokers can remove the last batches of a log. A fetch then returns nothing, although the high
- * watermark is ahead. But so does a fetch from a slow disk or from tiered storage, so that alone proves nothing:
+ * The log cleaner of older brokers can remove the last batches of a log. A fetch then returns nothing, although the
+ * high watermark is ahead. An empty response does not prove this, because a slow disk or tiered storage causes one too.
  *
  *   first record ... last batch | offset ... no batches? ... | endOffset
  *
- * Kafka 4 and Ottla always keep the last batch. For other brokers, the tail counts as empty only if the broker shows
- * that it can read the log, and finds no record in the tail by time. Even then a reader keeps its position at `offset`,
- * and asks again later.
+ * Kafka 4 and Ottla always keep the last batch. For other brokers, the tail counts as empty only if the broker can
+ * serve earlier records, and a lookup by timestamp finds no record in the tail. Even then a reader keeps its position
+ * at `offset`, and fetches again later.
  */
 
 import { ErrorCode } from '#protocol/errors.js'
@@ -29,8 +29,8 @@ export function silence(position: FetchPosition): Failure {
 }
 
 /**
- * Whether there is evidence that the log has no batch from `position.offset` up to `endOffset`. `isExpected` says that
- * transactions explain such a gap, or that the user has allowed it.
+ * Returns true if fetches and timestamp lookups confirm that the log has no batch from `position.offset` up to
+ * `endOffset`. `isExpected` is true if transactions explain such a gap, or if the user has allowed gaps.
  */
 export async function isTailEmpty(client: Client, position: FetchPosition, endOffset: number, isExpected: boolean) {
   if (!isExpected && (await isKafka4(client))) return false

@@ -55,8 +55,10 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
 
 /**
  * Fetches one group's offsets from its coordinator. Unlike ListGroups, the response tells a hidden group from a deleted
- * one. A share group's start offset trails its acknowledgements, so where its lag is 0, we use the end offset from
- * `earlierEnds` instead.
+ * one.
+ *
+ * A share group's start offset may stay behind the records that it has acknowledged. If its lag in a partition is 0, it
+ * has finished all records, so we use the partition's end offset from `earlierEnds` instead.
  */
 export function askForGroup(
   client: Client,

@@ -1,9 +1,9 @@
 /*
  * Finds out whether the source may hide topics or groups from this user.
  *
- * A broker silently leaves out of its lists what the user may not describe. But it refuses a request for such a name,
- * even if nothing has that name. So we ask for a name that is not in use. A user who may describe the cluster needs no
- * such probe, because the brokers show that user the names of all groups and of all logs on their disks.
+ * When a broker lists topics or groups, it silently omits those that the user may not describe. But a request for a
+ * specific name fails with an authorization error, even if nothing has that name. So we probe with an unused name. A
+ * user who may describe the cluster needs no probe: brokers show that user all groups, and all logs on their disks.
  */
 
 import { ErrorCode } from '#protocol/errors.js'
@@ -87,8 +87,9 @@ async function findClusterAccess(client: Client): Promise<'allowed' | 'denied' |
 }
 
 /**
- * Guesses whether the source has allow.everyone.if.no.acl.found set. Our probes pass then, although any name with an
- * ACL may be hidden. The sign is that the user may delete the unused topic, which a backup or mirror user never needs.
+ * Guesses whether the source has allow.everyone.if.no.acl.found set. With that config, our probes succeed even though
+ * topics and groups that have ACLs may be hidden. We assume that it is set if the user may delete the topic
+ * UNUSED_NAME, because nobody needs to grant that permission to a backup or mirror user.
  */
 async function mayBeOpenByDefault(client: Client): Promise<boolean> {
   const request = {

@@ -2,16 +2,17 @@
  * A hole is an offset that was compacted away before the backup read it. It can give a key the wrong final value in two
  * ways.
  *
- * First, the removed record was a value, and its replacement lies after the backup's end. A later snapshot without new
- * holes repairs that, unless a new leader lacks the replacement.
+ * First, the removed record was a value, and the key's newer value lies after the backup's end. A later snapshot
+ * without new holes repairs that, unless a new leader lacks the newer value.
  *
- * Second, the removed record was a tombstone, and the saved log has an earlier value of its key. A tombstone outlives
- * the earlier values by `delete.retention.ms`. So the saved log is safe for that long after it began, or after it was
- * last complete. We rely on only half of that time, because clocks differ. Each replica is compacted independently, so
- * the safe period after the beginning ends if the leader changes.
+ * Second, the removed record was a tombstone, and the saved log has an earlier value of its key. The broker keeps a
+ * tombstone for `delete.retention.ms` after it has removed the earlier values. So we cannot miss a tombstone during
+ * that period, counted from when the saved log was last complete. We rely on only half of the period, because clocks
+ * differ. If the saved log has never been complete, the period counts from the start of copying. In that case it ends
+ * early if the leader changes, because each replica is compacted independently.
  *
- * If we cannot rule out both cases, the saved log may lack tombstones. If it has never been complete, we reread the
- * source, which must still have exactly the same batches. Otherwise we copy the partition from scratch.
+ * If we cannot rule out both cases, we must verify or replace the saved log. If it has never been complete, we reread
+ * the source, which must still have exactly the same batches. Otherwise we copy the partition from scratch.
  */
 import type { LastBatch, SavedPartition, UnfinishedLog } from '../saved.js'
 

@@ -1,4 +1,6 @@
-/** Reads a schema registry whose topic cannot be read, such as a hosted one, through its REST API. */
+/**
+ * Reads a schema registry through its REST API. This is for registries whose topic we cannot read, such as hosted ones.
+ */
 import { isDeepStrictEqual } from 'node:util'
 import { unique } from '../../../base/lists.js'
 import {

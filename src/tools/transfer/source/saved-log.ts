@@ -15,7 +15,10 @@ import { Holes } from './holes.js'
 import { trim, widen } from './losses.js'
 import { compareHistory, describeBatch, type OtherHistory, type SourceBatch } from './same-history.js'
 
-/** After this many transactions in a row that follow a one-offset gap, we blame the broker, and not compaction. */
+/**
+ * If this many transactions in a row each follow a gap of one offset, we assume that the broker skips an offset for
+ * every transaction, and that compaction is not the cause.
+ */
 const REGULAR_GAPS_MIN = 6
 
 /** Consecutive batches from one fetch, ready to be stored as a chunk. */
@@ -136,7 +139,10 @@ export class SavedLog implements TopicPartition {
     return this.#unread
   }
 
-  /** The range of the gaps that nothing explains. Compaction may have been turned on during this run. */
+  /**
+   * The range of the unexplained gaps. If the topic is compacted now, gaps found in this run do not count, because
+   * compaction may have been turned on before we found them.
+   */
   get missing(): OffsetRange | null {
     return this.isCompacted ? trim(this.#previous?.missing ?? null, this.#startOffset) : this.#missing
   }
@@ -355,8 +361,8 @@ export class SavedLog implements TopicPartition {
 
   /**
    * Whether this gap may be a lost segment that held both the last saved batch and the marker of an open transaction.
-   * The producer's next marker would then wrongly commit or abort the saved records. So the caller must check that the
-   * source still has that batch.
+   * If we missed that marker, the producer's next marker would wrongly commit or abort the saved records. So the caller
+   * must check that the source still has the last saved batch.
    */
   #mayHaveLostMarker(gap: Gap | undefined): boolean {
     const isNew = gap?.startOffset === this.#offset && this.#checkedGapOffset !== this.#offset && !this.needsCheck
