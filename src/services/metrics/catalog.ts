@@ -44,10 +44,10 @@ export const METRICS = {
   kafka_server_replicamanager_leadercount: metric('Partitions that this broker leads.'),
   kafka_server_replicamanager_underreplicatedpartitions: metric('Under-replicated partitions that this broker leads.'),
   kafka_server_replicamanager_underminisrpartitioncount: metric(
-    'Partitions below min.insync.replicas that this broker leads.',
+    'Partitions that this broker leads and that are below min.insync.replicas.',
   ),
   kafka_server_replicamanager_atminisrpartitioncount: metric(
-    'Partitions exactly at min.insync.replicas that this broker leads.',
+    'Partitions that this broker leads and that are exactly at min.insync.replicas.',
   ),
   kafka_server_replicamanager_reassigningpartitions: metric('Partitions in reassignment that this broker leads.'),
   kafka_server_replicamanager_offlinereplicacount: metric('Replicas in failed log directories.'),
@@ -79,7 +79,7 @@ export const METRICS = {
   ottla_scrub_completed_timestamp_seconds: metric('Unix time at which the last full scrub ended, or 0.'),
   ottla_clock_skew_seconds: metric("How far this broker's clock is ahead of the other brokers; negative if behind."),
   ottla_expiry_suspended: metric(
-    '1 while time-based retention and expiry are suspended because the clock is unconfirmed.',
+    '1 while time-based retention and expiry are suspended, until other brokers confirm the time of this broker.',
   ),
 
   // Disk metrics
@@ -105,17 +105,13 @@ export const METRICS = {
   ottla_log_directory_queue_operations: metric('Queued or running disk operations.', 'directory'),
   ottla_log_directory_queue_bytes: metric('Bytes that are not written yet.', 'directory'),
   ottla_log_directory_io_seconds_bucket: metric(
-    'Duration of operations off the event loop: write, read, sync, probe.',
+    'Duration of background disk operations, by kind: write, read, sync or probe.',
     'directory',
     'kind',
     'le',
   ),
-  ottla_log_directory_io_seconds_sum: metric(
-    'Total duration of disk operations off the event loop.',
-    'directory',
-    'kind',
-  ),
-  ottla_log_directory_io_seconds_count: metric('Number of disk operations off the event loop.', 'directory', 'kind'),
+  ottla_log_directory_io_seconds_sum: metric('Total duration of background disk operations.', 'directory', 'kind'),
+  ottla_log_directory_io_seconds_count: metric('Number of background disk operations.', 'directory', 'kind'),
 
   // Traffic metrics
   kafka_server_brokertopicmetrics_messagesin_total: metric('Records appended as leader.', 'topic'),
@@ -224,7 +220,10 @@ export const METRICS = {
   ottla_mirror_silent_seconds: metric('Time since the mirror last reported. It reports every second.', 'mirror'),
   ottla_mirror_first_copy: metric('1 until the mirror has caught up for the first time.', 'mirror'),
   ottla_mirror_partitions: metric('Partitions of the mirror.', 'mirror'),
-  ottla_mirror_stopped_partitions: metric('Partitions whose source has diverged or is deleted.', 'mirror'),
+  ottla_mirror_stopped_partitions: metric(
+    'Partitions that have diverged from the source, or were deleted there.',
+    'mirror',
+  ),
   ottla_mirror_problems: metric('Problems listed by ottla mirror status.', 'mirror'),
 
   // Request metrics
@@ -234,7 +233,7 @@ export const METRICS = {
   ),
   kafka_network_requestmetrics_totaltimems: metric('Recent request latency in milliseconds.', 'request', 'quantile'),
   kafka_network_requestchannel_requestqueuesize: metric(
-    'Pipelined requests in progress, not counting the first of each connection.',
+    'Pipelined requests in progress, not counting the first request on each connection.',
   ),
   kafka_server_socket_server_metrics_connection_count: metric('Open connections.', 'listener'),
   kafka_server_fetchsessioncache_numincrementalfetchsessions: metric('Fetch sessions.'),
@@ -266,7 +265,7 @@ export const METRICS = {
   ottla_consumergroup_unknown_lags: metric('Partitions of groups whose consumer lag could not be determined.'),
 
   ottla_dead_letters_total: metric(
-    'Dead letters of share groups that were written, or that failed for good.',
+    'Share group records that were written to a dead letter topic, or whose write failed permanently.',
     'result',
   ),
 
@@ -274,7 +273,7 @@ export const METRICS = {
   ottla_client_metrics_dropped_total: metric('Client metric values that were dropped because of a limit.'),
 
   // Process metrics
-  ottla_event_loop_delay_seconds: metric('Recent delay of a timer that is due every 100 ms.', 'quantile'),
+  ottla_event_loop_delay_seconds: metric('Recent event loop delay, sampled every 100 ms.', 'quantile'),
   ottla_event_loop_blocked_seconds_total: metric('Total delay of the event loop.'),
   ottla_memory_bytes: metric('Memory in use.', 'component'),
   ottla_memory_limit_bytes: metric('Memory limit of a component, if it has one.', 'component'),
@@ -283,7 +282,7 @@ export const METRICS = {
   process_start_time_seconds: metric('Unix time at which the process started.'),
   process_open_fds: metric('Open files and sockets. Only on Linux.'),
   process_max_fds: metric('Limit of open files and sockets. Only on Linux.'),
-  ottla_metrics_omitted_series: metric('Series that were left out because their metric has too many.'),
+  ottla_metrics_omitted_series: metric('Series that were left out because of the limit per metric.'),
 }
 
 export type MetricName = keyof typeof METRICS
