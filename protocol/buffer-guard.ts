@@ -4,7 +4,9 @@
  * every run, instead of another client's records once in a while. docs/internals/buffers.md names the owners.
  */
 export interface BufferGuard {
-  /** Called when a buffer returns to its pool. Nothing may read, write or release the buffer until `onTake`. */
+  /**
+   * Called when a buffer returns to its pool. The buffer must not be read, written or released again before `onTake`.
+   */
   onRelease(buffer: Uint8Array): void
   /** Called when a buffer is taken from its pool. */
   onTake(buffer: Uint8Array): void

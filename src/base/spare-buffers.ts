@@ -5,7 +5,10 @@ export class SpareBuffers {
   readonly #spare: Buffer[] = []
   readonly #countMax: number
 
-  /** The pool keeps at most `countMax` buffers. By default, it keeps as many as were ever in use at the same time. */
+  /**
+   * The pool keeps at most `countMax` buffers. By default, there is no limit, so the pool grows to the peak number of
+   * buffers in use.
+   */
   constructor(countMax = Infinity) {
     this.#countMax = countMax
   }

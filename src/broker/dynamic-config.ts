@@ -20,9 +20,9 @@ export class DynamicConfig implements MetadataSubscriber {
   readonly name = 'dynamic configs'
   #current: BrokerConfig
   #image: MetadataImage | null = null
-  /** The warnings about overridden settings that have been logged and still apply. */
+  /** The warnings that are already logged and still apply. Each is about a static setting that is overridden. */
   #overridden: ReadonlySet<string> = new Set()
-  /** The warnings about ignored or ineffective dynamic configs that have been logged and still apply. */
+  /** The warnings that are already logged and still apply. Each is about an ignored or ineffective dynamic config. */
   #ignored: ReadonlySet<string> = new Set()
   readonly #logger: Logger
   readonly #onChange: (config: BrokerConfig) => void

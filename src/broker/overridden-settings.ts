@@ -35,7 +35,7 @@ const DURABILITY_OPTIONS: readonly BrokerOptionName[] = [
   'transaction.partition.verification.enable',
 ]
 
-/** The broker configs that are stored as min.insync.replicas of an internal topic when that topic is created. */
+/** Maps an internal topic to the broker config from which the topic gets its min.insync.replicas at creation. */
 export const MIN_ISR_OF_TOPICS: ReadonlyMap<string, BrokerOptionName> = new Map([
   [TRANSACTION_TOPIC, 'transaction.state.log.min.isr'],
   [SHARE_TOPIC, 'share.coordinator.state.topic.min.isr'],

@@ -32,8 +32,8 @@ export class Telemetry {
   }
 
   /**
-   * Whether the node offers client metrics (KIP-714). A node for tests offers them only if a subscription exists,
-   * because librdkafka logs a line for each client that is given an instance id.
+   * Whether the node offers client metrics (KIP-714). A node for tests offers them only if a metrics subscription
+   * exists. Otherwise every librdkafka client would get an instance id and log it, which clutters the output of tests.
    */
   get isAdvertised(): boolean {
     if (!this.#isForTests) return this.isExported

@@ -86,7 +86,10 @@ export interface ShardMachine<Command, Response, Rec extends ShardRecord>
 export interface ShardLimits {
   /** The largest batch in bytes (`max.message.bytes` of the topic). */
   readonly batchBytesMax: number
-  /** True while the other brokers do not confirm this node's wall clock. The shard must then expire nothing. */
+  /**
+   * True while this node's wall clock may be wrong, because the other brokers' clocks do not confirm it. The shard must
+   * expire nothing during that time.
+   */
   readonly isExpirySuspended?: boolean
 }
 

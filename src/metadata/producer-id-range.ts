@@ -2,12 +2,12 @@
  * Keeps the producer ids of two clusters apart when topics move from one to the other.
  *
  * A producer that switches to another cluster without a restart keeps its producer id. If the new cluster gives the
- * same id to a second producer, it mistakes the batches of one for duplicates of the other's. It then acknowledges
- * those batches without storing them.
+ * same id to a second producer, it mistakes one producer's batches for duplicates of the other producer's batches. The
+ * cluster then acknowledges those batches without storing them.
  *
  * Every cluster counts its ids from 0. So a cluster that receives topics from another cluster jumps, once, to a range
- * of its own. The start of the range is a hash, because the other cluster may have jumped too. All ranges start below
- * 2^44, where the foreign producer ids begin.
+ * of its own. The other cluster may have jumped too, so the start of the range is not fixed, but derived from a hash.
+ * All ranges start below 2^44, because the ids from 2^44 on are reserved for foreign producers.
  */
 import { createHash } from 'node:crypto'
 

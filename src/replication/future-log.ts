@@ -24,9 +24,10 @@ export function alignFutureLog(
 }
 
 /**
- * Truncates a future replica where its leader epochs diverge from the current log. It can miss truncations while
- * its directory is offline or during a restart. The dropped records are kept on disk (set aside): if the log lost them
- * in a crash, they may exist nowhere else. Throws LogError. Below, `1@0` means that epoch 1 starts at offset 0:
+ * Truncates a future replica where its leader epochs diverge from the current log. The two can diverge if the current
+ * log is truncated during a restart, or while the future replica's directory is offline. The dropped records are kept
+ * on disk (set aside), because the current log may have lost them in a crash, and they may exist nowhere else. Throws
+ * LogError. Below, `1@0` means that epoch 1 starts at offset 0:
  *
  *   log    {1@0 .. 40} {3@40 .. 90}
  *   future {1@0 .. 50} {2@50 .. 70}     is truncated to 40

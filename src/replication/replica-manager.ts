@@ -268,7 +268,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     return this.#options.clock.wallTime()
   }
 
-  /** The wall time against which ages are measured; -Infinity while nothing may expire. */
+  /** Returns the current wall time for decisions about expiry, or -Infinity while nothing may expire. */
   expiryTime(): Millis {
     return this.#options.clusterClock?.expiryTime() ?? this.wallTime()
   }

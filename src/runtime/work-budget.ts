@@ -82,8 +82,8 @@ export class WorkBudget {
     const readOn = isOverloaded ? source.yieldReading?.() : null
     if (readOn == null) return
     const resume = (): void => {
-      // Reserve twice the time of the last request for this connection's next one. That request then still fits the
-      // budget for new requests, even if it takes longer.
+      // Reserve budget for this connection's next request now. Reserve twice the time of its last request, so that the
+      // next request fits the budget even if it is slower.
       this.#spentMs += 2 * elapsedMs
       readOn()
     }

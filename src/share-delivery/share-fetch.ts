@@ -286,7 +286,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       return found
     })
     if (location === null) return
-    // The prefetch also loads the records after these into the page cache, so the next fetches need no thread.
+    // The prefetch also reads ahead into the page cache, so that the next fetches can read without a thread.
     await log.prefetch(location)
     const buffer = this.#takeBuffer(location.length)
     try {

@@ -193,8 +193,8 @@ class Compaction {
     } else if (!transactions.isDiscardable(buffer, at) && !batch.isControl(buffer, at)) {
       const cursor = this.#cursor
       const firstOffset = batch.baseOffset(buffer, at)
-      // Do not read the records of a batch below the dirty range. Such a batch may already be deleted, and a bad record
-      // in it must not keep the log uncleanable.
+      // Do not read the records of a batch below the dirty range. The batch may be below the log start offset, and a
+      // bad record that is already deleted must not keep the log uncleanable.
       const count = lastOffset < firstDirtyOffset ? 0 : batch.recordsCount(buffer, at)
       const isCompressed = batch.compressionCode(buffer, at) !== 0
       const recordBytesMax = isCompressed ? this.#state.config.maxDecompressedMessageBytes : Infinity

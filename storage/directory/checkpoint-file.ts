@@ -7,8 +7,8 @@ import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } fro
 /** An offset checkpoint file. Its content is cached in memory, so that unchanged content is not rewritten. */
 export class CheckpointFile {
   /**
-   * Set if a wrong offset in this file could delete records. The file then gets a seal (see integrity/seal.ts), and its
-   * content is ignored if it does not match the seal.
+   * Set only for a file in which a wrong offset could cause records to be deleted. Such a file gets a checksum, called
+   * a seal (see integrity/seal.ts). The file's content is ignored if it does not match the seal.
    */
   lineage: Lineage | null = null
   /** True if the file had no seal when it was loaded. Seals are empty files, which a cleanup job may have deleted. */

@@ -371,7 +371,7 @@ export class LogDirectory {
     this.#environment.onFlushDue = onFlushDue
   }
 
-  /** Writes a small file that may be lost in a crash, or removes it. Throws LogError. */
+  /** Writes a small file without syncing it, or removes the file if `content` is null. Throws LogError. */
   writeHint(name: string, content: Buffer | null): void {
     const path = `${this.path}/${name}`
     const write = () => (content === null ? this.#disk.remove(path) : this.#disk.writeFile(path, content))

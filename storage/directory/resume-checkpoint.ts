@@ -13,8 +13,9 @@ const VERSION = 1
  */
 export const RESUME_STEP_BYTES = 1024 * 1024
 /*
- * Resume points cost more with many producers, many logs or a large file. So each of the following amounts requires one
- * more step of appends between two points, which keeps their cost small compared with that of the appends.
+ * Resume points cost more with many producers, many logs or a large checkpoint file, so we then take them less often.
+ * For example, each 1,024 logs add one step to the bytes that must be appended between two updates. This keeps the cost
+ * of the points small compared with the cost of the appends.
  */
 const PRODUCERS_OF_A_STEP = 64
 const LOGS_OF_A_STEP = 1024
@@ -30,7 +31,7 @@ interface Taken {
 /**
  * The file `resume-checkpoint` of a log directory, with the ResumePoint of each log that has had many appends:
  *
- *   1 LINEAGE PAGE_CACHE_ID        the version, and two ids that a process must share to use the file
+ *   1 LINEAGE PAGE_CACHE_ID        the version, and two ids; a process with other ids ignores the file
  *   orders-0 {"endOffset":...}     one line per log
  *   5d1e0a7c                       the CRC-32C of the lines above
  *
@@ -152,7 +153,7 @@ function isCurrent(log: PartitionLog, { rewrites }: Taken): boolean {
   return !log.isClosed && log.state.rewrites === rewrites
 }
 
-/** Returns a new point if the log has grown enough. Otherwise returns `earlier` if it is still valid, or null. */
+/** Returns a new point if the log has grown enough. Otherwise returns `earlier`, or null if `earlier` is invalid. */
 function takeIfDue(name: string, log: PartitionLog, earlier: Taken | undefined, stepBytes: number): Taken | null {
   const { state } = log
   const kept = earlier !== undefined && isCurrent(log, earlier) ? earlier : null

@@ -46,8 +46,9 @@ export class AbortCheck {
       const unindexed = [...this.#markers].flatMap(([offset, producerId]) => (offsets.has(offset) ? [] : [producerId]))
       if (unindexed.length === 0 || unindexed.includes(null)) return unindexed.length === 0
 
-      // The remaining markers need an entry only if the producer snapshot shows a transaction that is open at the start
-      // of this segment. If compaction or retention has removed that transaction's records, its entry may be gone too.
+      // The remaining markers can only abort records of earlier segments. Such a marker needs an index entry only if
+      // the producer snapshot shows that its transaction was open at the start of this segment. Do not require the
+      // entry if compaction or retention may have removed the transaction's records.
       const before = segment.baseOffset > state.integrity.gapsEnd ? state.snapshots.load(segment.baseOffset) : null
       if (before?.endOffset !== segment.baseOffset) return true
       return unindexed.every(producerId => (before.get(producerId!)?.transactionStart ?? -1) < state.localStartOffset)

@@ -64,7 +64,7 @@ export class BatchScan {
     for (let position = this.#range.position; position < endPosition; ) {
       if (!this.#isBuffered(position, HEADER_BYTES_MAX)) await this.#fill(position, HEADER_BYTES_MAX)
       const size = this.#sizeAt(position)
-      // While searching byte by byte, compute no checksum for bytes that only resemble a header.
+      // After damage, we search byte by byte. Skip a header with impossible offsets without computing its checksum.
       if (size === 0 || (this.#open !== null && !this.#isInRange(position))) {
         this.#open ??= { position, reason: 'there is no valid batch header' }
         position++
@@ -75,7 +75,7 @@ export class BatchScan {
       const problem = this.#findProblem(position, size)
       if (problem !== null) {
         this.#open ??= { position, reason: problem }
-        // Skip the whole batch if its size is believable, because a record's value could contain a valid batch.
+        // If the bad batch's size is plausible, skip it whole. A search inside it could mistake a value for a batch.
         position += this.#isFollowed(position, size) ? size : 1
         continue
       }

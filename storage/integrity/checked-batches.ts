@@ -29,9 +29,10 @@ const ANY_GAPS: KnownOrder = { fromOffset: 0, gapsBelow: Infinity }
  * Checks batches that were read from a log, and returns the total size of those that can be used. It stops at a batch
  * that is incomplete or has a later epoch than `epochMax`. Throws LogError CORRUPT_MESSAGE if a batch is damaged.
  *
- * A damaged base offset looks like a gap, until the next batch goes backwards. So a batch that follows a gap is left
- * for the next read, unless its successor is in `records` too. The last batch of a log has no successor, so a gap also
- * counts as damage if it is not below `gaps.gapsBelow`.
+ * A base offset that is too high looks like a gap. Only the next batch reveals the damage, because its offsets go
+ * backwards. So a batch after a gap is used only if the next batch is in `records` too; otherwise it is left for the
+ * next read. The last batch of a log cannot be checked that way. Therefore any gap from `gaps.gapsBelow` on, where the
+ * log should have no gaps, also counts as damage.
  */
 export function checkBatches(records: Buffer, epochMax = Infinity, gaps = ANY_GAPS): number {
   let at = 0

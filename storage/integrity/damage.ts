@@ -1,7 +1,7 @@
 /**
  * The ways in which a segment can be damaged:
  *
- * - unexamined: the segment is known to be damaged, but not where;
+ * - unexamined: the segment is damaged, but we do not know yet which part of it;
  * - batches: some of its bytes are not the batches that were written;
  * - outdated: its batches are valid, but other replicas show that they are wrong or incomplete;
  * - file: its file was deleted or resized, and only an open descriptor still reads the batches;
@@ -18,7 +18,7 @@ export interface Damage {
   /** The offsets that cannot be read: from the end of the last intact batch to the start of the next one. */
   readonly fromOffset: number
   readonly toOffset: number
-  /** The bytes between those two batches. */
+  /** The bytes between the last intact batch before the damage and the first intact batch after it. */
   readonly position: number
   readonly endPosition: number
   readonly reason: string

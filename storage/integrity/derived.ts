@@ -17,8 +17,8 @@ import { SegmentReading } from './segment-reading.js'
  */
 export async function rebuildDerived(log: PartitionLog, first: Segment): Promise<boolean> {
   const { state } = log
-  // If compaction has removed markers after the start of `first`, replay the whole log. A replay from a snapshot would
-  // never end a transaction that is open in the snapshot and has lost its marker.
+  // If compaction has removed markers after the start of `first`, replay the whole log. A snapshot may contain an open
+  // transaction whose marker is gone, and a replay from that snapshot would keep it open forever.
   const isFromStart = state.integrity.purgedBelow > first.baseOffset
   let segment = isFromStart ? state.segments[0]! : first
   const producers = isFromStart ? new ProducerState(segment.baseOffset) : await loadProducers(state, segment)
@@ -47,8 +47,8 @@ async function loadProducers(state: LogState, segment: Segment): Promise<Produce
 
 /**
  * Applies all batches of a segment to `producers`, including those that are appended meanwhile, and rewrites the
- * segment's transaction index. Returns the next segment, or null if this one is damaged. After the active segment,
- * `producers` becomes the log's producer state, and the result is undefined.
+ * segment's transaction index. Returns the next segment to replay, or null if the given segment is damaged. If the
+ * given segment is the active one, makes `producers` the log's producer state and returns `undefined`.
  */
 async function replay(
   log: PartitionLog,

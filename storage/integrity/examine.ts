@@ -33,7 +33,8 @@ export async function examineSegment(
   pace?: Pace,
   onRebuilt?: (reason: string) => void,
 ): Promise<DigestedRange[]> {
-  // Leave an outdated segment marked. Its batches look intact, so a scan would wrongly clear the mark.
+  // A segment is 'outdated' if its batches are valid but differ from the other replicas'. Do not scan it: the scan
+  // would find nothing wrong, and would clear `segment.damage`.
   const isOutdated = (): boolean => segment.damage[0]?.kind === 'outdated'
   if (isOutdated()) return []
   const reading = new SegmentReading(log.state, segment, pace)
@@ -153,8 +154,9 @@ function describeFile({ segment: { baseOffset }, size }: SegmentReading, logByte
 }
 
 /**
- * Checks the indexes of a segment whose batches are intact. Rebuilds the offset and time indexes if they are wrong.
- * Returns damage of the kind `derived` if the transaction index must be rebuilt, because that needs the producer state.
+ * Checks the indexes of a segment whose batches are intact. Rebuilds the offset and time indexes if they are wrong. A
+ * wrong transaction index cannot be rebuilt here, because that needs the producer state. It is returned as damage of
+ * the kind `derived` instead.
  */
 async function checkDerived(
   reading: SegmentReading,

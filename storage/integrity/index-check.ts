@@ -13,7 +13,7 @@ export class IndexCheck {
   readonly #reading: SegmentReading
   readonly #offsets: Buffer | null
   readonly #times: Buffer | null
-  /** The positions of the first entries that no batch has matched yet. */
+  /** For each of the two indexes, the position of the next entry to compare with a batch. */
   #offsetAt = 0
   #timeAt = 0
 

@@ -8,7 +8,7 @@ export interface Lineage {
   readonly isNew: boolean
   /** True if the previous process was killed while its machine kept running, so that none of its writes were lost. */
   readonly wasKilled?: boolean
-  /** An id that is equal for all processes that see each other's unsynced writes. It is empty or absent if unknown. */
+  /** Two processes with the same id see each other's unsynced writes. The id is empty or absent if it is unknown. */
   readonly pageCacheId?: string | undefined
   /** Whether a producer whose last batch has this timestamp may have expired. If absent, any producer may have. */
   mayHaveExpired?(timestamp: number): boolean

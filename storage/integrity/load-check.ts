@@ -29,8 +29,8 @@ export function loadRecord(environment: LogEnvironment, folder: string, log: str
 
 /**
  * Makes the list of segments match the integrity record. Adds an empty segment in place of each lost one, so that the
- * log keeps its start offset and no reader skips the hole. Segments that are lost at the log's end are not replaced:
- * the log is just shorter, and fetches them like any follower that is behind. Also removes the segments that retention
+ * log keeps its start offset and no reader skips the hole. Segments that are lost at the log's end get no placeholder:
+ * the replica fetches their records again, like any follower that is behind. Also removes the segments that retention
  * had deleted, but that a power failure has brought back.
  */
 export function alignSegments(
@@ -62,7 +62,8 @@ export function applyRecord(state: LogState, content: RecordContent): void {
     const [, size = segment.size, maxTimestamp = null, digest = null] = listed.get(baseOffset) ?? []
     if (listed.has(baseOffset)) segment.recorded = { size, maxTimestamp, digest }
     else state.integrity.noteChange()
-    // A synced segment that is not listed means that the record is an outdated copy. The segment may be outdated too.
+    // If the integrity record lacks a synced segment, an older copy has replaced the record's file. The same may have
+    // happened to the segment, so have the segment examined.
     if (!listed.has(baseOffset) && toOffset <= state.recoveryPoint) state.environment.suspect(segment.pathOf(logSuffix))
 
     const [, isOutdated, reason = describeSize(segment, size)] = damaged.get(baseOffset) ?? []
@@ -73,8 +74,8 @@ export function applyRecord(state: LogState, content: RecordContent): void {
 }
 
 /**
- * Removes the last segment from the integrity record, because it may get appends now. The record lists only closed
- * segments, so if it lists the last one, the segments after it are lost.
+ * Removes the last segment from the integrity record, because that segment is the active one now and may get appends.
+ * The record lists only closed segments. So if it lists the last segment, later segments existed and are lost.
  */
 export function unlistLastSegment({ integrity, active: { baseOffset } }: LogState, content: RecordContent): void {
   const isListed = (content.segments.at(-1)?.[0] ?? -1) >= baseOffset
@@ -102,8 +103,8 @@ export function dropForeignEnd(
   const first = baseOffsetAt(header, 0)
   if (first === active.baseOffset) return
 
-  // The content is foreign if a closed segment has grown, if it begins with a gap that the integrity record does not
-  // explain, or if its first offset belongs to a later segment.
+  // The file holds another segment's content in any of three cases: it is larger than the integrity record says, it
+  // begins with a gap that the integrity record does not explain, or its first offset belongs to a later segment.
   const hasGrown = listed.some(([baseOffset, size]) => baseOffset === active.baseOffset && size < active.size)
   const wasClosed = listed.length > 0 || orphans.includes(first)
   const isUnexplained =
@@ -132,9 +133,9 @@ function isContradicted({ file, size }: Segment, header: Buffer): boolean {
 }
 
 /**
- * Restores the recorded digest of the last segment, if that segment was closed and the later ones are lost. The caller
- * must then close it again, because appends would invalidate the digest. Only the digest can reveal a damaged base
- * offset among the gaps that compaction has left.
+ * Handles a last segment that was once closed, but whose successors are lost. Restores the segment's digest from the
+ * integrity record, because only the digest can tell a damaged base offset from a gap that compaction has left. The
+ * caller must then roll the log, because appends to the segment would invalidate the digest.
  */
 export function recallLastSegment({ active }: LogState, content: RecordContent): void {
   const [, size, maxTimestamp = null, digest = null] =
@@ -154,8 +155,8 @@ export function describeSize({ baseOffset, size }: { baseOffset: number; size: n
 export function adoptLog(state: LogState): void {
   const { integrity, config, environment, logStartOffset } = state
   integrity.isComplete = integrity.isEnabled
-  // In a new lineage, no log has a record yet, so we trust the files. Otherwise the record may have been lost, and
-  // segments with it.
+  // If Kafka or an older Ottla ran last (a new lineage), no log has an integrity record yet, so we trust the files.
+  // Otherwise this log may have lost its integrity record, and some segments too.
   if (environment.lineage?.isNew === true) integrity.noteDeleted(logStartOffset)
   else if (integrity.isEnabled) {
     const { baseOffset } = state.segments[0]!

@@ -17,8 +17,8 @@ export interface RecordedSegment {
 export interface RecordContent {
   readonly lineage: string
   /**
-   * The log's name, `topic-partition`. It exposes a record that was copied from another log, which would report
-   * segments as lost, or cause them to be deleted.
+   * The log's name, `topic-partition`. We use it to detect an integrity record that was copied from another log.
+   * Trusting such a record would make us report segments as lost, or delete them.
    */
   readonly log: string
   readonly firstOffset: number
@@ -28,7 +28,8 @@ export interface RecordContent {
   readonly gapsBelow: number
   readonly doubtedStart: number
   /**
-   * Whether the log has a `txnindex-checkpoint`. This reveals a loss of that file together with the indexes it lists.
+   * Whether the log has a `txnindex-checkpoint`. With this flag, we notice a loss even if that file and all transaction
+   * indexes disappear together.
    */
   readonly hasAborted?: boolean
   /** The closed segments that are synced, ascending. */

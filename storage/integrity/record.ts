@@ -27,11 +27,14 @@ export class IntegrityRecord {
   /** Below this offset, there may be gaps between batches that compaction did not cause, as in a mirrored topic. */
   gapsBelow = 0
   /**
-   * Set if the log has lost its integrity record, and so may have lost segments too. It is the offset at which the
-   * local log then started, or 0 if only the gaps between segments are in doubt. It is -1 if nothing is in doubt.
+   * Tells what must be checked with the other replicas, after the log has lost its integrity record and perhaps
+   * segments too. It is -1 if no check is needed, and 0 if only the gaps between segments need one. Otherwise the log's
+   * start needs a check too, and the value is the local start offset at the time when the loss was noticed.
    */
   doubtedStart = -1
-  /** True if the record is known to be complete: if the file or an entry is missing, there was nothing to record. */
+  /**
+   * True if this record is known to be complete. A missing file or entry then means that there was nothing to record.
+   */
   isComplete: boolean
   /** True if the checks at startup have found that the log may have lost records at its end. */
   hasLostTail = false
@@ -40,14 +43,14 @@ export class IntegrityRecord {
   #listed: readonly number[] = []
   #stored: Buffer | null = null
   #isDirty = false
-  /** Counts calls of `store`. A running `sync` drops its write if this changes. */
+  /** Counts the calls of `store`. A running `sync` drops its outdated write if this count changes meanwhile. */
   #stores = 0
   #syncing: Promise<void> | null = null
   /** The segments that begin in this range are being rewritten, and are not listed. */
   #held = NOTHING_HELD
   /**
-   * How far `noteGap` raises `gapsBelow` beyond the gap. The reserve grows with each write, so that a log with many
-   * gaps seldom waits for a sync.
+   * How far `noteGap` raises `gapsBelow` beyond the gap. Later gaps within this reserve need no write and sync of the
+   * file. The reserve grows with each write, so that a log with many gaps seldom waits for a sync.
    */
   #gapReserve = 0
 
@@ -74,8 +77,8 @@ export class IntegrityRecord {
   }
 
   /**
-   * Whether the log may have lost its first segments. The doubt ends when other replicas or the uploaded segments
-   * confirm where the local log starts, or when that start moves for a known reason.
+   * Whether the log may have lost its first segments. This becomes false when other replicas or the uploaded segments
+   * confirm the local start offset, or when that offset moves for a known reason.
    */
   get isStartDoubted(): boolean {
     const { doubtedStart } = this
@@ -88,8 +91,8 @@ export class IntegrityRecord {
   }
 
   /**
-   * Whether this record is an outdated copy: the cleaner has compacted segments that the record does not know to be
-   * compacted. Any of the compacted segments may then be an outdated copy too.
+   * Whether an older copy has replaced this record's file. We see that from the cleaner's checkpoint, which shows more
+   * compaction than this record does. Older copies may then have replaced the compacted segments too.
    */
   get isStale(): boolean {
     const { segments, cleanedOffset } = this.#log
@@ -122,7 +125,8 @@ export class IntegrityRecord {
   }
 
   /**
-   * Copies the offsets that describe deletions, compaction and gaps from the record of the log that this one copies.
+   * Takes over the offsets that describe deletions, compaction and gaps. `other` is this record's stored content, or
+   * the record of the log from which this log is copied.
    */
   copyFacts(other: Pick<RecordContent, (typeof FACTS)[number] | 'doubtedStart'>): void {
     this.deletedBelow = other.deletedBelow
@@ -133,7 +137,7 @@ export class IntegrityRecord {
     this.noteChange()
   }
 
-  /** Makes the next sync of the log write the file, if its content differs. */
+  /** Notes that this record may have changed. The next sync of the log then rewrites the file if necessary. */
   noteChange(): void {
     this.#isDirty = this.isEnabled
   }
@@ -163,8 +167,8 @@ export class IntegrityRecord {
   }
 
   /**
-   * Whether the file must be written before the segments below `offset` are deleted. That is the case if it lists one
-   * of them, or if it does not exist yet. Otherwise the next start would report those segments as lost.
+   * Whether the file must be written before the segments below `offset` are deleted. That is the case if the file lists
+   * one of those segments, or does not exist yet. Without the write, the next start would report the segments as lost.
    */
   listsBelow(offset: number): boolean {
     return this.isEnabled && offset > 0 && (this.#stored === null || this.#listed.some(listed => listed < offset))
@@ -205,7 +209,10 @@ export class IntegrityRecord {
     this.noteChange()
   }
 
-  /** Writes and syncs the file before any later change of the log. Lists no segment that ends after `syncedEnd`. */
+  /**
+   * Writes and syncs the file, so that it is durable before any later change of the log. The file lists no segment that
+   * ends after `syncedEnd`.
+   */
   store(syncedEnd = this.#log.recoveryPoint): void {
     if (!this.isEnabled) return
     const content = this.#content(Math.min(syncedEnd, this.#log.recoveryPoint))

@@ -55,8 +55,9 @@ export class SegmentRewrite {
   }
 
   /**
-   * Sets the damaged files aside, and puts the new segments in their place. The new segments count as damaged until
-   * `rebuildDerived` has run. `purgedBelow` is the highest such offset of the replicas that have supplied batches.
+   * Keeps the damaged files for export (sets them aside), and puts the new segments in their place. The new segments
+   * count as damaged until `rebuildDerived` has run. `purgedBelow` is the offset below which the replicas that supplied
+   * the batches may have removed tombstones or markers.
    */
   async finish(cause: SetAsideCause, purgedBelow: number): Promise<void> {
     const { state } = this.#log

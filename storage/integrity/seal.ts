@@ -2,7 +2,7 @@
  * Kafka's checkpoint files have no checksum, and one changed digit in them can delete records. So each such file gets a
  * *seal*: an empty file beside it, whose name contains the checksum.
  *
- *   leader-epoch-checkpoint.5d1e0a7c-9f03b2e4.crc      CRC-32C of the lineage, then of the content
+ *   leader-epoch-checkpoint.5d1e0a7c-9f03b2e4.crc      the CRC-32C of the lineage id, and that of the content
  *
  * The new seal is created before the content changes, and the old seals are removed afterwards. So after a crash, the
  * content matches one of them. Seals of another lineage are ignored, because Kafka may have rewritten the file since.
@@ -19,8 +19,8 @@ export function checksumText(content: Uint8Array): string {
 }
 
 /**
- * Creates the seal for the content that `path` is about to get. Returns a function that removes the old seals. Call it
- * once the new content is durable.
+ * Creates the seal for the content that `path` is about to get. Returns a function that removes the old seals. Call
+ * that function once the new content is durable.
  */
 export function addSeal(disk: Disk, lineage: Lineage | null, path: string, content: Uint8Array): () => void {
   if (lineage === null) return () => {}
@@ -33,8 +33,8 @@ export function addSeal(disk: Disk, lineage: Lineage | null, path: string, conte
 }
 
 /**
- * Checks a file against its seals. Returns true if one matches or if the file is missing, and false if the file has no
- * seal of this lineage. Throws an Error if it has seals, but none matches.
+ * Checks a file against its seals. Returns true if a seal matches, or if the file is missing. Returns false if the file
+ * has no seal of this lineage. Throws an Error if the file has seals, but none of them matches.
  */
 export function expectSealed(disk: Disk, lineage: Lineage | null, path: string): boolean {
   if (lineage === null || !disk.exists(path)) return true

@@ -7,15 +7,17 @@ import { BatchScan } from './batch-scan.js'
 import { type Damage, type DamageKind, wholeDamage } from './damage.js'
 import type { RecordedSegment } from './record-format.js'
 
-/** The largest page (folio) in the page cache. A page is evicted only if the dropped range covers all of it. */
+/**
+ * The size of the largest page (folio) in the page cache. The kernel evicts a page only if we drop all of its bytes.
+ */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024
 /**
- * How many pages ahead of a read we check what is cached. It must exceed the kernel's read-ahead, or we would mistake
- * pages that our own scan has loaded for pages that consumers use.
+ * Before a read, we check for this many following pages whether they are cached. The distance must exceed the kernel's
+ * read-ahead. Otherwise we would mistake pages that our own scan has loaded for pages that consumers use.
  */
 const PROBED_PAGES = 16
 
-/** Called with the size of each read. It may delay the next one, or reject to end the work. */
+/** A rate limiter, called with the size of each read. It may delay the next read, or reject to stop the reading. */
 export type Pace = (bytes: number) => Promise<void>
 
 /**

@@ -4,9 +4,10 @@ import type { AbortedDigest } from '../segment/aborted-index.js'
 import type { LogState } from './log-state.js'
 
 /**
- * The file `txnindex-checkpoint` of a log, which lists a digest of each transaction index. A `.txnindex` has no
- * checksum, and most segments rightly have no such index. Without this file, only a scan of all batches could show at
- * startup that an index is lost or changed. A log that never had an aborted transaction has no such file.
+ * The file `txnindex-checkpoint` of a log, which lists a digest of each transaction index. The digests reveal at
+ * startup that an index is lost or changed, which otherwise only a scan of all batches could do: a `.txnindex` has no
+ * checksum, and it is normal for a segment to have none. A log that never had an aborted transaction has no
+ * `txnindex-checkpoint`.
  *
  * The file only decides which segments are scanned, so it needs no sync. If it is outdated, because of a crash or
  * because Kafka has used the directory, the only cost is a scan that finds the index intact.
@@ -51,7 +52,7 @@ export class AbortedCheckpoint {
     this.#isOutdated = true
   }
 
-  /** Writes the file if it is outdated. Reads nothing, because the digests are in memory since the log was opened. */
+  /** Writes the file if it is outdated. This reads nothing: the digests were loaded when the log was opened. */
   update(): void {
     if (!this.#isOutdated) return
     const { environment, segments } = this.#log

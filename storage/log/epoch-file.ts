@@ -143,8 +143,9 @@ export class EpochFile {
   }
 
   /**
-   * Whether the epoch file must have entries, because the log has remote records or batches with a leader epoch. This
-   * also holds during recovery: the log then still ends at the recovery point, below which the epochs were synced.
+   * Whether the epoch file must have entries, because the log has remote records or batches with a leader epoch. The
+   * answer is valid during recovery too. At that time the log still ends at the recovery point, and the epochs below
+   * that point were synced.
    */
   #mustHaveEpochs(): boolean {
     const { hasRemotePart, localStartOffset, logEndOffset, segments } = this.#log

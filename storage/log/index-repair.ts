@@ -26,12 +26,12 @@ export interface RepairOptions {
  * of the affected segments, and never changes a batch.
  *
  * A transaction index is suspect if it is malformed or does not match `txnindex-checkpoint`. An index that the
- * checkpoint does not list is normally trusted, because the checkpoint may just be outdated. It is suspect too if there
- * is evidence that somebody has removed files: another index of its segment, a listed transaction index or the
- * checkpoint's content is missing.
+ * checkpoint does not list is normally trusted, because the checkpoint may just be outdated. But an unlisted index is
+ * suspect if somebody seems to have removed files. There are three signs of that: its segment lacks another index, a
+ * transaction index that the checkpoint lists is missing, or the checkpoint itself is lost or empty.
  *
- * That evidence must survive a crash during the repair. So a transaction index is made durable before the other indexes
- * of its segment, and the checkpoint is emptied before a listed index is restored.
+ * If the repair crashes, the next start must still see one of these signs. So we make a transaction index durable
+ * before we rebuild the other indexes of its segment. We also empty the checkpoint before we restore a listed index.
  */
 export function* repairIndexes(state: LogState, options: RepairOptions): Generator<void, void, void> {
   const { unindexed, recoveryPoint, notes } = options
@@ -58,8 +58,8 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     }
     if (segment.baseOffset >= recoveryPoint) continue
 
-    // Also scan an unsuspected segment if it is read anyway, to keep `producers` current. Loading the producer state
-    // again for a later segment might replay the whole log.
+    // Also scan a segment that is not suspect, if we must read it anyway. That keeps `producers` current. Otherwise a
+    // later segment would have to load the producer state again, which might replay the whole log.
     if (isSuspect || (producers !== null && (suspectsUnlisted || unindexed.has(segment)))) {
       producers ??= state.loadProducers(segment.baseOffset)
       const found = yield* findAborted(segment, producers, isIntact ? findRemoteAborts(state, segment) : new Map())

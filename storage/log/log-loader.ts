@@ -44,11 +44,14 @@ export interface LoadLogOptions {
   /** The offsets from the checkpoint files; 0 if the log has no line there. */
   readonly logStartOffset: number
   readonly recoveryPoint: number
-  /** Where recovery may begin, because the previous process was only killed. */
+  /**
+   * A point at which recovery may begin. It is set only if the previous process was killed and the machine kept
+   * running.
+   */
   readonly resumePoint?: ResumePoint | undefined
   /**
-   * True if the checkpoint with `logStartOffset` had no seal, and so may be damaged. The offset is then used only as
-   * far as the integrity record confirms it.
+   * True if `logStartOffset` comes from a checkpoint without a checksum (seal), and so may be damaged. In that case, we
+   * raise the log's start only as far as the integrity record confirms.
    */
   readonly isStartUnsealed?: boolean
   readonly nowMs: number

@@ -201,7 +201,8 @@ export class LogState {
    */
   get hasOwnStart(): boolean {
     const { logStartOffset, segments, folder, integrity } = this
-    // Write no entry while the start is in doubt. It would delete the records again that a repair brings back.
+    // Write no entry if the log may have lost its first segments. At the next start, the entry would delete the records
+    // that a repair has brought back.
     const mayReappear = logStartOffset > 0 && folder.areNamesDirty && !integrity.isStartDoubted
     return this.#wasTiered || logStartOffset > segments[0]!.baseOffset || mayReappear
   }

@@ -397,8 +397,8 @@ export class PartitionLog {
    * Raises the log start offset (for DeleteRecords, or to follow the leader). Returns whether it moved. Throws
    * OFFSET_OUT_OF_RANGE above the log end offset. The caller checks the high watermark.
    *
-   * The records below `deletedBelow` were deleted on purpose. Retention sets any other records below `offset` aside
-   * instead of deleting them, unless they have expired.
+   * The records below `deletedBelow` were deleted on purpose. The records from there up to `offset` may be missing on
+   * the leader by accident. Unless they have expired, retention keeps them on disk for export (sets them aside).
    */
   advanceStart(offset: number, deletedBelow = offset): boolean {
     if (offset > this.state.logEndOffset) throw outOfRange(this.state, offset)
@@ -409,8 +409,9 @@ export class PartitionLog {
   }
 
   /**
-   * Applies retention and returns the deleted segments. Their files are removed after `file.delete.delay.ms`. Ages are
-   * measured against `expiryMs`. It is -Infinity while the wall clock is unconfirmed, so that nothing expires by time.
+   * Applies retention and returns the deleted segments. Their files are removed after `file.delete.delay.ms`.
+   * `expiryMs` is the current time for time-based retention. It is -Infinity while the wall clock is unconfirmed, so
+   * that nothing expires by time.
    */
   deleteOldSegments(nowMs: number, highWatermark: number, expiryMs = nowMs): readonly DeletedSegment[] {
     this.#appender.write()
@@ -462,7 +463,7 @@ export class PartitionLog {
     })
   }
 
-  /** Writes the integrity record before any later change of the log. Throws LogError. */
+  /** Writes the integrity record, so that it is durable before any later change of the log. Throws LogError. */
   storeIntegrity(): void {
     this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.store())
   }

@@ -28,7 +28,8 @@ const BATCH_BYTES_MAX = 256 * 1024 * 1024
 /** How many bytes after a corrupt batch are searched for an intact batch. */
 const SEARCHED_BYTES_MAX = 64 * 1024 * 1024
 /**
- * An upper bound for the records per byte of a batch. No codec packs more, because each record's offset delta differs.
+ * An upper bound for the number of records per byte of a batch. No codec can compress better than this, because each
+ * record has a different offset delta.
  */
 const OFFSETS_PER_BYTE_MAX = 64
 /** How many bytes are checked before other work may run. */
@@ -52,8 +53,8 @@ interface Damage {
  * Indexes, leader epochs and aborted transactions are rebuilt from the checked batches. If only the process has died,
  * the check begins later, at the log's ResumePoint.
  *
- * A crash cannot damage what was synced. If the log keeps an integrity record, such damage is skipped and marked for
- * repair, so that the intact batches after it stay.
+ * A bad batch in the synced part of the log comes from the disk, not from the crash. If the log keeps an integrity
+ * record, recovery skips that batch and marks it for repair, so that the intact batches after it stay.
  */
 export class LogRecovery {
   readonly #state: LogState
@@ -104,8 +105,8 @@ export class LogRecovery {
       segment.markUnsynced()
       const gap = index > first ? this.#gapBefore(segment) : null
       if (gap === null && index > first) previousEnd = state.logEndOffset
-      // Drop the producer state after a damaged segment, because it is incomplete. If we wrote snapshots from it, the
-      // later repair might not correct them: it stops at the first snapshot that is right.
+      // After a damaged segment, the producer state is incomplete, so drop it and write no snapshots from it. The later
+      // repair stops at the first correct snapshot, and might never reach a wrong one that follows.
       if ((state.segments[index - 1]?.damage.length ?? 0) > 0) this.#producers = null
       if (gap === null && this.#skipsKnownDamage(segment)) continue
       const isResumed = index === first && resume !== null
@@ -163,8 +164,8 @@ export class LogRecovery {
       state.environment.lineage?.wasKilled === true ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
     if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
     const offsetMax = Math.min(syncedEnd, nextBase - 1)
-    // The checksum of the next intact batch does not cover its base offset, so we need an upper bound for that offset.
-    // If no other bound is known, the skipped bytes must be enough to hold the skipped offsets.
+    // The next intact batch could have a damaged base offset, which no checksum covers. So limit how far that offset
+    // may jump: to `offsetMax` if it is known, and otherwise by the number of records that fit into the skipped bytes.
     const explained = Math.max(state.logEndOffset, state.integrity.gapsEnd, state.checkpointedRecoveryPoint)
     const intact = this.#findIntact(segment, position, skipped =>
       offsetMax < Infinity ? offsetMax : explained + skipped * OFFSETS_PER_BYTE_MAX,
@@ -232,7 +233,8 @@ export class LogRecovery {
    * no follower can reach. `previousEnd` is the end offset of the segment before the gap.
    *
    * Such a gap arises if the crash has lost the batch for which the segment was rolled. It also arises if a compacted
-   * log has lost its last batches, which the cleaner would never remove.
+   * log has lost its last batches. Compaction cannot explain that gap, because the cleaner never removes the last
+   * batches.
    */
   #undoJump(previousEnd: number): void {
     const state = this.#state
@@ -377,9 +379,9 @@ export class LogRecovery {
   }
 
   /**
-   * Checks a batch's base offset and leader epoch, which its checksum does not cover. If either jumps ahead, it must be
-   * consistent with the next batch. The last batch has no next one, so it is checked against the integrity record and
-   * the cluster metadata instead. Returns what is wrong, or null.
+   * Checks a batch's base offset and leader epoch, which its checksum does not cover. If the offset or the epoch jumps
+   * ahead, the next batch must confirm the jump. The log's last batch is checked against the integrity record and the
+   * cluster metadata instead. Returns what is wrong, or null.
    */
   #doubtHeader(segment: Segment, at: number, nextPosition: number): string | null {
     const { integrity, environment, folder, partition, epochs, logEndOffset, checkpointedRecoveryPoint } = this.#state
@@ -483,7 +485,7 @@ export class LogRecovery {
     const isSearched =
       size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
     const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint
-    // After a kill, the controller assumes that this replica has lost nothing. So report even a torn last write.
+    // The controller assumes that a killed broker has lost no records. So report any loss, even a torn last write.
     state.integrity.hasLostTail ||= state.integrity.isEnabled && state.environment.lineage!.wasKilled === true
     if (!wasSynced && isSearched && this.#isEnd(index, position)) return
     state.integrity.hasLostTail = state.integrity.isEnabled

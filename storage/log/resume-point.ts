@@ -64,9 +64,9 @@ export function firstUnsyncedIndex(state: LogState, recoveryPoint: number): numb
 }
 
 /**
- * Whether `point` still matches the files of a log that is being opened. It may not: the log may have been truncated or
- * compacted after the point was taken, the kill may have dropped a queued write, or somebody may have changed the
- * files. Reads only one batch header.
+ * Whether `point` still matches the files of a log that is being opened. A mismatch has several possible causes: the
+ * log may have been truncated or compacted after the point was taken, the kill may have dropped a queued write, or
+ * somebody may have changed the files. Reads only one batch header.
  */
 export function fitsResumePoint(state: LogState, point: ResumePoint, recoveryPoint: number): boolean {
   const [baseOffset, size, aborted] = point.segments.at(-1)!

@@ -20,7 +20,8 @@ export interface RetentionPlan {
   /** Whether an uploaded segment cannot be deleted until `repairSnapshots` has run and the log is synced. */
   needsSync: boolean
   /**
-   * The segments below the log start offset that have not expired and were not deleted on purpose. They are set aside.
+   * The segments below the log start offset that have not expired and were not deleted on purpose. Retention keeps
+   * their files for export (sets them aside).
    */
   doubted: Segment[]
 }
@@ -109,8 +110,8 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     const ms = tiering?.localRetentionMs ?? config.retentionMs
     if (bytes >= 0) sweep(`${kind}retention.bytes`, segment => bytesLeft - bytes >= segment.size)
 
-    // Drop the local segments up to a damaged one that was uploaded. The object store has it intact, so it needs no
-    // repair.
+    // If a damaged segment is already uploaded, delete it and all earlier local segments instead of repairing it. The
+    // object store has an intact copy.
     const dropsBelow = tiering === null ? 0 : endOfUploadedDamage(state)
     sweep('local.retention.bytes', segment => segment.baseOffset < dropsBelow)
 

@@ -31,9 +31,9 @@ function describe({ baseOffset, size, largestTimestamp }: Segment, nextOffset: n
 
 /**
  * Rebuilds any missing or damaged producer snapshot at the end of an uploaded segment. Once local retention deletes the
- * segment, the producer state can only be loaded from that snapshot. If the local segment is damaged, it would give a
- * wrong snapshot. `readUploaded` then derives the snapshot from the object store, or resolves with null if it cannot do
- * so yet. Rejects with LogError.
+ * segment, the producer state can only be loaded from that snapshot. The snapshot is normally rebuilt from the local
+ * segment. If that segment is damaged, `readUploaded` derives the snapshot from the object store instead, or resolves
+ * with null if that is not possible yet. Rejects with LogError.
  */
 export async function repairSnapshots(
   state: LogState,
@@ -58,9 +58,9 @@ export async function repairSnapshots(
 /**
  * Prepares a closed segment for its upload. Rejects with LogError if there is no such segment, or if it is damaged.
  *
- * An uploaded segment is never repaired, and the replicas delete their local copies. So the segment is examined twice:
- * before the upload, and again before the upload is recorded as finished. The upload also fails if the segment was
- * repaired in between, because we may have uploaded the damaged bytes.
+ * Damage in an upload would be permanent, because nothing repairs the object store and the replicas delete their local
+ * copies. So the segment is examined twice: before the upload, and again before the upload is recorded as finished. The
+ * upload also fails if the segment was repaired in between, because we may have uploaded the damaged bytes.
  */
 export async function copyOf(log: PartitionLog, baseOffset: number): Promise<SegmentUpload> {
   const { state } = log
@@ -138,7 +138,7 @@ async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promi
   const { segment } = source
   const read = async (): Promise<IndexFiles> => {
     const hasAborted = await source.lookUp(() => {
-      // Loading the max timestamp checks the ends of the indexes.
+      // Load these values now. As a side effect, `maxTimestamp` compares the last index entries with the batches.
       void [segment.maxTimestamp, segment.offsetIndex.count, segment.timeIndex.count]
       return segment.hasAbortedIndex && segment.aborted.size + segment.aborted.digest.count > 0
     })

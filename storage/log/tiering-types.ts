@@ -61,6 +61,6 @@ export interface SegmentUpload extends ClosedSegment {
    * truncated or deleted since the copy began, or if its log was closed.
    */
   read(position: number, target: Buffer): Promise<void>
-  /** Call this after the last read. Rejects with LogError unless all that was read was intact. */
+  /** Call this after the last read. Rejects with LogError if any bytes that were read may have been damaged. */
   confirm(): Promise<void>
 }

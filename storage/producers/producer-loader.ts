@@ -119,8 +119,8 @@ function apply(state: ProducerState, from: number, segment: Segment, batch: Scan
 }
 
 /**
- * Applies a transaction marker to `producers`, unless the marker is damaged. Skipping it is safe: recovery removes it
- * if it is in the log's torn end, and otherwise a repair rebuilds the producer state.
+ * Applies a transaction marker to `producers`, unless the marker is damaged. Skipping a damaged marker is safe. If the
+ * marker is part of a torn write, recovery removes it. Otherwise a repair rebuilds the producer state.
  */
 export function applyMarker(producers: ProducerState, marker: Buffer) {
   try {
@@ -164,7 +164,7 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
 }
 
 /**
- * Whether a snapshot and `known` have the same last batch for each producer. `known` was built from the batches from
+ * Whether `snapshot` and `known` have the same last batch for each producer. `known` covers only the batches from
  * `firstOffset` on, so earlier batches are not compared.
  */
 function agrees(log: LogState, snapshot: ProducerState, known: ProducerState, firstOffset: number): boolean {

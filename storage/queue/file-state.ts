@@ -341,7 +341,7 @@ export class FileState {
   #add(operation: QueuedOperation, bytes: number, name = this.name): void {
     const { queue } = this.#context
     const isAside = HOUSEKEEPING_FILE.test(name)
-    // Appends normally overtake housekeeping. This one must wait, because the housekeeping concerns the same file.
+    // Appends normally overtake queued housekeeping. But wait here, because the housekeeping is for this same file.
     if (this.#wasAside && !isAside) queue.after(this.#lane, this.#lane)
     if (isAside) queue.addAside(this.#lane, operation, bytes)
     else queue.add(this.#lane, operation, bytes)

@@ -2,13 +2,14 @@ import type { DiskThreads } from '../disk.js'
 import type { QueueContext } from './queue-context.js'
 
 /**
- * How long operations may run on the event loop in a row. The next one then goes to a thread, so that other work runs.
+ * How long operations may occupy the event loop without a break. After that time, the next operation runs in a thread,
+ * so that other work gets a turn.
  */
 const SLICE_MS = 10
 
 /**
- * Runs the small operations of `context.threads` on the event loop while the device is fast. A shutdown has a dozen for
- * each log, and handing one to a thread costs more than the operation itself.
+ * Runs the small operations of `context.threads` on the event loop while the device is fast. A shutdown needs a dozen
+ * such operations for each log, and handing an operation to a thread costs more than the operation itself.
  */
 export function inlineThreads(context: QueueContext): DiskThreads {
   const { threads, system, now } = context

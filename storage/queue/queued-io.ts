@@ -107,8 +107,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   }
 
   /**
-   * On NFS and FUSE, mmap, read and sendfile may ask the server whether the cached pages are still valid. A stalled
-   * server would then block the event loop, which the mode 'queued' must prevent.
+   * Stops the event loop from reading cached pages if the file system is remote. On NFS and FUSE, even mmap, read and
+   * sendfile of cached pages may contact the server. A stalled server would then block the event loop, which the mode
+   * 'queued' must prevent.
    */
   async #checkFileSystem(): Promise<void> {
     // Ignore an error, because the next read or write reports it.

@@ -8,7 +8,7 @@ export interface QueuedOperation {
   readonly kind: 'write' | 'sync' | 'wait'
   /** Runs the operation. It gets a `writer` only if `fitsGroup` has just returned true, and must use it at once. */
   readonly run: (writer: GroupWriter | null) => Promise<unknown>
-  /** Whether this append can be written together with those of other folders. Other operations lack this property. */
+  /** Set only for appends. Returns whether this append can be written together with the appends of other folders. */
   readonly fitsGroup?: () => boolean
 }
 

@@ -48,7 +48,7 @@ export class AbortedIndex {
 
   append(transaction: AbortedTransaction): void {
     const entry = encodeEntry(transaction)
-    // Start a new digest only if none is known. A known digest must stay, to reveal a file that somebody has emptied.
+    // Start a new digest only if we have none. If somebody has emptied the file, the old digest must reveal that.
     if (this.#checksums === null && this.#open().size === 0) this.#restart()
     this.#open().appendFrom(entry, 0, ENTRY_BYTES)
     this.#count(entry, 0)
@@ -94,7 +94,7 @@ export class AbortedIndex {
     return isMatch && entries.length * ENTRY_BYTES === this.#open().size
   }
 
-  /** Replaces the file atomically and durably, unless it has exactly these entries. Returns whether it did. */
+  /** Replaces the file atomically and durably, unless it already has these entries. Returns true if it was replaced. */
   replace(transactions: readonly AbortedTransaction[]): boolean {
     const { disk } = this.#home
     const path = this.#home.pathOf(txnIndexSuffix)

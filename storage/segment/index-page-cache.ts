@@ -25,7 +25,7 @@ export class IndexPageCache {
     return (this.#nextOwner += 1)
   }
 
-  /** Frees the pages of an id that is no longer used. Their numbers are below `pageCount`. */
+  /** Frees the pages 0 to `pageCount - 1` of an owner id that is no longer used. */
   release(owner: number, pageCount: number): void {
     this.#lastKey = -1
     for (let page = 0; page < pageCount; page++) this.#pages.delete(owner * PAGES_PER_OWNER + page)

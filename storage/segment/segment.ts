@@ -229,8 +229,8 @@ export class Segment implements IndexOwner {
 
   /** The timestamp that `retention.ms` checks: the max record timestamp, or else the file's modification time. */
   get largestTimestamp(): number {
-    // Prefer the timestamp in the integrity record, which has a checksum. Without it, a damaged segment never expires,
-    // because its readable part may look older than the whole segment is.
+    // Prefer the timestamp in the integrity record, which has a checksum. If a damaged segment has no recorded
+    // timestamp, never let it expire: its newest records may be in the unreadable part.
     const timestamp = this.recorded?.maxTimestamp ?? (this.needsRewrite ? Infinity : this.maxTimestamp)
     if (timestamp >= 0) return timestamp
     return this.needsRewrite ? Infinity : this.modifiedMs
@@ -281,7 +281,7 @@ export class Segment implements IndexOwner {
       into.size = cursor.size
       into.baseOffset = baseOffsetAt(cursor.buffer, cursor.at)
       if (into.baseOffset <= offset) return true
-      // The batch follows a gap. If its base offset is damaged instead, it overlaps the next batch or the next segment.
+      // The batch seems to follow a gap. But if it overlaps the next batch or segment, its base offset is damaged.
       const isTooLate = lastOffsetAt(cursor.buffer, cursor.at) >= endOffset
       if (isTooLate || (!cursor.next() && cursor.isDamaged)) throw this.damaged(into.position)
       return true
@@ -351,8 +351,9 @@ export class Segment implements IndexOwner {
   }
 
   /**
-   * Returns the offset of the first index entry at or after `position`; -1 if there is none. With `mustBeRight`, an
-   * entry from an earlier process is compared with its batch, which costs a read.
+   * Returns the offset of the first index entry at or after `position`; -1 if there is none. If `mustBeRight` is true
+   * and an earlier process wrote the index, also reads the entry's batch, and returns -1 if the entry does not match
+   * it.
    */
   offsetBehind(position: number, mustBeRight: boolean): number {
     const slot = this.offsetIndex.slotBehind(position)

@@ -40,7 +40,10 @@ export function setAllAside(state: LogState, cause: SetAsideCause, startOffset =
   add(state, files, startOffset, state.logEndOffset, cause)
 }
 
-/** Sets closed segments aside that are about to be deleted or replaced. The last one ends at or before `endOffset`. */
+/**
+ * Keeps closed segments for export (sets them aside) before they are deleted or replaced. The last of the segments ends
+ * at or before `endOffset`.
+ */
 export function setSegmentsAside(
   state: LogState,
   segments: readonly Segment[],

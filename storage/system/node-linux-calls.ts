@@ -48,7 +48,7 @@ export interface LinuxCalls {
    * `done` with the number of bytes, which is 0 after an error.
    */
   prefetch(descriptor: number, position: number, length: number, done: (bytes: number) => void): void
-  /** accept4 on a listening socket that does not block. Returns the descriptor of the connection. */
+  /** Calls accept4 on a non-blocking listening socket. Returns the descriptor of the connection. */
   accept(listener: number): number
   /** syncfs in the thread pool. Resolves with whether it has succeeded. */
   syncFileSystem(descriptor: number): Promise<boolean>

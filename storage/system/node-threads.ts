@@ -64,7 +64,7 @@ async function isRemote(path: string): Promise<boolean> {
   return Object.values(REMOTE_TYPES).includes(type)
 }
 
-/** The file systems whose syncfs makes all writes durable, and reports their errors since Linux 5.17. */
+/** The file systems on which syncfs makes all writes durable. Since Linux 5.17, it also reports failed writes there. */
 const SYNCFS_TYPES = { ext4: 0xef53, xfs: 0x5846_5342, btrfs: 0x9123_683e }
 const SYNCFS_RELEASE = '5.17'
 

@@ -1,24 +1,29 @@
 /*
  * Proves that a replica which has not reported its log holds no committed record that the reporting replicas lack.
  *
- * The proof uses statements that replicas store when a broker is fenced (see AbsentReplicas). Suppose that the leader
- * of epoch E has stated that its log ended at some offset, and that it has sent nothing to broker X since. If the
- * leader's log still reaches that offset, it contains every record that X got from this leader. X may have other
- * records from older leaders, but those were not committed, or the leader of E would have had them too.
+ * When a broker X is fenced, each in-sync replica stores a *statement*: "my log ended at this offset, and I have sent
+ * nothing to X since" (see AbsentReplicas). Suppose that the leader of epoch E has stored a statement. If that leader's
+ * log still reaches that offset, it contains every record that X got from this leader. X may have other records from
+ * older leaders, but those were not committed, or the leader of E would have had them too.
  *
  * This is the whole proof if E is the last epoch that had a leader. But when all replicas fail at once, the controller
  * fences them one by one, and so elects a follower as the leader of E + 1. That follower may really have acted as
- * leader. In this case, the followers must have made the same statement in E. It shows that the leader of E + 1 has
- * sent nothing to X either, and that it still has the records of older leaders that it may have committed.
+ * leader. The proof therefore also needs a statement about X from each follower of epoch E. The statement of the
+ * elected follower shows two things. First, that follower has sent nothing to X either. Second, it still has all
+ * records from older leaders, which it may have committed while it led E + 1.
  *
- * If more epochs have followed E, there is no proof. The metadata does not name their leaders, so X could be one.
+ * If more epochs have followed E, there is no proof. The metadata does not name the leaders of those epochs, so X
+ * itself may have been a leader.
  */
 import type { ClusterImage, PartitionImage } from '../../metadata/image.js'
 import type { Absence } from '../../metadata/registration/log-ends-tag.js'
 import { absentEpochOf } from '../../metadata/registration/recovery-features.js'
 import type { ReportedLog } from './replica-reports.js'
 
-/** Lists the brokers whose replicas the election need not wait for. */
+/**
+ * Lists the absent brokers whose replicas provably hold no extra committed record. An election need not wait for these
+ * brokers.
+ */
 export function provenAbsent(
   cluster: Pick<ClusterImage, 'broker'>,
   { leaderEpoch, lastKnownElr }: Pick<PartitionImage, 'leaderEpoch' | 'lastKnownElr'>,

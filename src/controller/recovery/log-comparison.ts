@@ -9,8 +9,9 @@ export function contains(log: Log, other: Log, endOffset = other.endOffset): boo
   const epoch = epochBefore(log, endOffset)
   const otherEpoch = epochBefore(other, endOffset)
   if (epoch === undefined || otherEpoch === undefined || epoch === otherEpoch) return true
-  // The epochs can differ although the records are equal: an epoch that was rebuilt from compacted batches seems to
-  // start too late. If both logs share a later epoch, that proves that they are identical up to `endOffset`.
+  // Two logs can have equal records but different epochs here, because an epoch that was rebuilt from compacted batches
+  // seems to start too late. So also accept the logs if they share a later epoch: they are then identical up to
+  // `endOffset`.
   const isLater = (shared: number): boolean => shared >= Math.max(epoch, otherEpoch)
   return log.epochs.some(own => isLater(own.epoch) && other.epochs.some(({ epoch }) => epoch === own.epoch))
 }

@@ -2,7 +2,7 @@
  * Unclean recovery chooses a leader by the logs that the replicas have reported. It applies when the ISR and the ELR
  * have no member that can be trusted without checking its log. The rules are tried in this order:
  *
- * 1. A member of the ISR or the ELR has reported: the "witness". Its process was killed, which loses nothing that it
+ * 1. A member of the ISR or the ELR has reported: the "witness". Its process was killed, but its log has all that it
  *    had written. Any log that contains the witness's log has all committed records. The other replicas get some time
  *    to report too, in case somebody has changed the witness's files.
  * 2. All replicas have reported from the directories that the metadata names. Then the most complete log is the

@@ -3,10 +3,11 @@ import type { MetadataImage, SupportedFeature } from '../image.js'
 import { findPageCacheId, wasKilled } from './recovery-features.js'
 
 /**
- * A broker registers a feature with this prefix if it keeps integrity records and helps to repair other replicas. The
- * rest of the feature's name is the id of the broker's lineage (see storage/integrity/lineage.ts). A new process takes
- * over that id from its node's previous registration. If that registration came from Kafka or from an older version of
- * Ottla, the process starts a new lineage.
+ * A broker that keeps integrity records and helps to repair other replicas registers a feature with this prefix. The
+ * rest of the feature's name is a lineage id. A *lineage* is an unbroken series of processes on one node that all keep
+ * integrity records (see storage/integrity/lineage.ts). A new process copies the id from its node's previous
+ * registration. If that registration came from Kafka or from an older version of Ottla, the process starts a new
+ * lineage.
  */
 const PREFIX = 'ottla.integrity:'
 

@@ -1,7 +1,7 @@
 /**
  * Three files beside the metadata log, which Kafka and earlier versions ignore:
  *
- *   quorum-history     the spans up to the newest snapshot, because their records will be deleted
+ *   quorum-history     each epoch's offset range up to the newest snapshot, as the log will delete those records
  *   quorum-committed   committed offsets with their epochs; the last intact entry counts
  *   quorum-synced      synced end offsets with their epochs, to tell lost records from a torn write
  *

@@ -68,8 +68,9 @@ export class RaftCore {
    * its stored vote. Otherwise it could help to elect a leader that lacks committed records, or vote twice in one
    * epoch.
    *
-   * The node may also have forgotten a newer epoch. So it fetches without its replica id, which acknowledges nothing,
-   * until `anonymousUntil`. By then, any leader of an older epoch has resigned for lack of a majority.
+   * The node may also have forgotten the newest epoch, and must not help an outdated leader to commit records. So until
+   * `anonymousUntil`, it fetches without its replica id. Such a fetch acknowledges nothing. By that time, any outdated
+   * leader has resigned for lack of a majority.
    *
    * `acknowledgedEpoch` is the last epoch whose leader has answered a fetch that carried our replica id. That leader
    * knows our real log end, and no longer counts the lost records towards a majority.

@@ -101,7 +101,10 @@ export type RaftEffect =
    * `snapshotRejected` event.
    */
   | { readonly type: 'installSnapshot'; readonly id: SnapshotId }
-  /** A node that abstained has all committed records on disk again, and votes from now on. */
+  /**
+   * This node has refrained from voting since its disk was damaged. It now has all committed records on disk again, and
+   * may vote.
+   */
   | { readonly type: 'caughtUp' }
   /** Log a warning: a peer violated the protocol. */
   | { readonly type: 'warn'; readonly message: string }

@@ -89,7 +89,7 @@ function readElection(disk: Disk, folder: string): ElectionState | 'is invalid' 
 class FolderCheck {
   readonly damage: string | null
   readonly startOffset: number
-  /** The end of the intact batches at the start of the log. The epoch is 0 if there are none. */
+  /** The offset and epoch up to which all batches of the log are intact. The epoch is 0 if no batch is intact. */
   end: SnapshotId
   readonly #options: FolderCheckOptions
   readonly #snapshots: SnapshotId[]
@@ -143,8 +143,8 @@ class FolderCheck {
     const synced = readPositionFile(disk, folder, SYNCED_NAME)
     const wasSynced = synced === null ? wasCleanShutdown : this.end.endOffset < synced.endOffset
     if (problem !== null && (wasSynced || this.#hasWrongHeader)) return problem
-    // A crash never damages a snapshot. If a snapshot is damaged, the disk is at fault, so the problem in the log may
-    // be damage too, and not a torn write. Such a log cannot be used to confirm a snapshot.
+    // A crash never damages a snapshot, so a damaged snapshot shows that the disk is at fault. In that case, treat the
+    // problem in the log as disk damage too, and not as a torn write.
     if (problem !== null && this.#snapshots.some(id => !this.#opens(id))) return problem
     const intact = this.#snapshots.findLast(id => this.#opens(id))
     const snapshot = intact ?? { endOffset: 0, epoch: 0 }
@@ -153,8 +153,8 @@ class FolderCheck {
     if (snapshot.endOffset < this.startOffset || isBootstrapLost) {
       return `${folder} has no intact snapshot of the records before offset ${this.startOffset}`
     }
-    // Check that the log or a snapshot reaches the synced position. Epochs are compared before offsets, because Kafka
-    // may have replaced uncommitted records with fewer ones of a later epoch, without updating `quorum-synced`.
+    // Check that the log or a snapshot reaches the position in `quorum-synced`. Compare epochs before offsets: Kafka
+    // does not update that file, and may have truncated the log and appended fewer records in a later epoch.
     if (synced === null || [this.end, snapshot].some(end => compareSnapshots(end, synced) >= 0)) return null
     return `${folder} ends at offset ${this.end.endOffset}, but was synced up to offset ${synced.endOffset}`
   }

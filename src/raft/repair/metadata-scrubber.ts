@@ -12,7 +12,7 @@ import type { SnapshotStore, StoredSnapshot } from '../snapshots/snapshot-store.
 import { type BatchVisitor, checkBatches, checkHeader, type FileRange, headerTimeOf } from './batch-check.js'
 
 const RETRY_MS: Millis = 200
-/** How long `scrub` waits for a repair. The repair continues afterwards. */
+/** How long `scrub` waits for a repair. A repair that takes longer continues in the background. */
 const REPAIR_WAIT_MS: Millis = 10_000
 /** How long a follower's request waits for a repair. Without the wait, the follower would ask again at once. */
 const REQUEST_WAIT_MS: Millis = 200

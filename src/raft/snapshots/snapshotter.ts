@@ -46,7 +46,9 @@ export class SnapshotGenerator {
   readonly #options: SnapshotterOptions
   #source: SnapshotSource | null = null
   #countedOffset: number
-  /** The timestamp of the batch at `#countedOffset`, ms since 1970; null if only a snapshot has that batch. */
+  /**
+   * The timestamp of the batch at `#countedOffset`, ms since 1970; null if that offset is known only from a snapshot.
+   */
   #countedTimestamp: number | null = null
   #bytesSince = 0
   #lastTime: Millis

@@ -88,14 +88,20 @@ export class FetchHandler {
   readonly loads: RecordLoads
   /** A callback that records the duration of each fetch; null while metrics are off. */
   onTime: ((elapsed: Millis, isFollower: boolean) => void) | null = null
-  /** Whether a follower must get no records for now. See AbsentReplicas. */
+  /**
+   * Whether a follower must get no records yet, because we have stored a promise that we have sent it nothing since it
+   * was fenced. AbsentReplicas sets this function, and withdraws the promise.
+   */
   withholds: (replicaId: number) => boolean = () => false
   readonly #options: FetchHandlerOptions
   readonly #preferred: PreferredReplicas
   readonly #throttle: LeaderThrottle
   readonly #ahead: ReadAhead
   readonly #waitMsMax: Millis
-  /** A scratch location for `bytesReadable`. It cannot use the partition's own, which the response may still need. */
+  /**
+   * A scratch location for `bytesReadable`. That method must not overwrite the partition's own location, because the
+   * response may still need it.
+   */
   readonly #counted = readLocation()
   readonly #onUnexpected = (error: unknown): void => {
     this.#options.logger.error({ err: error }, 'unexpected error while handling a fetch')
@@ -323,8 +329,8 @@ export class FetchHandler {
 
   /**
    * Returns how many bytes of one partition count towards the fetch's `minBytes`. The result is an estimate if the
-   * records are not in the page cache. If the fetch finds records in an older segment, the result is `minBytes`,
-   * because waiting would add nothing to them.
+   * records are not in the page cache. If the fetch reads from an older segment, the result is `minBytes`, which ends
+   * the wait: that segment will get no more records.
    */
   bytesReadable({ parameters }: FetchOperation, asked: FetchPartition): number {
     const partition = asked.topic?.hosted[asked.index]

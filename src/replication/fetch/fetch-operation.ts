@@ -42,7 +42,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** The response's partitions and fetch session. They are computed once and then cached here. */
   outcome: FetchOutcome | null = null
   readonly #handler: FetchHandler
-  /** Identifies the latest count of all partitions. A partition's byte count is stale if its `countedBy` differs. */
+  /** The id of the latest `#countAll` call. A partition's `countedBytes` is stale if its `countedBy` is another id. */
   #number = 0
   #forgetClose: (() => void) | null = null
   /** The running total of readable bytes across all partitions; -1 before the first count. */

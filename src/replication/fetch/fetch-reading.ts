@@ -99,8 +99,9 @@ export function locateRecords(
 }
 
 /**
- * Whether the offset `bound` is in a later segment than the fetch. A read stops at the end of its segment, so waiting
- * cannot add records then. As in Kafka, a fetch at the log end belongs to the segment that was active when it arrived.
+ * Whether the fetch reads from an earlier segment than the one with the offset `bound`. Waiting cannot add records to
+ * such a fetch, because a read stops at the end of its segment. As in Kafka, a fetch at the log end belongs to the
+ * segment that was active when the fetch arrived.
  */
 export function isOnOlderSegment(asked: FetchPartition, { state }: PartitionLog, bound: number): boolean {
   const { baseOffset } = state.segments[Math.max(0, state.segmentIndexOf(bound))]!

@@ -284,8 +284,8 @@ export class Fetcher {
       const fields = { partition: partition.name, from: partition.log.logEndOffset, to: offset }
       logger.info(fields, `truncating to offset ${offset}: the leader's log diverges`)
     }
-    // This leader makes us truncate, although it has sent us batches in its current epoch. That happens only if one of
-    // those batches had a damaged leader epoch.
+    // The leader tells us to truncate, although we have already appended batches from it in its current epoch. That
+    // happens only if one of those batches had a damaged leader epoch.
     if (this.#appended.has(state)) this.#parts.onBadBatches?.(partition)
     const cause = truncationCause(partition, nodeId, offset, clock.wallTime())
     partition.truncateTo(offset, cause)

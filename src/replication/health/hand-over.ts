@@ -68,7 +68,8 @@ const CHECK_MS: Millis = 200
 const RESIGN_MS: Millis = 1000
 
 /**
- * Hands damaged replicas, and those of a stalled log directory, over to other brokers. It takes them back afterwards.
+ * Lets other brokers take over the work of a replica that is damaged, or whose log directory is stalled. The replica
+ * gets its work back when it is healthy again.
  *
  * It uses only Kafka's protocol. The broker reports a replica's directory as LOST (AssignReplicasToDirs), so the
  * controller removes the replica from the ISR and from leadership. Later the broker reports the real directory, the

@@ -139,9 +139,9 @@ export class LogRetention {
 }
 
 /**
- * Returns the offset below which segments must be removed from the integrity record before retention deletes them. The
- * caller writes the record in the background, so that appends do not wait for its sync. Returns 0 if no such write in
- * advance is needed.
+ * Before retention deletes segments, they must be removed from the log's integrity record. The caller does that in the
+ * background, so that appends do not wait for the sync of that file. This function returns the offset below which the
+ * caller must remove segments, or 0 if the caller has nothing to do.
  */
 function releasedOffset({ log: { state, io }, config }: Partition, { count, doubted }: RetentionPlan): number {
   if (io.mode === 'inline' || config.cleanupPolicy.compact || doubted.length > 0) return 0

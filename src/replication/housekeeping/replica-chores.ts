@@ -9,15 +9,15 @@ import type { Chore, Housekeeping } from './housekeeping.js'
 
 /** The maximum interval between checks for files to remove, in case the wall clock jumps ahead. */
 const SECOND_MS = 1000
-/** The interval between resume points. After a kill, recovery checks only the appends of about this much time. */
+/** How often the logs save a ResumePoint. After a kill, recovery checks only the records appended since then. */
 const RESUME_POINT_MS = 1000
 /** File removal may be delayed this long beyond `file.delete.delay.ms`, so that files are removed in batches. */
 const REMOVAL_MS = 50
-/** The shortest pause between two checks for `flush.ms`, so that logs with close deadlines share a check. */
+/** The shortest pause between two checks for `flush.ms`, so that one check serves all logs with similar deadlines. */
 const FLUSH_PAUSE_MS_MIN = 10
 /**
- * The longest pause between two checks for `flush.ms`. It limits the delay if the wall clock jumps ahead, and the time
- * for which deleted logs stay in the waiting set.
+ * The longest pause between two checks for `flush.ms`. It limits how late a sync can be after the wall clock has jumped
+ * ahead. It also limits how long a deleted log stays in the `waiting` set.
  */
 const FLUSH_PAUSE_MS_MAX = 60_000
 

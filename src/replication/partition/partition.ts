@@ -36,7 +36,9 @@ export interface PartitionHost {
   readonly runJob?: RunBatchJob
   /** The broker's tiered storage, if it has an object store. */
   readonly tier?: Pick<Tier, 'reader'> | null
-  /** True while no majority of the brokers confirms this node's wall clock. Nothing is then deleted for its age. */
+  /**
+   * True while no majority of the brokers agrees with this node's wall clock. Nothing expires by age during that time.
+   */
   readonly isExpirySuspended?: boolean
   /** Monotonic time. */
   now(): Millis
@@ -95,7 +97,7 @@ export class Partition {
   isRemoved = false
   /** True if another replica won an unclean election, until this one rejoins the ISR. ReplicaUpdater sets it. */
   isPassedOver = false
-  /** True while this replica has damaged records that no other replica has intact. ReplicaRepair sets this flag. */
+  /** True while this replica has damaged records, and no other replica has an intact copy. ReplicaRepair sets it. */
   isBeyondRepair = false
   /**
    * True if the running repair is needed only because this follower missed tombstones that the leader's compaction has

@@ -22,9 +22,9 @@ const FINAL_ERRORS: readonly number[] = [
  * appended, and every retry of batch 0 is then out of order. So an empty partition requires sequence 0.
  *
  * Many clients cannot recover if their batch is refused for this reason: librdkafka reports a fatal error, and kafkajs
- * and aiokafka fail every later send. So an empty partition also accepts a later sequence if the preceding batch will
- * never be sent again. That is true in two cases: the preceding batch was written to a deleted partition of the same
- * name, or it was refused with an error that clients do not retry.
+ * and aiokafka fail every later send. There is therefore one exception: an empty partition accepts a later sequence if
+ * the preceding batch will never be sent again. That is true in two cases: the preceding batch was written to a deleted
+ * partition of the same name, or it was refused with an error that clients do not retry.
  */
 export class FirstSequences {
   /**
@@ -38,8 +38,8 @@ export class FirstSequences {
   /** The sequence at which a producer may continue in an empty partition, by partition, producer id and epoch. */
   readonly #next = new Map<string, number>()
   /**
-   * Has an entry for each deleted partition whose producers this broker did not know. The value is an upper bound
-   * (exclusive) for the ids of those producers.
+   * Has an entry for each deleted partition whose list of producers was unknown to this broker. Any producer with an id
+   * below the entry's value may have written to that partition.
    */
   readonly #idsBelow = new Map<string, number>()
   /**

@@ -40,9 +40,9 @@ const ACKS_LEADER = 1
 const ACKS_ALL = -1
 
 /**
- * Appending a batch of at least HEAVY_BYTES is timed and charged to the event loop's time budget. For smaller,
- * uncompressed batches, the timing itself would cost too much. A request with many partitions (METERED_PARTITIONS) is
- * always timed, because each partition may need a slow segment roll.
+ * A costly append is timed and charged to the event loop's time budget, for example if its batch is compressed or has
+ * at least HEAVY_BYTES. For cheap appends, the timing itself would cost too much. A request with many partitions
+ * (METERED_PARTITIONS) is always timed, because each partition may need a slow segment roll.
  */
 const METERED_PARTITIONS = 256
 

@@ -10,7 +10,7 @@ import type { Partition } from '../partition/partition.js'
 import type { Examiner } from './examiner.js'
 import type { AnswerFields, Question } from './peer-tag.js'
 
-/** The approximate maximum of bytes that one digest covers, so that the answer arrives before the request times out. */
+/** One digest covers about this many bytes at most, so that the answer arrives before the request times out. */
 const DIGESTED_BYTES_MAX = 16 * 1024 * 1024
 
 export async function answerQuestion(
@@ -46,8 +46,8 @@ function describeStart({ log, isr, highWatermark }: Partition, fromOffset: numbe
 }
 
 /**
- * Reads intact batches for a repair. Also returns how far this replica has compacted and committed, which decides
- * whether its batches can be combined with those of another replica.
+ * Reads intact batches for a repair. Also returns the offsets up to which this replica is compacted and committed. The
+ * asking broker needs these offsets to decide whether it can combine the batches with those of another replica.
  */
 export async function readForRepair(
   partition: Partition,
@@ -79,7 +79,7 @@ export function cleanedBelow({ log: { state } }: Partition): number {
   return Math.max(state.cleanedOffset, state.integrity.purgedBelow)
 }
 
-/** Whether all replicas that are in sync must have exactly this replica's batches in the range. */
+/** Whether this range can be compared between replicas: every in-sync replica must have the same batches there. */
 export function isComparable(
   partition: Partition,
   { fromOffset, toOffset, leaderEpoch }: Pick<Question, 'fromOffset' | 'toOffset' | 'leaderEpoch'>,

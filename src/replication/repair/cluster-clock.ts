@@ -14,8 +14,9 @@ export interface ClusterClockParts {
 }
 
 /**
- * Another broker's clock, as offsets from our monotonic time (see ClusterClock). `own` is its machine's clock.
- * `confirmed` has the offset that the broker uses, or is empty if the other brokers have not confirmed that offset.
+ * Another broker's clock. Each time is stored as an offset from our monotonic time (see ClusterClock). `own` is the
+ * time of that broker's machine. `confirmed` holds the time that the broker uses, or is empty if no comparison has
+ * confirmed that time.
  */
 interface PeerClock {
   readonly own: Millis
@@ -43,10 +44,10 @@ const LOG_MS: Millis = 300_000
  * set or the machine sleeps. So we notice a jump of our own clock as soon as we read it, and keep using the old offset.
  * A comparison with the other brokers then decides which time we use:
  *
- *   most brokers agree                          their time, even if our own clock differs
- *   no majority, our confirmed time still fits  our time, which stays confirmed
- *   no majority, another broker is confirmed    that broker's time
- *   otherwise                                   the latest of all times, and nothing expires by time
+ *   most brokers agree                             their time, even if our own clock differs
+ *   no majority, a clock shows our confirmed time  our time, which stays confirmed
+ *   no majority, another broker is confirmed       that broker's time
+ *   otherwise                                      the latest of all times, and nothing expires by time
  *
  * A broker trusts its own clock if the cluster has no other broker that supports this comparison.
  */
@@ -85,7 +86,10 @@ export class ClusterClock {
     return { wallTime: this.#parts.clock.wallTime(), confirmedTime: this.#isConfirmed ? this.#wallTime() : -1 }
   }
 
-  /** Returns the time against which ages are measured, or -Infinity while the clock is unconfirmed. */
+  /**
+   * Returns the current time for decisions about expiry. While the clock is unconfirmed, returns -Infinity, so that
+   * nothing expires.
+   */
   expiryTime(): Millis {
     const wallTime = this.#wallTime()
     return this.#isConfirmed || !this.#hasPeers ? wallTime : -Infinity
@@ -144,8 +148,8 @@ export class ClusterClock {
     const asking = this.#peerIds.slice(0, ASKED_MAX).map(async id => {
       const answer = await this.#askOffset(id)
       answers.push(answer)
-      // Adopt a confirmed time at once, without waiting for slower brokers. Records get timestamps during the
-      // comparison, and our own clock may be wrong.
+      // If our clock is unconfirmed, it may be wrong, and records get timestamps while we wait for slow brokers. So
+      // adopt another broker's confirmed time as soon as its answer arrives.
       if (!this.#isConfirmed) this.#offset = answer?.confirmed[0] ?? this.#offset
     })
     await pauseUntil(
@@ -187,8 +191,8 @@ export class ClusterClock {
     this.#offset = trusted ?? this.#offset
     const isSupported = all.some(offset => this.#agree(offset, this.#offset))
     this.#isConfirmed = trusted !== undefined || (this.#isConfirmed && isSupported)
-    // If no time is confirmed, use the latest one. With it, we reject no record for a timestamp in the future, and no
-    // other broker treats the timestamps that we assign as expired.
+    // If no time is confirmed, use the latest time of all clocks. We then never reject a valid timestamp as being in
+    // the future, and no other broker treats the timestamps that we assign as expired.
     if (!this.#isConfirmed) this.#offset = Math.max(this.#offset, ...others, this.#isOutvoted ? -Infinity : own)
     this.#isOutvoted = !this.#agree(own, this.#offset) && (this.#isConfirmed || this.#isOutvoted)
     const [nearest] = others.sort((left, right) => Math.abs(left - own) - Math.abs(right - own))

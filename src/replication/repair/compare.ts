@@ -10,7 +10,7 @@ import type { SourceParts } from './sources.js'
  *
  * - fine: no other replica contradicts this one, or at least one other replica agrees with it;
  * - wrong: another replica has records that this one lacks, or two others agree with each other but not with this one;
- * - undecided: the other replicas have different batches, but no two replicas agree;
+ * - undecided: every replica has different batches, so there is no majority;
  * - unanswered: none of the other replicas has answered.
  */
 export type Verdict = 'fine' | 'wrong' | 'undecided' | 'unanswered'
@@ -22,7 +22,7 @@ export async function compareRange(parts: SourceParts, partition: Partition, own
   const place = { topicId: partition.topic.id, partition: partition.index, leaderEpoch: partition.leaderEpoch }
   const question = { action: 'digest', ...place, fromOffset, toOffset }
   const others = partition.isr.filter(id => id !== nodeId && findLineageId(image()?.cluster.broker(id)) !== null)
-  // Each replica first asks the one with the next higher node id. With three replicas, every pair is then compared.
+  // Each replica first asks the replica with the next higher node id, so three replicas cover all three pairs.
   const dissenters: Answer[] = []
   const silent = new Set<number>()
   for (const id of [...others.filter(id => id > nodeId).sort(), ...others.filter(id => id < nodeId).sort()]) {
@@ -31,8 +31,8 @@ export async function compareRange(parts: SourceParts, partition: Partition, own
     if (theirs?.kind !== 'intact' || !isComparable(partition, question, nodeId)) continue
     const isWhole = theirs.nextOffset === toOffset
     const isSame = isWhole && theirs.digest === own.digest
-    // One matching replica is enough only if the range has no gaps. Two replicas may have copied the same hole, so for
-    // a range with gaps we ask all of them.
+    // If the range has no gaps, one replica with the same digest is enough. If it has gaps, ask all replicas, because
+    // the matching replica may lack the same records as we do.
     if (isSame && own.offsetCount === toOffset - fromOffset) return 'fine'
     if (theirs.offsetCount > own.offsetCount && theirs.offsetCount === theirs.nextOffset - fromOffset) return 'wrong'
     if (isSame || !isWhole || theirs.offsetCount < own.offsetCount) continue

@@ -1,7 +1,8 @@
 /**
  * A private tagged field of a partition in a Fetch response, in which the leader explains which records it has deleted
- * on purpose. The leader sends it only to a follower that has yet to pass the leader's log start offset, a gap in the
- * log, or a tombstone or transaction marker that compaction has removed. Kafka's followers ignore the field.
+ * on purpose. The leader sends the field only while the follower has not caught up with all deletions: the leader's log
+ * starts later, or a gap or a removed tombstone or transaction marker lies ahead of the fetch offset. Kafka's followers
+ * ignore the field.
  */
 
 import type { Reader } from '#protocol/reader.js'
@@ -15,7 +16,10 @@ const VALUE_BYTES = 32
 /** The size of the field with its tag and length. */
 export const DELETION_NOTES_BYTES = 4 + VALUE_BYTES
 
-/** The leader's offsets of the same names: see IntegrityRecord, and the function `cleanedBelow`. */
+/**
+ * Offsets that tell where the leader has deleted or compacted records. IntegrityRecord and the function `cleanedBelow`
+ * define them.
+ */
 export interface DeletionNotes {
   readonly deletedBelow: number
   readonly purgedBelow: number
@@ -61,8 +65,8 @@ export function readDeletionNotes(reader: Reader, size: number): DeletionNotes {
  * before the follower appends fetched batches.
  *
  * If the leader's compaction has removed a tombstone or marker that the follower never fetched, the follower's older
- * records may still hold the deleted value or the unfinished transaction. The repair replaces those records. It is not
- * needed if the leader had already applied that tombstone to the older records when the follower copied them.
+ * records may still hold the deleted value or the unfinished transaction. The repair replaces those records. No repair
+ * is needed if the leader had already compacted the deleted value away before the follower fetched the older records.
  */
 export function checkPurged(
   partition: Partition,

@@ -4,7 +4,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { Segment } from '#storage/segment/segment.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 
-/** A segment that was examined within this time is not examined again before another replica copies its batches. */
+/** A segment is examined before another replica copies its batches, unless its last examination is this recent. */
 const RECENT_MS: Millis = 60_000
 
 type OnRebuilt = (log: PartitionLog, reason: string) => void

@@ -1,4 +1,4 @@
-/** Asks the other replicas what a log should have, when its own files cannot tell. */
+/** Asks the other replicas which records a log should have, if the log's own files no longer show that. */
 
 import { SegmentReading } from '#storage/integrity/segment-reading.js'
 import type { PartitionLog } from '#storage/log/log.js'
@@ -9,14 +9,14 @@ import { type Answer, askPeer } from './peer-tag.js'
 import type { SourceParts } from './sources.js'
 
 /**
- * Finds out what a log has lost, if its integrity record is missing or outdated. A log without its record may have lost
- * segments too, so this function asks the other replicas, and marks these parts for repair:
+ * Finds out what a log has lost, if its integrity record is missing or outdated. Whatever removed that file may have
+ * removed segments too, so this function asks the other replicas, and marks these parts for repair:
  *
  * - the offsets before the log's start, if an in-sync replica has them;
  * - the gaps between the log's segments;
- * - all compacted segments, if the record is an outdated copy.
+ * - all compacted segments, if an older copy has replaced the integrity record.
  *
- * If the replicas that could tell do not answer, the log stays in doubt (`isDoubted`), and a later call tries again.
+ * If the answer of a needed replica is missing, `isDoubted` stays true, and a later call tries again.
  */
 export async function settleDoubt(parts: SourceParts, partition: Partition, nowMs: number): Promise<void> {
   const { log } = partition
@@ -26,8 +26,8 @@ export async function settleDoubt(parts: SourceParts, partition: Partition, nowM
   if (partition.log !== log || log.isClosed || log.state.truncations !== truncations) return
   if (integrity.isStartDoubted && !settleStart(partition, answers, nowMs)) return
 
-  // A witness is a replica that still has its integrity record. Marking a gap is harmless if compaction has left it,
-  // because the witness then supplies no batches for that gap.
+  // A witness is a replica that still has its integrity record. With a witness, we mark every gap for repair. That does
+  // no harm to a gap that compaction has left, because the witness has no batches to fill it with.
   const hasWitness = answers.some(answer => answer?.kind === 'intact')
   if ((gaps.length > 0 || integrity.isStale) && !hasWitness && answers.includes(null)) return
   if (integrity.isStale) {
@@ -52,8 +52,8 @@ export async function settleDoubt(parts: SourceParts, partition: Partition, nowM
 }
 
 /**
- * Returns each closed segment whose batches end before the next segment begins, with the offset at which they end.
- * Reports a segment that cannot be read as suspect.
+ * Finds the gaps between segments. Returns each segment that is followed by a gap, with the offset at which the gap
+ * begins. If a segment cannot be read, reports it as possibly damaged.
  */
 async function findGaps({ state }: PartitionLog): Promise<[Segment, number][]> {
   const gaps: [Segment, number][] = []
@@ -87,7 +87,10 @@ function settleStart(partition: Partition, answers: readonly (Answer | null)[], 
   return true
 }
 
-/** Raises the log start offset past missing records at the log's start, if all other replicas have deleted them too. */
+/**
+ * If this log lacks its first records and all other replicas have deleted them, raises the log start offset past those
+ * records.
+ */
 export async function dropExpiredStart(parts: SourceParts, partition: Partition, missingEnd: number): Promise<void> {
   const { log } = partition
   const answers = await askStarts(parts, partition)

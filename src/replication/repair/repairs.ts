@@ -207,8 +207,8 @@ export class Repairs {
    * Whether a damaged replica should leave the ISR, and with it any leadership.
    *
    * The replica stays if all other members of the ISR are damaged in the same place, or if its repair has only just
-   * begun. It also stays if producers need it to reach `min.insync.replicas`, unless it is a leader with damage above
-   * the high watermark. The followers of such a leader cannot catch up, so nothing could be committed anyway.
+   * begun. It also stays if the ISR would otherwise fall below `min.insync.replicas`. That last rule does not apply to
+   * a leader with damage above the high watermark: its followers cannot catch up, so nothing could be committed anyway.
    */
   isOut(partition: Partition): boolean {
     const repair = this.#repairs.get(partition)

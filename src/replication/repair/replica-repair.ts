@@ -15,7 +15,7 @@ export interface ReplicaRepairParts extends SourceParts {
 
 export type RepairReport = ScrubStatus['repairs'][number]
 
-/** How many attempts of a repair read a damaged segment again, because a read error of the disk may be transient. */
+/** This many attempts of a repair read the damaged segment again, because the disk's read error may be transient. */
 const REEXAMINATIONS = 3
 /** The minimum time between two examinations of a suspected segment, so that false alarms cannot keep the disk busy. */
 const EXAMINE_PAUSE_MS: Millis = 2000
@@ -78,7 +78,7 @@ export class ReplicaRepair {
     this.#renewals++
   }
 
-  /** Whether the damage has changed or `renew` was called since the last attempt. The next one then need not wait. */
+  /** Whether the damage has changed or `renew` was called since the last attempt. If so, a retry need not wait. */
   get hasNews(): boolean {
     return this.#attempted !== this.#situation
   }
@@ -127,8 +127,8 @@ export class ReplicaRepair {
     for (const segment of [...log.state.segments]) {
       const kind = segment.damage[0]?.kind
       const isRepeated = kind === 'batches' && this.attempts > 0 && this.attempts <= REEXAMINATIONS
-      // The scrubber may examine the segment so often that the pause never ends. So count the pause from the start of
-      // this repair, if that is earlier than the last examination.
+      // The pause normally counts from the segment's last examination, but frequent scrubs could then extend it
+      // forever. So count it from the start of this repair, if that is earlier.
       const pausedMs = now() - Math.min(examiner.examinedAt(segment), this.#beganAt)
       const isDue = suspects.has(segment.baseOffset) && pausedMs >= EXAMINE_PAUSE_MS
       if (segment.isRemoved || !(kind === 'unexamined' || isRepeated || isDue)) continue
@@ -160,8 +160,8 @@ export class ReplicaRepair {
       )
     for (const segment of partition.log.state.damagedSegments) {
       if (segment.isRemoved || !segment.needsRewrite || segment.damage[0]!.kind === 'unexamined') continue
-      // If the last attempt missed records, first check in a trial run that all are available now. This avoids copying
-      // the whole segment in vain.
+      // If the last attempt found no source for some records, first check in a trial run that all records are available
+      // now. This avoids copying the whole segment in vain.
       if (this.findings.missing.length > 0 && !(await run(segment, true))) continue
       findings.givenUp.length = 0
       if (!(await run(segment, false))) continue
@@ -180,7 +180,7 @@ export class ReplicaRepair {
     this.#logMissing()
   }
 
-  /** Logs the offsets that no replica has intact, as soon as every replica has answered. Does not repeat a message. */
+  /** Once all replicas have answered, logs the offsets for which none has an intact copy. Does not repeat a message. */
   #logMissing(): void {
     const { partition, findings } = this
     const ranges = formatRanges(findings.missing)

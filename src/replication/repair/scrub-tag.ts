@@ -34,12 +34,13 @@ const ScrubStatusMessage = message({
     /** The progress of the scrubs that operators have requested. The numbers remain until the next scrub starts. */
     requested: struct({ isRunning: bool, checkedBytes: int64, totalBytes: int64 }),
     /**
-     * What the requested scrubs could not check or decide: at most ten phrases, each to be printed after a node's name.
+     * The checks that the requested scrubs could not complete, such as 'could not check its metadata log'. There are at
+     * most ten phrases, each to be printed after a node's name.
      */
     doubts: array(string),
     /** The bytes that this process has checked, in the background or on request. */
     checkedBytes: int64,
-    /** When the last complete pass over all logs ended, ms since 1970; -1 if none has in this process. */
+    /** When the last complete pass over all logs ended, ms since 1970; -1 if this process has not completed a pass. */
     lastPassMs: int64,
     /** The number of replicas that are damaged now. `damaged` lists the first 1,000. */
     damagedCount: int32,
@@ -50,7 +51,9 @@ const ScrubStatusMessage = message({
         /** What is wrong with the first damaged segment, as a sentence that names the file. */
         reason: string,
         ranges: array(range),
-        /** The part of `ranges` that no replica could supply in the last attempt. Empty before the first one ends. */
+        /**
+         * The part of `ranges` that no replica could supply in the last repair attempt. Empty until an attempt ends.
+         */
         missing: array(range),
         /** The replicas that did not answer in the last attempt. They may have the missing records. */
         unreachable: array(int32),
@@ -74,7 +77,9 @@ const ScrubStatusMessage = message({
     ),
     /** How far this node's clock is ahead of the other brokers' clocks, in ms; 0 if unknown. */
     clockSkewMs: int64,
-    /** Whether this node deletes and expires nothing by time, because no majority confirms its clock. */
+    /**
+     * True if time-based retention and expiry are paused, because no majority of brokers confirms this node's clock.
+     */
     isExpirySuspended: bool,
   },
 })

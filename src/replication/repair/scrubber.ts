@@ -41,11 +41,12 @@ const DOUBTS_MAX = 10
 export class Scrubber {
   /** The progress of the scrubs that operators have asked for. */
   requested = { isRunning: false, checkedBytes: 0, totalBytes: 0 }
-  /** What the requested scrubs could not check or decide. */
+  /** Describes each check that the requested scrubs could not complete, and each comparison that had no majority. */
   readonly doubts = new Set<string>()
   readonly #parts: ScrubberParts
   /**
-   * The replicas that a requested scrub has yet to check, each with its active segment's base offset at the request.
+   * The replicas that a requested scrub has yet to check. Each value is the base offset of the segment that was active
+   * when the scrub was requested.
    */
   readonly #waiting = new Map<Partition, number>()
   readonly #passEndedAt = new Map<LogDirectory, Millis>()
@@ -59,7 +60,10 @@ export class Scrubber {
     this.#parts = parts
   }
 
-  /** The time by which all online directories had completed a pass, ms since 1970; -1 before that. */
+  /**
+   * The time at which the least recently scrubbed online directory completed its pass, ms since 1970. It is -1 until
+   * every online directory has completed a pass.
+   */
   get lastPassMs(): Millis {
     const online = this.#parts.replicas.directories.filter(({ offline }) => offline === null)
     return online.length === 0 ? -1 : Math.min(...online.map(directory => this.#passEndedAt.get(directory) ?? -1))

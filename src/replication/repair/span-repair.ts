@@ -47,8 +47,8 @@ export class SpanRepair {
   readonly #findings: Findings
   readonly #options: SpanOptions
   /**
-   * The offsets for which we prefer other replicas to our own log. Within damage, bytes that look like an intact batch
-   * may really be part of a record's value.
+   * The damaged offsets, which we prefer to copy from other replicas. In the damaged part of our own file, bytes that
+   * look like an intact batch may really be part of a record's value.
    */
   #doubted: OffsetRange = { fromOffset: 0, toOffset: 0 }
   #isWide = false
@@ -82,8 +82,8 @@ export class SpanRepair {
   }
 
   /**
-   * The offset below which this replica may have removed tombstones or markers. For records that are older than the
-   * integrity record, we must assume that it has done so wherever the cleaner has been.
+   * The offset below which this replica may have removed tombstones or markers. The integrity record does not know
+   * about compactions that ran before it was created, so we assume that those removed tombstones too.
    */
   get #ownPurgedBelow(): number {
     const { integrity, cleanedOffset } = this.#log.state
@@ -115,8 +115,8 @@ export class SpanRepair {
   }
 
   /**
-   * Returns the segments that a wide repair replaces. These are the closed segments up to the last damaged one, or up
-   * to the last tombstone or marker that this replica has removed, whichever is later.
+   * Returns the segments that a wide repair replaces. They begin at the start of the log, and are all closed. They
+   * cover every damaged segment, and every offset at which this replica has removed a tombstone or marker.
    */
   #wideSpan(): Segment[] {
     const { state } = this.#log
@@ -162,8 +162,8 @@ export class SpanRepair {
     let withGap: Piece | null = null
     const damagedToo: number[] = []
     /**
-     * The sources that have compacted too far, or have moved these offsets to tiered storage. They count as
-     * unreachable, so the offsets are not declared lost, and a later attempt asks again.
+     * The replicas whose compaction is too far ahead of the earlier sources, or that have moved these offsets to tiered
+     * storage. We count them as unreachable, so that the offsets are not declared lost and a later attempt asks again.
      */
     const ahead: number[] = []
 
@@ -242,8 +242,9 @@ export class SpanRepair {
   }
 
   /**
-   * Whether a source with this `purgedBelow` may supply the batches from `offset` on. It may if it has removed no
-   * tombstone from `offset` on, or if all earlier sources had already applied the tombstones that it has removed.
+   * Whether a source with this `purgedBelow` may supply the batches from `offset` on. The danger is a tombstone at or
+   * after `offset` that this source has removed. The source is safe if there is no such tombstone, or if all earlier
+   * sources have already compacted away the values that those tombstones deleted.
    */
   #mayFollow(purgedBelow: number, offset: number): boolean {
     return purgedBelow <= Math.max(offset, this.#cleanedBelow)

@@ -24,8 +24,8 @@ export function formatAbsences(lineage: string, absences: StoredAbsence[]): Buff
 }
 
 /**
- * Parses the file. Returns no statements if it is damaged, or if it was written in another lineage, which means that
- * Kafka or an older Ottla has run on this node since.
+ * Parses the file. Returns an empty list if the file is damaged. Also returns an empty list if the file names another
+ * `lineage`, which means that Kafka or an older Ottla has run on this node since the file was written.
  */
 export function parseAbsences(lineage: string, file: Buffer): StoredAbsence[] {
   if (file.length <= CHECKSUM_BYTES || file.readUInt32BE() !== crc32c(file, CHECKSUM_BYTES, file.length)) return []

@@ -11,8 +11,8 @@ import { ignoreLogError } from '../replication-error.js'
 import { ABSENCE_FILE, formatAbsences, parseAbsences, type StoredAbsence } from './absence-file.js'
 
 /**
- * How long we wait after a metadata change before we make statements. A fenced broker that fetches during this time
- * does not count as absent.
+ * How long we wait after a metadata change before we record which brokers are absent. A fenced broker that fetches
+ * during this time does not count as absent.
  */
 const QUIET_MS: Millis = 1000
 
@@ -28,14 +28,14 @@ type Ports = { readonly disk: Disk; readonly clock: Clock; readonly logger: Logg
  * be stored before the sync completes, because the controller believes it only if the log still reaches that offset.
  * See `absence-proof.ts`.
  *
- * Invariant: we send no records to a broker while the file of statements may name it, even after a power failure.
+ * Invariant: before we send records to a broker, we durably remove that broker from all stored statements.
  */
 export class AbsentReplicas implements MetadataSubscriber {
   readonly name = 'absent replicas'
   readonly #replicas: Replicas
   readonly #folder: string
   readonly #ports: Ports
-  /** The statements, by topic id and partition. */
+  /** The latest Absence that each replica has recorded, by topic id and partition. */
   readonly #absences = new Map<string, StoredAbsence>()
   /** The brokers that `#absences` names. */
   #named: ReadonlySet<number> = new Set()
@@ -93,8 +93,8 @@ export class AbsentReplicas implements MetadataSubscriber {
   }
 
   /**
-   * Withdraws the statements about a broker that fetches. Returns true if the broker must get no records yet, because
-   * the file on disk may still name it.
+   * Called when a broker fetches. Removes the broker from all absences. Returns true if the broker must get no records
+   * yet, because the file on disk may still list it as absent.
    */
   #onFetch(brokerId: number): boolean {
     if (this.#timer !== null) this.#heard.add(brokerId)
@@ -106,7 +106,7 @@ export class AbsentReplicas implements MetadataSubscriber {
     return this.#stored?.has(brokerId) ?? true
   }
 
-  /** Removes the brokers for which `isWrong` is true from all statements. Returns whether any statement has changed. */
+  /** Removes the brokers for which `isWrong` is true from all absences. Returns whether any absence has changed. */
   #withdraw(isWrong: (broker: Absence['brokers'][number], absence: StoredAbsence) => boolean): boolean {
     let isChanged = false
     for (const [key, absence] of this.#absences) {
@@ -125,7 +125,7 @@ export class AbsentReplicas implements MetadataSubscriber {
     this.#timer = clock.at(clock.now() + QUIET_MS, () => this.#check())
   }
 
-  /** Withdraws the statements that the controller would ignore, and makes new ones. */
+  /** Removes the outdated absences, which the controller would ignore, and records the brokers that are absent now. */
   #check(): void {
     this.#timer = null
     const { cluster, topics } = this.#replicas.image!
@@ -147,14 +147,14 @@ export class AbsentReplicas implements MetadataSubscriber {
   }
 
   /**
-   * Makes a statement about `brokers` and syncs the log, unless a statement of this leader epoch already names them
-   * all. Returns whether it has made a new statement.
+   * Records that `brokers` are absent, and syncs the log. Does nothing if the partition's absence for this leader epoch
+   * already names them all. Returns whether it has recorded a new absence.
    */
   #state(partition: Partition, brokers: Absence['brokers']): boolean {
     const { topic, index, leaderId, leaderEpoch, isr, log } = partition
     const { nodeId } = this.#replicas
-    // A replica outside the ISR makes no new statement, but keeps its old one. If it was the leader before a crash, the
-    // controller's proof needs that old statement.
+    // A replica outside the ISR records no new absence, but keeps its old one. If the replica was the leader before a
+    // crash, the controller needs that old absence for an unclean recovery.
     if (brokers.length === 0 || leaderId === NO_LEADER || !isr.includes(nodeId)) return false
     const known = this.absenceOf(partition)
     const isNamed = ({ id }: { readonly id: number }) => known!.brokers.some(broker => broker.id === id)
@@ -202,7 +202,7 @@ export class AbsentReplicas implements MetadataSubscriber {
     }
     if (this.#absences.size === 0) return remove()
     const content = formatAbsences(this.#lineage!, [...this.#absences.values()])
-    // If the write fails, remove the file. Having no statements is always safe, and a full disk must not keep a
+    // If the write fails, remove the file. Having no stored absences is always safe, and a full disk must not keep a
     // follower from catching up.
     await disk.replaceFileAsync(path, content, () => this.#isClosed).catch(remove)
   }

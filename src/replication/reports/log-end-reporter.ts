@@ -11,7 +11,7 @@ import { ignoreLogError } from '../replication-error.js'
 import type { TopicIndex } from '../topic-index.js'
 import type { AbsentReplicas } from './absent-replicas.js'
 
-/** The maximum number of replicas reported per heartbeat. Each takes at most 162 bytes, plus its absence. */
+/** The maximum number of replicas reported per heartbeat. Each takes at most 162 bytes, plus its `absences` field. */
 const REPLICAS_MAX = 4000
 /** The number of recent leader epochs reported per log. A few suffice, because logs diverge only near the end. */
 const EPOCHS_MAX = 8

@@ -9,7 +9,7 @@ import { entriesToGiveUp, type SetAsideLimits } from './limits.js'
 export interface KeeperParts {
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
-  /** Returns the wall time against which ages are measured. The default is `clock.wallTime`. */
+  /** Returns the current wall time for decisions about expiry. The default is `clock.wallTime`. */
   readonly expiryTime?: () => number
   readonly logger: Logger
   readonly limits: SetAsideLimits

@@ -11,13 +11,13 @@ export const SUCCESS = 'OK'
 export const NOT_LOGGED_IN = '<not logged in>'
 
 const WINDOW_MS: Millis = 10_000
-/** The maximum number of lines per action and window for successful changes. */
+/** Each action may log at most this many lines about successful changes within WINDOW_MS. */
 const SUCCESSES_MAX = 2000
-/** The maximum number of lines per action and window for failed changes. */
+/** Each action may log at most this many lines about failed changes within WINDOW_MS. */
 const FAILURES_MAX = 100
 /** The length at which texts are cut. It leaves room for the longest topic name with its prefix 'topic '. */
 const TEXT_LENGTH_MAX = 300
-/** The number of details per line. Further details go on further lines, so that a long list cannot hide an entry. */
+/** The number of details per line. A longer list continues on further lines, so that no detail is cut off. */
 const DETAILS_PER_LINE = 50
 /** The maximum number of principals that are named in the report about omitted lines. */
 const PRINCIPALS_MAX = 10
@@ -52,8 +52,8 @@ interface Allowance {
 /**
  * Writes one line for each administrative change, at a bounded rate.
  *
- * Each action has its own limit of lines for successes, and another for failures. So a deletion is still logged during
- * a flood of other changes, or of refused requests, which any client can send.
+ * Each action has one limit for successes and another for failures. So a flood of other changes cannot keep a deletion
+ * out of the log. Neither can a flood of refused requests, which any client can cause.
  */
 export class AuditLog {
   readonly #clock: Clock

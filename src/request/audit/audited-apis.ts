@@ -60,7 +60,10 @@ export interface Change {
 export interface AuditScene {
   readonly context: RequestContext
   readonly image: MetadataImage
-  /** The id of the delegation token that the request names by its HMAC, which is secret. Null if there is none. */
+  /**
+   * The id of the delegation token that the request refers to, or null. The request has only the token's HMAC, which is
+   * secret and must not be logged.
+   */
   readonly tokenId: string | null
   /** Whether the sender has the permissions of a broker. */
   mayActAsBroker(): boolean
@@ -376,8 +379,8 @@ function transactionRows(): Row[] {
           return byResult(`producer ${producerId}`, steps, step => step)
         })
       },
-      // Coordinators end every transaction with this request, which is not audited. Any other sender is an
-      // administrator who aborts a hanging transaction.
+      // Do not audit this request if it comes from a coordinator, which sends it at the end of every transaction. Any
+      // other sender is an administrator who aborts a hanging transaction.
       (_, { context: { connectionId, clientId }, mayActAsBroker }) =>
         connectionId !== OWN_PROCESS && !(COORDINATOR_CLIENT.test(clientId ?? '') && mayActAsBroker()),
     ),

@@ -15,7 +15,7 @@ import { type AuditedApi, type AuditScene, auditedApis, type Change } from './au
 /** The number of offset commits that are logged for one connection and group. See `#isRoutineCommit`. */
 const COMMITS_MAX = 3
 const COMMIT_PERIOD_MS: Millis = 120_000
-/** This limit and the next bound the memory that the counts of commits take. */
+/** This limit and GROUP_ID_LENGTH_MAX bound the memory that is used for counting offset commits. */
 const COMMITTERS_MAX = 10_000
 const GROUP_ID_LENGTH_MAX = 300
 /** The web console resets offsets on a connection that stays open, so its commits never count as routine. */

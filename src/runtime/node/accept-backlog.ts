@@ -3,7 +3,7 @@ import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import type { Millis } from '../ports.js'
 import { idleTime, now } from './real-time.js'
 
-/** If the event loop has been busy for this long between two connections, more of them may be waiting. */
+/** If the event loop was busy for this long between two accepted connections, more connections may be waiting. */
 const BUSY_MS: Millis = 5
 /** The most connections that are accepted in one round of the event loop. */
 const ACCEPTS_MAX = 256

@@ -10,11 +10,11 @@ export interface TreeOptions {
 }
 
 const IS_WINDOWS = process.platform === 'win32'
-/** All descendants inherit this variable, so we find them even after they have left the process group. */
+/** An environment variable that all descendants inherit. It identifies them even after they leave the process group. */
 const MARK = 'OTTLA_PROCESS_TREE'
 /**
  * A shell script that reads process group ids from its standard input. When the input ends, the script kills those
- * groups, and all processes whose environment has the mark that is passed as $0.
+ * groups, and all processes that have this tree's MARK in their environment. The script gets the mark as $0.
  */
 const GUARD =
   'while read id; do ids="$ids -$id"; done; kill -s KILL -- $ids; ' +

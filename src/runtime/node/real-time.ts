@@ -14,7 +14,7 @@ const isFakeAtLoad = [timers.setTimeout, timers.setImmediate].some(isFake)
 const { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } = timers
 const TIMER_MS_MAX: Millis = 0x7fffffff
 /**
- * Timers with a longer delay than this are referenced before they are cancelled, to avoid a leak.
+ * Before we cancel a timer whose delay is longer than this, we call its `ref()`, to avoid a memory leak.
  *
  * Node.js has one list of timers for each delay. If the last timer of a list is cancelled while it is unreferenced,
  * Node.js keeps the empty list until it is due. That saves work for frequent timeouts, but the lists of long delays

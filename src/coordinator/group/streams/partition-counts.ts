@@ -84,7 +84,8 @@ function repartitionCounts(subtopologies: readonly Subtopology[], existing: Part
       largestCount(subtopology.repartitionSourceTopics.map(nameOf), name => counts.get(name)),
     )
 
-  // A subtopology is ready once the count of one of its inputs is known. Its sink topics then inherit the largest.
+  // A subtopology is ready once the partition count of at least one input topic is known. Its sink topics then get the
+  // largest partition count among its inputs.
   const progress = Uint8Array.from(subtopologies, each => (largestInput(each) > -Infinity ? READY : WAITING))
   for (let index = progress.indexOf(READY); index >= 0; ) {
     progress[index] = DONE

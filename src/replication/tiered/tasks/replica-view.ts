@@ -40,7 +40,7 @@ export function restoreLostEpochs({ metadata }: TieringContext, partition: Parti
     earlier.push(...epochsBetween(segment.epochs, fromOffset, endOffset + 1))
     reached = endOffset + 1
   }
-  // A follower waits until its remote log metadata reaches the epochs that the log knows. Epochs can only be prepended,
-  // so those of the missing segments could not be inserted later.
+  // A follower's remote log metadata may be behind. The follower waits until that metadata has all segments up to the
+  // log's first known epoch. Epochs can only be prepended, so a hole between them could not be filled later.
   if (partition.isLeader || reached >= knownFrom) log.prependEpochs(earlier)
 }
