@@ -1,9 +1,9 @@
 /**
- * Three files beside the metadata log, which Kafka and earlier versions ignore:
+ * Three files beside the metadata log record its history. Kafka and earlier versions of Ottla ignore them.
  *
- *   quorum-history     each epoch's offset range up to the newest snapshot, as the log will delete those records
+ *   quorum-history     the offset range of each epoch before the newest snapshot; outlives the deleted records
  *   quorum-committed   committed offsets with their epochs; the last intact entry counts
- *   quorum-synced      synced end offsets with their epochs, to tell lost records from a torn write
+ *   quorum-synced      offsets up to which the log was synced, with their epochs; shows if synced records were lost
  *
  * Each entry ends with a CRC-32C. A missing or damaged file is not an error: the history is just less complete.
  */

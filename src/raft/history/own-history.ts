@@ -20,7 +20,10 @@ import {
 import { PositionFile, SYNCED_NAME, writeHistoryFile } from './history-files.js'
 import { spanOfSnapshot } from './history-reader.js'
 
-/** Tracks this node's log history as the log changes, and saves it in the files of `history-files.ts`. */
+/**
+ * Tracks the history of this node's metadata log, which is the offset range of each epoch. Saves that history in the
+ * files that `history-files.ts` describes.
+ */
 export class OwnHistory {
   readonly #disk: Disk
   readonly #folder: string
@@ -55,7 +58,7 @@ export class OwnHistory {
     this.#syncedFile.clear()
   }
 
-  /** Records that the log is on disk up to `end`. If the next start finds less, the log is damaged. */
+  /** Records that the log is on disk up to `end`. If the log is shorter after a restart, it is damaged. */
   synced(end: EpochEnd): void {
     this.#syncedFile.append(end)
   }

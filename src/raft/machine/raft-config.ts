@@ -36,9 +36,9 @@ export interface RaftConfig {
    * Makes elections faster than in Kafka:
    *
    * - a voter that starts without a leader sends pre-votes immediately;
-   * - a former leader that restarts names preferred candidates;
-   * - a candidate that lost, or that could only win with voters that are down, tries again soon;
-   * - a follower sends changes of its voter entry to a new leader sooner.
+   * - a former leader that restarts names the other voters as its preferred successors;
+   * - a candidate tries again soon if it has lost, or could only win with voters that are down;
+   * - a follower waits less before it sends UpdateRaftVoter to a new leader.
    */
   readonly quickElections: boolean
   /** How long a leader that shuts down waits for the acknowledgements of its resignation. */

@@ -64,8 +64,8 @@ export class ResponseBytes {
       if (!isIntact(buffer, at) || checkHeader(buffer, at, next, epoch) !== null) return false
       next = batch.lastOffset(buffer, at) + 1
     }
-    // The last batch may be cut off by the end of the buffer. But a batch with a damaged length also looks incomplete,
-    // so check that the rest really is shorter than the batch claims to be.
+    // The remaining bytes must be a batch that the end of the buffer has cut off. If its length field says that it fits
+    // into the buffer, the batch is damaged.
     return (
       next > offset &&
       (buffer.length - at < batch.LOG_OVERHEAD_BYTES || batch.sizeInBytes(buffer, at) > buffer.length - at)

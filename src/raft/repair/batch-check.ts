@@ -17,8 +17,9 @@ export interface FileRange {
 }
 
 /**
- * Checks the first `size` bytes of a file. Yields the ranges that the caller must read, so that the caller decides
- * whether to wait for the disk. Returns what is wrong with the first damaged batch, or null.
+ * Checks the batches in the first `size` bytes of a file. It does no I/O itself: it yields each byte range that it
+ * needs, and the caller reads that range, synchronously or not. Returns what is wrong with the first damaged batch, or
+ * null.
  */
 export function* checkBatches(size: number, visit: BatchVisitor): Generator<FileRange, string | null, Buffer> {
   let wanted = CHUNK_BYTES

@@ -1,4 +1,4 @@
-/** Checks the metadata folder of a node that starts, before the recovery of the log changes any file. */
+/** Checks the metadata folder at startup, before log recovery changes any file. */
 import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
 import { epochCheckpointName, offsetOfName } from '#storage/file-names.js'
@@ -47,7 +47,7 @@ export function repairFolder(options: FolderCheckOptions): string | null {
   if (!check.isReplicated) return null
   const election = readElection(disk, folder)
   const electionPath = `${folder}/${quorumStateName}`
-  // No checksum covers the epoch of a batch or the file `quorum-state`. If the two disagree, either may be wrong.
+  // Neither `quorum-state` nor the epoch of a batch has a checksum. If they disagree, either may be damaged.
   const isContradicted = typeof election === 'object' && election !== null && check.contradicts(election)
   const logDamage = check.damage ?? (isContradicted ? `${electionPath} contradicts the leader epochs of the log` : null)
   const isVoteLost = typeof election === 'string' || (election === null && check.end.epoch > 0)
@@ -66,8 +66,8 @@ export function repairFolder(options: FolderCheckOptions): string | null {
   const copy = setFolderAside(disk, folder, { ...log, kind: 'precaution', reason, timeMs: options.nowMs })
   logger.warn({ reason, setAside: copy.path }, 'found damage in the metadata log')
   if (config.isController) disk.replaceFile(`${folder}/${ABSTAINS_NAME}`, Buffer.from(reason))
-  // The names are sorted, so `quorum-synced` is removed last. If the node crashes during this loop, that file still
-  // shows the next start that records are missing.
+  // The names are sorted, so `quorum-synced` is removed last. If the node crashes during this loop, it can still tell
+  // from that file after the restart that records are missing.
   for (const { name, isDirectory } of disk.list(folder)) {
     const isDropped = name === quorumStateName ? isVoteLost || isContradicted : logDamage !== null
     if (isDropped && !isDirectory && name !== ABSTAINS_NAME) disk.remove(`${folder}/${name}`)
@@ -93,7 +93,7 @@ class FolderCheck {
   end: SnapshotId
   readonly #options: FolderCheckOptions
   readonly #snapshots: SnapshotId[]
-  /** The timestamp of the last batch before each snapshot's end offset, if the log has that batch. */
+  /** Maps the end offset of each snapshot to the timestamp of the log batch that ends there, if the log has one. */
   readonly #timesBefore = new Map<number, number>()
   /** The leader of the epoch `end.epoch`; -1 if unknown. */
   #leaderId = -1
@@ -153,8 +153,9 @@ class FolderCheck {
     if (snapshot.endOffset < this.startOffset || isBootstrapLost) {
       return `${folder} has no intact snapshot of the records before offset ${this.startOffset}`
     }
-    // Check that the log or a snapshot reaches the position in `quorum-synced`. Compare epochs before offsets: Kafka
-    // does not update that file, and may have truncated the log and appended fewer records in a later epoch.
+    // The log or a snapshot must reach the synced position that `quorum-synced` records. A later epoch is enough, even
+    // with a lower offset: Kafka may have run on this folder since, and it truncates the log without updating that
+    // file.
     if (synced === null || [this.end, snapshot].some(end => compareSnapshots(end, synced) >= 0)) return null
     return `${folder} ends at offset ${this.end.endOffset}, but was synced up to offset ${synced.endOffset}`
   }

@@ -14,7 +14,7 @@ import { type BatchVisitor, checkBatches, checkHeader, type FileRange, headerTim
 const RETRY_MS: Millis = 200
 /** How long `scrub` waits for a repair. A repair that takes longer continues in the background. */
 const REPAIR_WAIT_MS: Millis = 10_000
-/** How long a follower's request waits for a repair. Without the wait, the follower would ask again at once. */
+/** How long we delay the response to a follower that asked for damaged data. Otherwise it would retry at once. */
 const REQUEST_WAIT_MS: Millis = 200
 const REPAIRS_MAX = 100
 
@@ -104,8 +104,8 @@ export class MetadataScrubber {
   }
 
   /**
-   * Starts a scrub without a rate limit. Call this when a read for a follower has failed. Resolves after a short pause,
-   * when the follower may fetch again.
+   * Starts checking all metadata files for damage, without a rate limit. Call this when the data that a follower has
+   * requested cannot be read. Resolves after a short pause, which keeps the follower from retrying at once.
    */
   suspect(): Promise<void> {
     const { clock } = this.#options
@@ -135,8 +135,8 @@ export class MetadataScrubber {
   }
 
   /**
-   * Reads a range of a file by its name, and not through an open descriptor, so that it sees what the next start will
-   * see. Returns an empty buffer if the file is missing.
+   * Reads a range of a file. It opens the file by name, because an open descriptor would still work after the file was
+   * deleted or replaced. Returns an empty buffer if the file is missing.
    */
   read(path: string, range: FileRange): Promise<Buffer> {
     return this.#options.log.io

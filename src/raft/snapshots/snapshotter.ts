@@ -99,8 +99,8 @@ export class SnapshotGenerator {
     while (this.#writing !== null) await this.#writing
     const image = this.#isClosed ? null : (this.#source?.() ?? null)
     if (image === null) return false
-    // Control batches do not advance an image's offset. If only control batches follow the image, it is still valid at
-    // the delivered offset, so the snapshot can end there.
+    // The metadata image's offset ignores control batches, as they change no metadata. If only control batches were
+    // delivered after that offset, the snapshot can cover them too.
     const endOffset = Math.max(image.offset + 1, image.offset >= this.#countedOffset ? deliveredOffset() : 0)
     const id = { endOffset, epoch: endOffset > image.offset + 1 ? log.epochOf(endOffset - 1) : image.epoch }
     const leastOffset = (snapshots.latest?.endOffset ?? 0) + (rewrites ? 0 : 1)

@@ -19,8 +19,8 @@ export interface ColumnOptions {
   /** Whether a dot in a column name separates nested fields. By default, this is decided for each column separately. */
   readonly columnDots?: 'nested' | 'literal' | undefined
   /**
-   * Which cells count as null: only empty cells without quotes, or all empty cells. Setting this option also allows
-   * nulls in text columns that have no schema.
+   * Which CSV cells are imported as null: 'unquoted' means empty cells without quotes, and 'empty' also includes `""`.
+   * If this option is not set, a text column without a schema gets empty strings instead of nulls.
    */
   readonly nullCells?: 'unquoted' | 'empty' | undefined
   readonly schemaOf: (part: Part) => { readonly schema: ParsedSchema | null; readonly message: string | undefined }

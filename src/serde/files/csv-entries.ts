@@ -20,7 +20,7 @@ import { isExportedCsv, parseExportedRow } from './exported-csv.js'
 import { inField, type RecordInput } from './record-input.js'
 
 export interface CsvOptions extends LayoutOptions, ColumnOptions {
-  /** Whether the user has chosen the format. If so, no other format is suggested. */
+  /** Whether the user has explicitly chosen CSV. If not, input that looks like JSON is rejected. */
   readonly isChosen?: boolean
 }
 

@@ -1,5 +1,6 @@
 /**
- * Converts CSV cells with a database's notation for arrays or bytes to JSON. Also detects escaped bytes in JSON input.
+ * Converts CSV cells to JSON if they hold arrays or bytes in a database's notation. Also detects bytes that are written
+ * as `\x` escapes in JSON input.
  */
 import { FormatError, type ParsedSchema, unlessInvalid } from '../formats/format.js'
 import type { Note } from './entries.js'
@@ -7,8 +8,8 @@ import type { Note } from './entries.js'
 const POSTGRESQL_BYTES = /^\\x[\da-f]*$/
 const DUCKDB_BYTE = /\\x([\dA-F]{2})/g
 /**
- * Matches a binary value whose notation fits both PostgreSQL and DuckDB. DuckDB escapes only `"`, `'`, `\` and
- * unprintable bytes, so a cell that begins with any other escaped byte is from PostgreSQL.
+ * Matches a binary value that either PostgreSQL or DuckDB could have written. PostgreSQL begins every value with `\x`.
+ * DuckDB does so only if the first byte is `"`, `'`, `\` or unprintable.
  */
 const BYTES_OF_BOTH = /^\\x([0189]\d|22|27)[\da-f]*$/
 const TEXT_WITH_ESCAPE = /\{\s*"text"\s*:\s*"[^"]*\\\\x/g
@@ -46,8 +47,8 @@ export function bytesReader(sample: readonly string[], note?: Note): (cell: stri
  * Returns whether `json` has a string with `\x` in an Avro field of type bytes. Avro does not treat `\x` as an escape,
  * and stores the characters literally.
  *
- * To find such a field at any depth, we encode the value and decode it again. The decoder shows the field as
- * `{"text": …}`, so the result then has more of these objects than the input.
+ * To find such a field at any depth, we encode the value and decode it again. The decoder turns the string in a bytes
+ * field into `{"text": …}`. So we check whether the result has more `{"text": …}` objects with `\x` than the input.
  */
 export function hasEscapedBytes(schema: ParsedSchema | null, json: string): boolean {
   if (schema?.type !== 'AVRO' || !json.includes('\\\\x')) return false

@@ -16,8 +16,8 @@ export function recordWithColumns(text: string, options: ColumnOptions): RecordI
   const [key, time] = chosen.map(name => (name === undefined ? null : findField(members, name)))
   const timestamp = time ? inField(options.timestampColumn!, () => parseColumnTime(time.text)) : undefined
 
-  // The key and timestamp fields normally stay in the value. We remove them only if the value's schema does not define
-  // them and rejects the value as it is.
+  // The fields that supply the record's key and timestamp normally stay in the value too. We remove them only if the
+  // value's schema lacks these fields, and the value cannot be encoded with them.
   const { schema, message } = options.schemaOf('value')
   const lacking = chosen.filter(name => name && members.has(name) && !schema?.fieldType([name], message))
   const isRefused = schema !== null && lacking.length > 0 && !unlessInvalid(() => schema.encode(text, message))

@@ -68,7 +68,8 @@ function jsonTags(text: string): unknown[] {
 function protobufTags(format: Format, text: string): string[] {
   const schema = format.parse(text, { lenient: true })
   const tags = schema.inlineTags().flatMap(({ add }) => add)
-  // `inlineTags` skips the fields of groups and extensions. If the file has any, treat every string in it as a tag.
+  // `inlineTags` misses the tags inside Protobuf groups and extensions. If the schema has a group or an extension,
+  // treat every string in the schema as a possible tag.
   return /^ *((optional|required|repeated) )?(group|extend) /m.test(schema.text)
     ? tags.concat(schema.text.split('"'))
     : tags

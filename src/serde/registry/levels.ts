@@ -22,8 +22,8 @@ export function inheritedFields(config: object, isLeftOut: (name: string, value:
 export async function readInherited(registry: RegistryAccess, subject: string | null): Promise<Fields> {
   const read = (query: string) => callRegistry<object>(registry, 'GET', configPath(subject) + query).catch(nullFor(404))
   const own = await read('')
-  // A subject or context with its own config inherits nothing. For the default context, we cannot tell whether it has
-  // its own config: without one, the registry returns the default level instead of status 404.
+  // A subject or context with its own config inherits nothing. The default context is exempt from this check, because
+  // it always seems to have its own config: the registry answers with the default level, never with status 404.
   if (own !== null && qualify(subject ?? '') !== '') return {}
   const effective = (await read('?defaultToGlobal=true')) ?? {}
   return inheritedFields(effective, name => name === 'compatibilityLevel' || Object.hasOwn(own ?? {}, name))

@@ -25,8 +25,8 @@ export function selectionOf({ selection }: Pick<BackupManifest, 'selection'>): S
 }
 
 /**
- * Whether the backup would contain a topic of this name, had the topic existed. The name must be selected, and the
- * backup must have no problem that could have caused the topic to be left out.
+ * Whether the backup would contain a topic of this name, had the topic existed. That requires that the backup's topic
+ * patterns select the name, and that the backup reports no problem that could have made it skip the topic.
  */
 export function wouldHaveTopic(manifest: BackupManifest, name: string): boolean {
   const mayLack = manifest.problemDetails?.some(
@@ -106,9 +106,9 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
 /**
  * Returns a function that tests whether the backup `newer` may have failed to read a topic or group.
  *
- * A problem that names no topic or group could concern any of them. We ignore such a problem if `older` has one too.
- * The reason is that every backup of a user with restricted ACLs has one. That user could otherwise never prune a
- * backup that contains a deleted topic or group.
+ * If `newer` reports a problem that names no topic or group, any of them may be missing. But we ignore that problem if
+ * `older` reports a nameless problem too, because a user with restricted ACLs gets one in every backup. Without this
+ * exception, that user could never prune a backup that contains a deleted topic or group.
  */
 function findUnread(newer: BackupManifest, older: BackupManifest, kinds: readonly string[], field: 'topic' | 'group') {
   const listNames = ({ problemDetails = [] }: BackupManifest) =>
@@ -123,8 +123,8 @@ export function omissionsText(omissions: readonly string[]): string {
 }
 
 /**
- * Whether `newer` lacks offsets that `older` has. Even if a backup could not read a group, it may have some of the
- * group's offsets, from commits that it saw while running.
+ * Whether `newer` lacks a committed offset for any partition for which `older` has one. A group can be partly saved: a
+ * backup that cannot fetch the group's offsets still saves those that the group commits during the backup.
  */
 function lacksOffsets(newer: SavedGroup | undefined, older: SavedGroup): boolean {
   const partitions = new Set(newer?.offsets.map(nameOf))

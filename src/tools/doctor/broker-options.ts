@@ -79,8 +79,8 @@ export function* overriddenSettingFindings(brokers: readonly ConfigLayers[]): Ge
 }
 
 /**
- * Reports each config with a listener prefix that all brokers ignore. If only some ignore it, it may come from a shared
- * file and be meant for the others.
+ * Reports each config with a listener prefix that is ignored by all brokers. A config that only some brokers ignore is
+ * not reported: the brokers may share one config file, and the others may need that config.
  */
 export function* ignoredSettingFindings(options: readonly ListenerOption[]): Generator<Finding> {
   for (const [name, same] of groupBy(options, ({ name }) => name)) {

@@ -24,7 +24,7 @@ export async function brokerOptions(link: BrokerLink, nodeId: number): Promise<C
   return result?.errorMessage?.includes('Unexpected broker id') ? 'other broker' : 'hidden'
 }
 
-/** Reads where a broker's options come from. The layers are empty if the user may not read them. */
+/** Reads a broker's configs, grouped by source (static or dynamic). They are empty if the user may not read them. */
 export async function configLayers(
   link: BrokerLink,
   nodeId: number,
@@ -44,7 +44,7 @@ export async function configLayers(
   }
 }
 
-/** An option of a broker that has a listener prefix. */
+/** A broker config whose name has a listener prefix. */
 export interface ListenerOption {
   readonly nodeId: number
   readonly name: string
@@ -52,7 +52,7 @@ export interface ListenerOption {
   readonly reason: string | null
 }
 
-/** Reads the options of a broker that have a listener prefix. `names` has the names of all its options. */
+/** Reads the broker configs whose names have a listener prefix. `names` lists all configs of the broker. */
 async function listenerOptions(
   { peer }: BrokerLink,
   nodeId: number,

@@ -1,4 +1,4 @@
-/** Findings about damaged replicas, their repairs and wrong clocks. The commands for damage share the wording. */
+/** The doctor's findings about damaged replicas, repairs and clock skew. Commands such as `scrub` reuse the texts. */
 
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'

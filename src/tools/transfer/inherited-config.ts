@@ -7,16 +7,16 @@ import type { ConfigValue } from '../../serde/registry/stored/records.js'
 interface Registries {
   readonly source: RegistryState
   readonly target: RegistryState
-  /** Whether the target's config for this scope was set in the target itself, and not written by this mirror. */
+  /** Whether the target registry's config for this subject or context was set by a user, and not by this mirror. */
   isOwn(scope: string | null): boolean
 }
 
 /**
- * Prepares a registry config from the source for writing to the target.
+ * Prepares the config of a subject or context (`scope`) in the source registry for writing to the target registry.
  *
- * A registry does not merge configs: once a subject or context has its own config, it inherits nothing. So we add the
- * settings that `scope` inherits in the target. We leave out a setting that has the same value in the source's parent
- * scope, because `config` disables that setting in the source too.
+ * A registry does not merge configs: once a scope has its own config, it inherits nothing. Writing `config` alone would
+ * therefore turn off the settings that the scope inherits in the target, so we add them to it. We skip a setting if the
+ * parent scope has the same value in the source: there, `config` already turns that setting off.
  */
 export function withInherited(
   { source, target, isOwn }: Registries,

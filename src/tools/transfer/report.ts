@@ -30,7 +30,10 @@ export interface ProblemSubject {
 export interface Problem extends ProblemSubject {
   readonly kind: ProblemKind
   readonly text: string
-  /** What the user can do about the problem while the source still exists. A promotion does not print it. */
+  /**
+   * What the user can do about the problem while the source cluster still exists. It is not printed when a mirror is
+   * promoted, that is, when mirroring ends and the target's topics become writable.
+   */
   readonly remedy?: string
 }
 
@@ -43,11 +46,11 @@ export function partitionOf({ topic, partition }: Required<Pick<ProblemSubject, 
   return { topic, partition }
 }
 
-/** The flags with which a user accepts problems. */
+/** The flags with which a user tells a backup or mirror to tolerate certain problems. */
 export interface Acceptances {
   /** The patterns of --allow-gaps. */
   readonly allowGaps?: readonly string[] | undefined
-  /** Whether --without names `hidden`. */
+  /** Whether `--without hidden` was given, which accepts that ACLs may hide topics and groups from the user. */
   readonly acceptsHidden?: boolean | undefined
 }
 

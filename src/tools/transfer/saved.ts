@@ -1,4 +1,4 @@
-/** What was read from a source: its topics, logs and groups. These types are part of the format of backups. */
+/** Types for the topics, partitions and groups that were read from a source cluster. Backups store them as they are. */
 
 import type { StateBatch } from '../../coordinator/share/share-state.js'
 import type { OffsetRange } from '../../kafka-client/gaps.js'
@@ -17,11 +17,11 @@ export interface SavedTopic {
 }
 
 export interface SavedPartition {
-  /** The id under which the index lists this partition's chunks. A fresh saved log gets a new id. */
+  /** The id under which the backup's index lists this partition's data. Copying from scratch assigns a new id. */
   readonly log: string
   /** The log start offset. The first chunk may have batches before it. */
   readonly startOffset: number
-  /** The log end offset. There may be a gap after the last batch, which the next backup reads again. */
+  /** The log end offset. If the last saved batch ends before it, the next backup fetches the offsets between again. */
   readonly endOffset: number
   /** The partition's leader epoch in the source, or -1. */
   readonly leaderEpoch: number
@@ -35,7 +35,7 @@ export interface SavedPartition {
   readonly bytes: number
   /** The value of `bytes` after the first backup of this log. */
   readonly firstBytes: number
-  /** When this saved log last caught up with the source partition, or else when copying began. In Unix ms. */
+  /** When the backup last had all records of this partition, in Unix ms. If it never had, when copying began. */
   readonly timeMs: number
   /** Set if the partition could not be copied completely. Earlier backups may have records that this one lacks. */
   readonly isStale?: true
@@ -45,11 +45,11 @@ export interface SavedPartition {
   readonly missing?: OffsetRange
   /** If `isStale` is set: the offset range in which unreadable records were skipped. */
   readonly unread?: OffsetRange
-  /** If `isStale` is set: the state from which the next backup continues the saved log. */
+  /** If the partition was not copied completely (`isStale`): the state that the next backup needs to continue. */
   readonly progress?: UnfinishedLog
 }
 
-/** The state that a later backup needs to continue an incomplete saved log. `holes.ts` explains the terms. */
+/** The state that a later backup needs to finish copying a partition. `holes.ts` explains how it is used. */
 export interface UnfinishedLog {
   /** The largest producer id copied since the partition was last backed up completely, or -1. */
   readonly producerIdMax: number

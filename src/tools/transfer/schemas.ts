@@ -28,7 +28,9 @@ export interface SchemaPlan {
   readonly additions: string[]
   /** One sentence for each version that cannot be added. */
   readonly conflicts: string[]
-  /** One note for each restored config to which we added settings that it inherits in the target. */
+  /**
+   * Notes for the user: one for each restored config into which we merged settings inherited in the target registry.
+   */
   readonly notes: string[]
   /** Adds the versions. It can be repeated. Rejects if a further conflict has arisen since the plan was made. */
   apply(): Promise<void>

@@ -1,9 +1,9 @@
 import type { JobClock } from './clock.js'
 
-/** A job that ran below its rate limit may catch up in a burst, using at most this much of the unused time. */
+/** After running below its rate limit, a job may send a burst of at most this many ms' worth of bytes. */
 const BURST_MS = 500
 
-/** Limits the bytes per second of one job, which may have several loops. */
+/** Limits the total bytes per second of a mirror, a restore or a comparison, across all its concurrent tasks. */
 export class ByteThrottle {
   readonly #clock: JobClock
   readonly #bytesPerSecond: number

@@ -38,7 +38,8 @@ export function hashContent({ schema, references, metadata, ruleSet }: SchemaCon
 
 /**
  * Returns a schema's content as Ottla 0.10.0 read it: without encoding rules, `enableAt` and unknown fields. We still
- * need this form, because existing records may carry its GUID, and mirrors of 0.10.0 have copied schemas in this form.
+ * need this reduced form for two reasons. Existing records may carry a GUID that was computed from it, and mirrors that
+ * ran 0.10.0 have written schemas to their targets in this form.
  */
 export function withFormerContent<T extends SchemaContent>(content: T): T {
   const only = <V extends object>(value: V, names: readonly string[]) =>
@@ -71,8 +72,8 @@ export function digestOfGuid(guid: string): string {
 }
 
 /**
- * Returns whether two schemas are equal in all fields from which the GUID is computed. Unknown fields are ignored.
- * Otherwise two schemas that differ only in those would get different ids, but the same GUID.
+ * Returns whether two schemas are equal in all fields from which the GUID is computed. Fields that Ottla does not know
+ * are ignored. If they counted, two schemas could get different ids but the same GUID.
  */
 export function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
   return (

@@ -130,8 +130,8 @@ export class RegistryState {
   }
 
   /**
-   * New schemas in all contexts get ids above this one. A mirror reserves the ids up to this one for its source
-   * registry, by writing a USED_ID record for GLOBAL_SCOPE.
+   * The highest reserved schema id: new schemas in all contexts get higher ids. A mirror reserves ids so that they stay
+   * free for schemas from its source registry. It does so by writing a USED_ID record for GLOBAL_SCOPE.
    */
   get reservedId(): number {
     return this.idMax(contextOf(GLOBAL_SCOPE))

@@ -104,7 +104,7 @@ export class ReplayedLog<S extends ReplayedState> {
     if (record.type !== 'UNKNOWN') return [record]
     const unknown = salvage(record.key, record.value ?? '', 'unknown key type')
     this.#warn(offset, unknown.reason, 'a record of the schemas topic is kept, but has no effect')
-    // The record may be a schema whose key is damaged, so its id must not be assigned again.
+    // This record of an unknown type may really be a schema with a damaged key. So reserve any schema id in it.
     return [record, this.inventory.reserve(unknown)]
   }
 

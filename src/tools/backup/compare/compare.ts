@@ -1,8 +1,9 @@
 /**
- * Compares a backup with a running cluster, either its source or a restored copy. The comparison is read-only.
+ * Compares a backup with a running cluster: either the one that was backed up, or one that was restored from the
+ * backup. The comparison is read-only.
  *
- * It is an independent check of the backup code, so it has its own code for reading the cluster. The two share only the
- * format reader and the --topics matching. docs/internals/backup-design.md lists the rules.
+ * To catch bugs in the backup code, the comparison reads the cluster with its own code. It shares only the reader of
+ * the backup format and the matching of --topics. docs/internals/backup-design.md lists the rules.
  */
 import type { Client } from '../../../kafka-client/client.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'

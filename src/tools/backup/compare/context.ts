@@ -11,7 +11,7 @@ export interface Context extends Reading {
    * differences count as errors.
    */
   readonly isSuspect: boolean
-  /** The topics that may have gaps without compaction, with `*` as a wildcard. */
+  /** Name patterns of the topics whose offset gaps are accepted even if they are not compacted. `*` is a wildcard. */
   readonly allowGaps: readonly string[]
   wallTime(): number
   onProgress(equalRecords: number): void

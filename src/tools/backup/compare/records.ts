@@ -81,8 +81,8 @@ async function openLogs(context: Context, store: ObjectStore, pairs: readonly To
           for await (const { bytes } of readBatches(store, { ...manifest, topics }, signal)) yield bytes
         },
         mayLoseTombstones: () => context.wallTime() - manifest.timeMs + CLOCK_MARGIN_MS >= tombstoneMs,
-        // `lateCommits` lists the COMMIT markers that were written during the backup. A marker that is clearly older
-        // than the backup does not belong in that list, so we let it show up as a difference.
+        // A restore turns the COMMIT markers in `lateCommits` into ABORT, because they were written during the backup.
+        // If a listed marker is clearly older than the backup, the list is wrong, and we report a difference.
         isLateCommit: entry => saved?.lateCommits.includes(entry.record.offset) === true && !isOld(entry),
       })
       logs.set(nameOf(partition), { log, finish: () => finishLog(ofTopic, log, saved, isOld) })

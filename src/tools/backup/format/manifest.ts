@@ -58,7 +58,7 @@ export interface BackupManifest {
   readonly scramUsers: readonly { readonly user: string; readonly mechanism: string }[]
   /** Messages about data that is missing from the backup, or not proven to be consistent. */
   readonly problems: readonly string[]
-  /** The same problems with their kinds. Absent in manifests before 0.12.0. */
+  /** The entries of `problems` as objects, each with its kind. Absent in manifests before 0.12.0. */
   readonly problemDetails?: readonly Problem[]
   /** Informational messages that do not indicate missing data. */
   readonly notes: readonly string[]

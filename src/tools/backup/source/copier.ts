@@ -26,10 +26,10 @@ const MIB = 1024 * 1024
 const RESPONSES_BYTES = 32 * MIB
 const PARTITIONS_PER_FETCH = 500
 const WAIT_MS = 500
-/** After this many empty responses in a row, the copier looks for the reason. */
+/** After this many empty fetch responses in a row, the copier checks whether the partition has any more batches. */
 const EMPTY_FETCHES_MAX = 3
 const CATCH_UPS_MAX = 4
-/** How many times a partition's saved log may restart because rereading the source gave different batches. */
+/** How often we copy a partition again from scratch because a second read returned other batches than we saved. */
 const MISMATCHES_MAX = 3
 /** The most unreadable ranges to skip in a partition. Each one costs a timeout. */
 const SKIPS_MAX = 4
@@ -136,7 +136,11 @@ export class Copier {
     await this.#parts.partitions.atLeaders(pending, (led, fail) => this.#drain(led, fail, store))
   }
 
-  /** Verifies saved logs that may have missed tombstones by reading them again, and restarts those that differ. */
+  /**
+   * Handles partitions whose tombstones may have expired before we copied them. During a partition's first backup, we
+   * read the source a second time and compare the batches. If they differ, or in any later backup, we copy the
+   * partition from scratch.
+   */
   async #recheckTombstones(logs: readonly SavedLog[]): Promise<void> {
     const readings = new Map<SavedLog, SavedLog>()
     for (const log of logs) {
@@ -162,8 +166,9 @@ export class Copier {
   }
 
   /**
-   * Reports that a new partition lost its first records before we could save them. We report nothing if the partition's
-   * first record is older than the partition itself: that partition was restored, which explains its start above 0.
+   * Reports that a partition created since the previous backup lost its first records before we could save them. We
+   * report nothing if its first record is older than that backup. Such a partition was filled by a restore, so its log
+   * may have started above offset 0 from the beginning.
    */
   async #reportEarlyLoss(log: SavedLog, start: number, createdAfterMs: number): Promise<void> {
     const [first] = (await listFromLeader(this.#parts.partitions.client, [log], 0).catch(nullIfFailure)) ?? []
@@ -171,14 +176,14 @@ export class Copier {
     if (!isRestored) reportUnsaved(this.#parts.report, log, 0, start)
   }
 
-  /** Follows the source's log start offset, and reports records that were deleted before they were saved. */
+  /** Adopts the source's log start offset, and reports records that were deleted before they were saved. */
   #startAt(log: SavedLog, offset: number): void {
     if (offset > log.endOffset && log.endOffset > 0) this.markVolatile(log)
     if (!log.isFirstCopy) reportUnsaved(this.#parts.report, log, log.endOffset, offset)
     log.startAt(offset)
   }
 
-  /** Restarts a saved log because the source's log may have diverged, as after an unclean election. */
+  /** Copies a partition from scratch, because its log may have diverged from the backup, as in an unclean election. */
   #copyAnew(log: SavedLog, reason: OtherHistory): void {
     const saved = `the records before offset ${log.endOffset} that were saved`
     const notes = {
@@ -209,7 +214,7 @@ export class Copier {
         } catch (reason) {
           queue.delete(log)
           // Without leader epochs we cannot detect a leader change, which may have truncated the log. So after any
-          // error, check again that the log still matches our saved log.
+          // error, check again that the source still has the last batch that we saved.
           log.needsCheck ||= log.leaderEpoch < 0
           fail(log, reason instanceof InvalidRecordError ? new Failure(`${log.name}: ${reason.message}`) : reason)
         }
@@ -241,7 +246,7 @@ export class Copier {
     )
   }
 
-  /** Adds the new batches of a response to `all`. Throws if a batch after them is damaged. */
+  /** Adds the new, intact batches of a fetch response to `all`. Then throws if a damaged batch follows them. */
   async #take(log: SavedLog, fetched: LeaderFetch, sentMs: number, isFirst: boolean, all: Taken[]): Promise<void> {
     if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return
     const { position } = log
@@ -256,14 +261,15 @@ export class Copier {
   }
 
   /**
-   * Handles an empty fetch response. After several in a row, it throws a temporary error, unless the source shows that
-   * its log has no further batches. Returns a reason if the log may have diverged.
+   * Handles an empty fetch response. After several in a row, it checks whether the partition really has no more
+   * batches, and throws a retriable error if that cannot be confirmed. If the source's log may have diverged from the
+   * backup, it returns the reason.
    */
   async #gotNothing(log: SavedLog, { highWatermark }: LeaderFetch): Promise<OtherHistory | null> {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)
     if (count < EMPTY_FETCHES_MAX) return null
-    // The log now ends before the target offset, as after an unclean election.
+    // The log has become shorter than the offset up to which we meant to copy, as after an unclean election.
     const isLost = highWatermark >= 0 && highWatermark < log.target
     const { partitions, report } = this.#parts
     const isExpected = log.tail.cause === 'transactions' || allowsGaps(report.acceptances, log.topic)

@@ -126,7 +126,7 @@ export class Partitions {
     return found !== undefined && idOf(found) === knownTopicId && partition < found.partitions.length
   }
 
-  /** Creates a `SavedLog` for each `__consumer_offsets` partition. Returns null without read permission. */
+  /** Creates a `SavedLog` for each `__consumer_offsets` partition. Returns null if the user may not read that topic. */
   async offsetLogs(): Promise<SavedLog[] | null> {
     const [topic] = (await this.client.metadata([OFFSETS_TOPIC])).topics
     if (topic?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return []
@@ -140,7 +140,7 @@ export class Partitions {
     return logs
   }
 
-  /** Refreshes the topics, partitions and leaders. Known topics keep their saved logs and options. */
+  /** Refreshes the topics, partitions and leaders. Known topics keep their copy progress and their configs. */
   async discover(): Promise<void> {
     await this.#readTopics(name => !this.#exists(name))
     for (const log of this.#timedOut.keys()) {

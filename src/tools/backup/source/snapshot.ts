@@ -202,7 +202,7 @@ export class SourceSnapshotter {
   }
 }
 
-/** Lists the data that the cluster removed or hid during a snapshot attempt. */
+/** Lists what the backup lacks because the cluster removed or hid it while we tried to take a consistent snapshot. */
 function describeLosses(
   logs: readonly SavedLog[],
   deleted: readonly SavedLog[],

@@ -37,14 +37,15 @@ export async function skipUnreadable(partitions: Partitions, log: SavedLog): Pro
   partitions.unavailable.delete(log)
 }
 
-/** Starts a saved log from scratch if the source can now serve records that were missing or unreadable before. */
+/** Copies a partition from scratch if the source can now serve records that were missing or unreadable before. */
 export async function restartRepaired(partitions: Partitions): Promise<void> {
   for (const log of partitions.logs) {
     const range = log.unread ?? log.missing
     const start = range && (await partitions.offsets([log], EARLIEST)).get(log)
     const offset = trim(range, start ?? 0)?.startOffset
     const found = offset === undefined ? null : await findBatch(partitions, log, offset)
-    // An unread range may begin with a gap, so any returned batch shows that the range is readable again.
+    // A range that was missing is back only if the batch covers its first offset. For a range that was unreadable, any
+    // batch is enough, because that range may begin with an offset gap.
     if (found !== null && (log.unread !== null || found <= offset!)) log.restart()
   }
 }

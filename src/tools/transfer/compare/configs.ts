@@ -38,7 +38,10 @@ export async function readLiveConfigs(
   return found
 }
 
-/** Names the configs that differ. It compares effective values, as a restore or mirror may set a default explicitly. */
+/**
+ * Returns the names of the configs that differ. It compares effective values, because a restore or mirror may set a
+ * config on the target topic that was only a default in the source.
+ */
 export function differingConfigs(wanted: Values, { own, all }: LiveConfigs, defaults: Values = {}): string[] {
   const names = unique([...Object.keys(wanted), ...Object.keys(own)])
   return names.filter(name => (wanted[name] ?? defaults[name]) !== all[name] && name !== COPY_WRITER_OPTION)

@@ -8,7 +8,7 @@ import { nameOf } from '../../../kafka-client/partitions.js'
 import { counted } from '../../../runtime/text.js'
 import type { ByteThrottle } from '../throttle.js'
 
-/** The result of comparing a backup or a mirror's target with a cluster. */
+/** The result of comparing a cluster with its backup, or with the target of its mirror. */
 export interface Comparison {
   /** Differences that normal cluster activity cannot explain. */
   readonly wrong: readonly string[]
@@ -22,7 +22,7 @@ export interface Comparison {
   readonly records: number
 }
 
-/** An 'incomplete' finding is listed as unchecked, and fails the comparison. */
+/** 'unchecked' and 'incomplete' both mean that something was not compared. Only 'incomplete' makes that a failure. */
 export type DifferenceKind = 'wrong' | 'changed' | 'unchecked' | 'incomplete'
 
 export class Findings {
@@ -102,7 +102,8 @@ export async function survey<T>(reading: Reading, subject: string, read: (survey
 }
 
 /**
- * Lists the wanted topics. A wanted topic whose error persists becomes a finding. Errors of other topics are ignored.
+ * Lists the topics that `isWanted` selects. If the metadata of one still has an error after retries, the topic is
+ * reported as unreadable. Errors of other topics are ignored.
  */
 export async function listTopics({ client, findings, signal }: Reading, isWanted: (name: string) => boolean) {
   for (const retry = client.retry(signal); ; await retry.pause()) {
@@ -115,7 +116,9 @@ export async function listTopics({ client, findings, signal }: Reading, isWanted
   }
 }
 
-/** Reads the start and end offsets of the topics that exist. A partition without a result becomes a finding. */
+/**
+ * Reads the start and end offsets of each partition of these topics. Reports partitions whose offsets it cannot get.
+ */
 export async function surveyRanges(reading: Reading, names: ReadonlyMap<string, unknown>) {
   const ranges = new Map<string, LogRange>()
   await survey(reading, 'Some offsets', async brokers => {

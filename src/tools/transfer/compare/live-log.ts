@@ -137,9 +137,9 @@ export class LiveLog {
   }
 
   /**
-   * Throws unless a response has new batches that are intact and in order. No checksum covers the base offset, so a
-   * damaged base offset looks like a gap. We detect the damage by checking that the next batch has higher offsets. If
-   * there is no next batch, a second fetch must return the same batch.
+   * Throws unless a fetch response has new batches that are intact and in order. No checksum covers the base offset, so
+   * a base offset that damage has raised looks like an offset gap. We detect that damage when the next batch has lower
+   * offsets. If the last batch follows a gap, we fetch its base offset, and must get the same batch again.
    */
   async #checkOffsets(records: Uint8Array, highWatermark: number): Promise<void> {
     const damaged = (offset: number, code?: number) =>
@@ -165,8 +165,9 @@ export class LiveLog {
   }
 
   /**
-   * Skips to the end of a log whose fetches stay empty, or rethrows `error`. Old log cleaners can leave a gap at the
-   * end of a log. Empty responses cannot prove such a gap, so we accept it only with --allow-gaps.
+   * Handles fetches that keep returning nothing before the log end offset. The log cleaner of an old broker may have
+   * removed the last batches, but empty responses cannot prove that. So we skip to the log end only with --allow-gaps,
+   * and otherwise rethrow `error`.
    */
   async #acceptEmptyTail(error: unknown): Promise<void> {
     const { client, name } = this.#reading

@@ -11,14 +11,16 @@ import { type KeyBudget, type RecordSide, TableDifference } from './table-differ
 export const CLOCK_MARGIN_MS = 300_000
 export const KEYS_MAX = 1_000_000
 const SCANS_MAX = 10
-/** The longest gap that transactions can explain. Redpanda uses an offset without a batch to begin each transaction. */
+/**
+ * The longest offset gap that we attribute to transactions. Redpanda skips one offset whenever a transaction begins.
+ */
 const SHORT_GAP_MAX = 16
 
 export interface LogParts {
-  /** The names of the copy and the original in messages. */
+  /** What messages call the two sides, such as 'the backup' and 'the cluster'. */
   readonly nouns: { readonly copy: string; readonly original: string }
   readonly original: LiveLog
-  /** A mirrored partition, or a log in a backup. Compaction and retention may change a mirrored partition meanwhile. */
+  /** A mirrored partition, or a log in a backup. A mirrored partition can change while we compare it. */
   readonly copy: LiveLog | { readonly start: number }
   /** The end of the compared range. */
   readonly end: number
@@ -30,9 +32,11 @@ export interface LogParts {
   mayLoseTombstones(): boolean
   /** Whether the retention of the copy may have deleted a record with this timestamp. */
   isExpired?(timestamp: number): boolean
-  /** Whether retention by size may have deleted earlier records from a copy of this size. */
+  /** Whether the copy, at this size, is large enough that `retention.bytes` may have deleted its oldest records. */
   isFull?(bytes: number): boolean
-  /** Whether this COMMIT marker came after the cut, so that the copy correctly has an ABORT marker in its place. */
+  /**
+   * Whether this COMMIT marker came too late for the backup's snapshot. If so, the backup rightly has ABORT instead.
+   */
   isLateCommit?(entry: LogEntry): boolean
   readonly budget: KeyBudget
   /** Counts the equal records. */
@@ -42,7 +46,7 @@ export interface LogParts {
 /** Walks through a partition and its copy side by side. */
 export class LogComparison {
   readonly verdicts: [DifferenceKind, string][] = []
-  /** The records that only the copy has, from the start offset of the original on. */
+  /** The records that only the copy has, at or after the original's start offset. */
   readonly extra = new OffsetTally()
   /** True after a read failure, or after the two logs differed at the same offset. The rest is not compared. */
   isStopped = false
@@ -58,7 +62,7 @@ export class LogComparison {
   readonly #openProducers = new Set<number>()
   #markers = 0
   #copyBytes = 0
-  /** The offset after the last entry of either side. */
+  /** The offset that follows the last record or marker that we have seen in either log. */
   #next = 0
 
   constructor(parts: LogParts) {
@@ -66,7 +70,7 @@ export class LogComparison {
     this.#table = new TableDifference(parts.budget, parts.copy instanceof LiveLog)
   }
 
-  /** Runs a step unless the comparison has stopped. A log that cannot be read stops it. */
+  /** Runs `step` unless the comparison has stopped. If the step cannot read a log, the comparison stops. */
   async attempt(step: () => Promise<void>): Promise<void> {
     if (this.isStopped) return
     await step().catch(error => {
@@ -206,7 +210,8 @@ export class LogComparison {
   }
 
   /**
-   * Reports unexplained gaps. An uncompacted log should have none, except one offset per transaction on some brokers.
+   * Reports unexplained offset gaps. An uncompacted log should have no gaps, except that some brokers skip one offset
+   * per transaction.
    */
   #judgeGaps(): void {
     const { nouns, end } = this.parts
@@ -250,7 +255,8 @@ export class LogComparison {
     if (log instanceof LiveLog && tally().count > 0) {
       log.seek(end)
       isSettled = false
-      // If a scan finds new gaps, the records that replaced the missing ones may lie beyond its end. So we scan again.
+      // Compaction continues while we scan. If we find new offset gaps, a key's later record may itself have been
+      // replaced by one beyond the end of this scan. So we repeat the scan until it finds no new gaps.
       for (let scan = 0; scan < SCANS_MAX && !isSettled; scan++) {
         await log.refreshRange()
         for await (const entries of log.read(log.end)) {
@@ -265,9 +271,9 @@ export class LogComparison {
     }
     const keys = tally()
     if (keys.count === 0) return
-    // The values may be missing because of tombstones that have since expired. There are two signs of that. Tombstones
-    // after the compared range leave gaps there, of at least one offset per key. Tombstones within the range were in
-    // the other log too, so that log has also dropped the values by now.
+    // The keys may have been deleted by tombstones that have since expired. We look for two signs of that. If the
+    // tombstones came after the compared range, `log` lacks at least one offset per key there. If they were within the
+    // range, the other log had them too, and so it no longer has the values either.
     const other = log === copy ? original : copy
     const isDropped = async () =>
       other instanceof LiveLog && (await other.find(keys.start))?.record.offset !== keys.start

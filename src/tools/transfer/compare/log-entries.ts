@@ -15,7 +15,10 @@ export interface LogEntry {
   readonly record: StoredRecord
   /** The producer of a transactional entry, or null outside of transactions. */
   readonly producerId: number | null
-  /** The type of a control record, such as COMMIT, or FILLER for the padding of a copy. Null for data. */
+  /**
+   * The type of a control record, such as COMMIT. FILLER is a dummy marker that only takes up an offset. Null for data
+   * records.
+   */
   readonly marker: string | null
   /** Whether a broker has set the timestamp. Timestamps of producers cannot be trusted. */
   readonly hasBrokerTime: boolean

@@ -2,8 +2,8 @@
  * Finds the keys whose latest value differs between a compacted log and its copy.
  *
  * Either log may lack records, because each is compacted on its own. A missing record is harmless if the key has a
- * later record. So we start tracking a key at a record that only one log has, and stop at the key's next record that
- * both have. Equal logs need no memory.
+ * later record. So we start tracking a key when only one log has a record for it, and stop when both logs have a later
+ * record for it. If the logs are equal, no key is tracked.
  *
  * Only committed records count. A record is queued until its transaction and all earlier ones have ended.
  */
@@ -13,7 +13,7 @@ import { OffsetTally } from './findings.js'
 import type { LogEntry } from './log-entries.js'
 
 export type RecordSide = 'copy' | 'original' | 'both'
-/** The passes after the first one: reread the copy, or read one of the two logs beyond the compared range. */
+/** The extra reads after the main comparison: of the copy once more, or of either log beyond the compared range. */
 export type Pass = 'copy again' | 'later in copy' | 'later in original'
 /** How a transaction has ended. 'later' means open in the compared range, but possibly committed since. */
 export type CommitState = 'committed' | 'aborted' | 'later'
@@ -36,7 +36,7 @@ interface Write {
  * - 'extra': only the copy has the key's last value.
  * - 'lacking': only the original has the key's last value.
  * - 'deleted': only the original has the key's tombstone.
- * - 'undeleted': as 'deleted', and the pass 'copy again' has found that the copy still has a value for the key.
+ * - 'undeleted': only the original has the key's tombstone, and the copy is known to still have a value for the key.
  */
 type Kind = 'extra' | 'lacking' | 'deleted' | 'undeleted'
 
@@ -78,7 +78,7 @@ export class TableDifference {
     this.clear()
   }
 
-  /** Ends a pass, and the transactions that are still open in it. */
+  /** Call this after each read through a log. Transactions that are still open get the outcome 'later'. */
   endPass(): void {
     for (const producerId of this.#transactions.keys()) this.#end(producerId, 'later')
   }
@@ -122,7 +122,8 @@ export class TableDifference {
       const isBeforeTombstone = known?.kind.endsWith('deleted') && offset < known.offset && outcome === 'committed'
       if (isBeforeTombstone) this.#keys.set(key, { ...known!, kind: isTombstone ? 'deleted' : 'undeleted' })
     } else if (outcome === 'later' || side.startsWith('later')) {
-      // Stop tracking the key if the log that lacks its value has a later record for it, which explains the removal.
+      // If the log that lacks the key's value has a later record for that key, compaction explains the difference. In
+      // that case, stop tracking the key.
       const isInCopy = !side.endsWith('original') && this.#isCopyCompacted
       if (known?.kind === 'extra' ? side !== 'later in copy' : isInCopy) this.#keys.delete(key)
     } else if (side === 'original') this.#keys.set(key, { kind: isTombstone ? 'deleted' : 'lacking', offset })

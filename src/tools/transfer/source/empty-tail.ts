@@ -1,14 +1,12 @@
 /*
- * Decides whether a log ends with an empty tail: offsets below the high watermark that no batch follows.
+ * Decides whether a log has an "empty tail": a range of offsets without batches that ends at the high watermark.
  *
  * The log cleaner of older brokers can remove the last batches of a log. A fetch then returns nothing, although the
- * high watermark is ahead. An empty response does not prove this, because a slow disk or tiered storage causes one too.
+ * high watermark is ahead. But an empty response is no proof, because a slow disk or tiered storage causes one too.
  *
- *   first record ... last batch | offset ... no batches? ... | endOffset
- *
- * Kafka 4 and Ottla always keep the last batch. For other brokers, the tail counts as empty only if the broker can
- * serve earlier records, and a lookup by timestamp finds no record in the tail. Even then a reader keeps its position
- * at `offset`, and fetches again later.
+ * Kafka 4 and Ottla always keep the last batch. For other brokers, we accept that the range is empty only if the broker
+ * can serve earlier records, and a lookup by timestamp finds no record in the range. Even then, the caller does not
+ * skip the range, but fetches it again later.
  */
 
 import { ErrorCode } from '#protocol/errors.js'
@@ -45,7 +43,7 @@ export async function isTailEmpty(client: Client, position: FetchPosition, endOf
     const { records } = checked(fetched, name)
     let next = from
     return [...batchPositions(records)].map(at => {
-      // A batch that is out of order has a damaged offset, so we must assume that it belongs in the tail.
+      // A batch that is out of order has a damaged offset. So assume that it lies in the range that we are checking.
       const [last, isMisplaced] = [lastOffsetAt(records, at), lastOffsetAt(records, at) < next]
       next = last + 1
       const isInTail = isMisplaced || (last >= offset && baseOffset(records, at) < endOffset)
@@ -63,8 +61,8 @@ export async function isTailEmpty(client: Client, position: FetchPosition, endOf
   if (earlier.length === 0 && first >= 0) earlier = await fetch(first, FETCH_BYTES)
   if ((earlier.length === 0 && first >= 0) || earlier.some(one => one.isInTail)) return false
 
-  // A lookup by time that finds an earlier record says nothing about the tail. So we use a binary search for the first
-  // timestamp that is later than all earlier records.
+  // A lookup by timestamp returns the first match, so a record before `offset` can hide the records after it. We
+  // therefore use a binary search to find the first timestamp that is later than all records before `offset`.
   let [low, high] = [earlier.reduce((latest, one) => Math.max(latest, one.timestamp), -1) + 1, Number.MAX_SAFE_INTEGER]
   for (let time = low; low <= high; time = low + Math.floor((high - low) / 2)) {
     const found = await findByTime(time)

@@ -54,11 +54,11 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
 }
 
 /**
- * Fetches one group's offsets from its coordinator. Unlike ListGroups, the response tells a hidden group from a deleted
- * one.
+ * Fetches one group's offsets from its coordinator. The response shows whether a group is deleted or only hidden by
+ * ACLs, which ListGroups does not.
  *
- * A share group's start offset may stay behind the records that it has acknowledged. If its lag in a partition is 0, it
- * has finished all records, so we use the partition's end offset from `earlierEnds` instead.
+ * A share group's start offset may lag behind the records that the group has acknowledged. If the group's lag in a
+ * partition is 0, it has finished all records. We then use the end offset in `earlierEnds`, which was read beforehand.
  */
 export function askForGroup(
   client: Client,

@@ -19,12 +19,18 @@ import { AclOperation } from '../../../metadata/acl/acl-codes.js'
 import type { Problem } from '../report.js'
 import { isSelected, type TopicSelection } from './selection.js'
 
-/** The name to probe with. It must not begin with 'ottla', because the manual tells users to allow that prefix. */
+/**
+ * A name that no topic or group should have, used to test the user's ACLs. It must not begin with 'ottla', because the
+ * manual tells users to grant access to that prefix.
+ */
 const UNUSED_NAME = '0-ottla-probe'
 const OPEN_BY_DEFAULT = ', if allow.everyone.if.no.acl.found is set. This user lacks Describe on the cluster to tell.'
 const REMEDY = 'Allow that in the source, or add --without hidden to copy only what the user can see.'
 
-/** Reports the selected topics that the user may not describe. If their names are unknown, it reports the patterns. */
+/**
+ * Reports the selected topics that ACLs hide from the user. If we cannot learn their names, it reports the topic
+ * patterns that may match hidden topics.
+ */
 export async function findHiddenTopics(client: Client, selection: TopicSelection, needsSchemas: boolean) {
   const access = await findClusterAccess(client)
   const names = access === 'allowed' ? await findOnDisks(client).catch(nullIfFailure) : null
@@ -87,9 +93,9 @@ async function findClusterAccess(client: Client): Promise<'allowed' | 'denied' |
 }
 
 /**
- * Guesses whether the source has allow.everyone.if.no.acl.found set. With that config, our probes succeed even though
- * topics and groups that have ACLs may be hidden. We assume that it is set if the user may delete the topic
- * UNUSED_NAME, because nobody needs to grant that permission to a backup or mirror user.
+ * Guesses whether the source has allow.everyone.if.no.acl.found set. With that config, the user can access any unused
+ * name, although topics and groups that have ACLs may be hidden. We assume that the config is set if the user may
+ * delete the topic UNUSED_NAME, because nobody needs to grant that permission to a backup or mirror user.
  */
 async function mayBeOpenByDefault(client: Client): Promise<boolean> {
   const request = {

@@ -1,18 +1,18 @@
 /**
- * A hole is an offset that was compacted away before the backup read it. It can give a key the wrong final value in two
- * ways.
+ * A hole is an offset whose record was compacted away before the backup read it. A hole can leave a key with the wrong
+ * final value in the backup, in two ways.
  *
- * First, the removed record was a value, and the key's newer value lies after the backup's end. A later snapshot
- * without new holes repairs that, unless a new leader lacks the newer value.
+ * First, the removed record was a value, and the key's newer value lies after the backup's end. Copying further repairs
+ * that, once we reach the log end without meeting new holes. But after a leader change, the newer value may be lost.
  *
- * Second, the removed record was a tombstone, and the saved log has an earlier value of its key. The broker keeps a
- * tombstone for `delete.retention.ms` after it has removed the earlier values. So we cannot miss a tombstone during
- * that period, counted from when the saved log was last complete. We rely on only half of the period, because clocks
- * differ. If the saved log has never been complete, the period counts from the start of copying. In that case it ends
- * early if the leader changes, because each replica is compacted independently.
+ * Second, the removed record was a tombstone, and the backup has an earlier value of its key. The broker keeps a
+ * tombstone for `delete.retention.ms` after it has removed the earlier values. So we cannot miss a tombstone for that
+ * long after the backup last had all records of the partition. We rely on only half of that time, because clocks
+ * differ. During a partition's first copy, the time counts from the start of copying, and a leader change ends it
+ * early, because each replica is compacted independently.
  *
- * If we cannot rule out both cases, we must verify or replace the saved log. If it has never been complete, we reread
- * the source, which must still have exactly the same batches. Otherwise we copy the partition from scratch.
+ * If we cannot rule out both cases, we cannot trust the saved records. During the first copy, we verify them: we reread
+ * the source, which must still have exactly the same batches. In later backups, we copy the partition from scratch.
  */
 import type { LastBatch, SavedPartition, UnfinishedLog } from '../saved.js'
 
@@ -20,11 +20,11 @@ const FOREVER_MS = Number.MAX_SAFE_INTEGER
 const NO_AGE = -1
 
 export class Holes {
-  /** Whether the saved log has hit a compaction gap during the current snapshot attempt. */
+  /** Whether we have met offsets removed by compaction during the current attempt to take a consistent snapshot. */
   areNew = false
-  /** When the saved log last caught up with the source partition, or when copying began if it never has. */
+  /** When we last had all records of the partition. If we never had, when copying began. */
   sinceMs: number
-  /** A hash of the copied batches, to compare with a second read of the source. Null once the saved log completes. */
+  /** A hash of the copied batches, to compare with a second read of the source. Null after the first complete copy. */
   digest: number | null
   #tombstoneMs: number
   #holeAgeMs: number
@@ -81,7 +81,7 @@ export class Holes {
     if (this.#needsLaterValues || (isCompacted && this.digest !== null)) this.#holeAgeMs = FOREVER_MS
   }
 
-  /** Marks the saved log as trustworthy again, after it was verified or emptied. */
+  /** Records that no tombstone can be missing, because the saved records were just verified or discarded. */
   trustTombstones(): void {
     this.#holeAgeMs = NO_AGE
   }

@@ -1,4 +1,4 @@
-/** Builds the problems that report records which the source lost before they could be copied. */
+/** Builds the problem reports about records that the source lost before they could be copied. */
 import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { type Problem, partitionOf } from '../report.js'

@@ -41,7 +41,7 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
       return results
     })
     for (const { errorCode, resourceName, configs } of results) {
-      // Skip deleted resources. Also skip INVALID_REQUEST, with which other brokers refuse a kind of resource.
+      // Skip deleted topics and groups. Also skip INVALID_REQUEST: the broker does not support this resource type.
       if (GONE.includes(errorCode) || errorCode === ErrorCode.INVALID_REQUEST) continue
       if (errorCode !== ErrorCode.NONE) {
         refusals.set(resourceName, `The options of ${kind} '${resourceName}' cannot be read: ${errorName(errorCode)}.`)

@@ -58,7 +58,7 @@ export async function readRegistry(registry: RegistryAccess): Promise<RegistryRe
 /** Lists the aliases of the subjects that have versions. Returns null if the registry lists no schemas for `prefix`. */
 async function listAliases(registry: RegistryAccess, prefix: string): Promise<string[] | null> {
   const aliasesBySubject = new Map<unknown, unknown>()
-  // A registry may shorten a page or ignore `offset`, so the list ends with the first page that adds no subject.
+  // A registry may return fewer entries than requested, or ignore `offset`. So stop only when a page adds no subject.
   for (let offset = 0, before = -1; aliasesBySubject.size > before; ) {
     before = aliasesBySubject.size
     const path = `/schemas?aliases=true&latestOnly=true&deleted=true${prefix}&offset=${offset}&limit=${PAGE_LENGTH}`
@@ -87,7 +87,10 @@ async function readSettings(registry: RegistryAccess, subject: string): Promise<
   return configRecords(subject, await readConfig(registry, configPath(subject)))
 }
 
-/** Reads the configs of the default context and of GLOBAL_SCOPE. If one is unset, the registry returns its default. */
+/**
+ * Reads the configs of the default context and of GLOBAL_SCOPE. The registry answers with default values for a config
+ * that is not set, so we must infer which of the two are set.
+ */
 async function readGlobalSettings(registry: RegistryAccess): Promise<RegistryRecord[]> {
   const effective = await readConfig(registry, '/config?defaultToGlobal=true')
   const global = await readConfig(registry, configPath(GLOBAL_SCOPE)).catch(nullIfUnavailable)

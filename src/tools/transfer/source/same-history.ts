@@ -1,27 +1,30 @@
 /*
- * Checks that a partition's log has not diverged from our saved log.
+ * Checks that a partition's log has not diverged from the records that we have saved.
  *
- * A partition loses its tail in an unclean election, or in a crash before a sync, and then gets other records at the
- * same offsets. Both raise its leader epoch. So two logs of one topic that have a batch of the same epoch at an offset
- * have the same history up to that offset. The backup fetches the last saved offset, and looks at the first batch:
+ * A partition can lose its last records in an unclean election, or in a crash before a sync, and then get other records
+ * at the same offsets. Both events raise its leader epoch. So if two logs of a partition have the same epoch at an
+ * offset, they are the same up to that offset. We fetch the last saved offset, and look at the first batch returned:
  *
- *   - The batch has that offset. Then it must be the last saved batch, or what compaction has left of it.
- *   - The batch is later, or there is none, because compaction has removed the offset. Then the leader epoch of the
+ *   - If the batch contains that offset, it must be the last saved batch, or what compaction has left of it.
+ *   - If the batch is later, or there is none, compaction has removed the offset. Then the leader epoch of the
  *     partition must be unchanged, or the batch must be from an epoch whose leader had the saved records.
  *
- * Epochs can repeat if the whole cluster is rolled back to a disk snapshot. That also removes the mark (the group
- * offsets) that the previous backup committed. So if the mark is missing, we accept only an unchanged last batch.
+ * Epochs can repeat if the whole cluster is rolled back to a disk snapshot. To detect a rollback, each backup commits
+ * group offsets of its own in the source. If these offsets are gone, we accept only an unchanged last batch.
  *
- * OffsetForLeaderEpoch would prove no more. A broker that recovers or copies a compacted log learns the epochs from the
- * remaining batches, so it may place the start of an epoch after the records that have replaced the saved ones.
+ * We do not use OffsetForLeaderEpoch, because it is unreliable for compacted logs. A broker that recovers or replicates
+ * such a log infers the epochs from the remaining batches. It may thus report that an epoch began later than it did,
+ * which would hide that the saved records were overwritten.
  */
 import * as batch from '#protocol/records/batch.js'
 import { isThinned } from '../../../kafka-client/gaps.js'
 import type { LastBatch, SavedPartition } from '../saved.js'
 
 /**
- * Why a saved log cannot be continued: the source's log has diverged, nothing proves that it has not, or the source has
- * records where an earlier backup has seen a gap.
+ * Why we cannot append to the records that are already saved for a partition:
+ * - 'diverged': the source's log has diverged from them.
+ * - 'unproven': we cannot rule out that it has diverged.
+ * - 'skipped': the source has records at offsets that an earlier backup took for a gap.
  */
 export type OtherHistory = 'diverged' | 'unproven' | 'skipped'
 

@@ -16,14 +16,14 @@ import { trim, widen } from './losses.js'
 import { compareHistory, describeBatch, type OtherHistory, type SourceBatch } from './same-history.js'
 
 /**
- * If this many transactions in a row each follow a gap of one offset, we assume that the broker skips an offset for
- * every transaction, and that compaction is not the cause.
+ * Some brokers skip one offset before every transaction. Once we have seen that for this many transactions in a row, we
+ * no longer suspect that compaction has caused these gaps.
  */
 const REGULAR_GAPS_MIN = 6
 
 /** Consecutive batches from one fetch, ready to be stored as a chunk. */
 export interface TakenBatches extends Pick<SavedPartition, 'log' | 'endOffset'> {
-  /** Where the previous batches of the saved log end. */
+  /** The end offset of the batches that were saved before these. */
   readonly baseOffset: number
   readonly maxTimestamp: number
   readonly bytes: Uint8Array
@@ -44,8 +44,8 @@ interface Sample {
 /**
  * Tracks how far one partition is saved, and the transactions in its batches. It does no I/O.
  *
- *   startOffset            offset             endOffset          target
- *   |---- saved batches ----|-- no batches --|-- not fetched --|
+ * The saved batches reach from `startOffset` to `offset`. From there to `endOffset`, the source had no batches. The
+ * offsets from `endOffset` to `target` are still to be fetched.
  */
 export class SavedLog implements TopicPartition {
   readonly topic: string
@@ -73,25 +73,32 @@ export class SavedLog implements TopicPartition {
   mayBeRolledBack = false
   /** Called for each copied data batch. `part` is its transaction, or null if it is not transactional. */
   onBatch: ((bytes: Uint8Array, position: number, part: TxnPart | null) => void) | null = null
-  /** How many transactions in a row have followed a gap of one offset. The logs of one source share this count. */
+  /** Counts the consecutive transactions that began right after one skipped offset. All partitions share the count. */
   regularGaps = { count: 0 }
   producerIdMax: number
   hasCommits = false
   /** Whether the source has deleted records of the current snapshot before they were copied. */
   isOvertaken = false
-  /** The partition's state in the previous backup. Null if this saved log has started from scratch. */
+  /** The partition's state in the previous backup. Null if we are copying the partition from scratch. */
   #previous: SavedPartition | null
   /** The log's state after the most recently copied batches, or null if this run has copied none. */
   #after: SavedPartition | null = null
   #log: string
   #startOffset: number
   #offset: number
-  /** Where the gap after the last batch ends, or 0. */
+  /**
+   * If the source had offsets without batches after the last saved batch, the end of that gap. Otherwise at most
+   * `#offset`.
+   */
   #gapEnd: number
-  /** Whether this run has verified the gap before `#gapEnd`. Earlier versions mistook a slow source for such a gap. */
+  /**
+   * Whether this run has confirmed that the source has no batches between the last saved one and `#gapEnd`. We do not
+   * trust the previous backup on this, because earlier Ottla versions mistook a slow broker's empty responses for a
+   * gap.
+   */
   #isGapShown = false
   readonly #gaps = new GapFinder()
-  /** The start offset of the last gap that has triggered a divergence check. */
+  /** The start of the last offset gap that made us check whether the source still has the last saved batch. */
   #checkedGapOffset = -1
   #missing: OffsetRange | null
   #lastBatch: LastBatch | null
@@ -140,8 +147,8 @@ export class SavedLog implements TopicPartition {
   }
 
   /**
-   * The range of the unexplained gaps. If the topic is compacted now, gaps found in this run do not count, because
-   * compaction may have been turned on before we found them.
+   * The range of the offset gaps that neither compaction nor transactions explain. If the topic is compacted now, gaps
+   * found in this run do not count, because compaction may have been turned on before we found them.
    */
   get missing(): OffsetRange | null {
     return this.isCompacted ? trim(this.#previous?.missing ?? null, this.#startOffset) : this.#missing
@@ -164,7 +171,7 @@ export class SavedLog implements TopicPartition {
     return this.#samples.at(-1)?.offset ?? 0
   }
 
-  /** The gap from `fetchOffset` to the target offset, assuming that no further batch arrives. */
+  /** The offsets that remain to be fetched, described as a gap with its likely cause, in case they have no batches. */
   get tail(): Gap {
     return this.#gaps.explain({ startOffset: this.fetchOffset, endOffset: this.target })
   }
@@ -215,12 +222,12 @@ export class SavedLog implements TopicPartition {
     this.needsCheck ||= this.#previous !== null && this.#after === null && offset > this.#offset
   }
 
-  /** Marks the saved log as complete. It must have reached its target, and `holes.mayLackTombstones` must be false. */
+  /** Marks the partition as fully saved. Requires that `target` is reached, and `holes.mayLackTombstones` is false. */
   complete(): void {
     this.holes.complete(this.#cutMs)
   }
 
-  /** Discards the saved log and its samples, to copy the partition from scratch. */
+  /** Forgets the saved batches and the sampled high watermarks, so that the partition is copied from scratch. */
   restart(): void {
     this.#forget(0)
     this.beginCut(this.#cutMs)
@@ -253,8 +260,9 @@ export class SavedLog implements TopicPartition {
   }
 
   /**
-   * Takes the trusted batches of a fetch that was sent at `sentMs`, for `fetchOffset`. Returns the new batches before
-   * the target offset, or null if there are none. If the saved log cannot be continued, returns the reason instead.
+   * Processes the validated batches of a fetch at `fetchOffset`, which was sent at `sentMs`. Returns the batches before
+   * `target` that are not saved yet, or null if there are none. If the source's log may no longer match the saved
+   * batches, returns the reason instead.
    */
   take(bytes: Uint8Array, sentMs: number, nowMs: number): TakenBatches | null | OtherHistory {
     if (this.#isEmpty) this.holes.begin(sentMs)
@@ -326,7 +334,7 @@ export class SavedLog implements TopicPartition {
     }
   }
 
-  /** The manifest entry for a saved log that is incomplete, or may have missed tombstones. */
+  /** Returns the manifest entry for a partition that is not fully saved, or whose saved records may lack tombstones. */
   savedAsStale(late: ReadonlySet<TxnPart>): SavedPartition {
     return {
       ...this.saved(late, this.holes.sinceMs),
@@ -360,16 +368,20 @@ export class SavedLog implements TopicPartition {
   }
 
   /**
-   * Whether this gap may be a lost segment that held both the last saved batch and the marker of an open transaction.
-   * If we missed that marker, the producer's next marker would wrongly commit or abort the saved records. So the caller
-   * must check that the source still has the last saved batch.
+   * Whether this offset gap may mean that the source has lost a segment with the marker of a transaction that we still
+   * see as open. Without that marker, the producer's next marker would wrongly commit or abort the saved records. If
+   * this returns true, the caller must check that the source still has the last saved batch, which that segment may
+   * have held.
    */
   #mayHaveLostMarker(gap: Gap | undefined): boolean {
     const isNew = gap?.startOffset === this.#offset && this.#checkedGapOffset !== this.#offset && !this.needsCheck
     return isNew && gap.cause === 'unknown' && !this.isCompacted && this.#open.size > 0
   }
 
-  /** Whether this batch begins a transaction after a gap of one offset, as all recent transactions have. */
+  /**
+   * Whether the gap before this batch is just the one offset that some brokers skip before every transaction. We assume
+   * so once REGULAR_GAPS_MIN transactions in a row, including this one, have begun after exactly one skipped offset.
+   */
   #isRegularGap(bytes: Uint8Array, at: number): boolean {
     const isData = batch.isTransactional(bytes, at) && !batch.isControl(bytes, at)
     if (!isData || this.#open.has(batch.producerId(bytes, at))) return false
@@ -391,7 +403,8 @@ export class SavedLog implements TopicPartition {
       if (history !== 'same') return history
       if (this.leaderEpoch !== this.#provenEpoch) this.holes.changeLeader(this.isCompacted)
     }
-    // The new leader may have records in the gap at the end of the saved log, so we treat the gap as a new one.
+    // The previous leader had no batches between the last saved one and `#gapEnd`, but the new leader may have some. So
+    // evaluate that gap again, as if we had just found it.
     if (this.leaderEpoch !== this.#provenEpoch && this.#gapEnd > this.#offset)
       this.#addGap(this.#gaps.explain({ startOffset: this.#offset, endOffset: this.#gapEnd }))
     this.needsCheck = false
