@@ -1,11 +1,13 @@
 /*
- * A checkpoint is taken like the snapshot of a backup, and the order matters:
+ * A checkpoint records a consistent state of the source that the target has in full. If the source is lost, the
+ * mirrored topics fail over to that state. The order of the steps matters:
  *
- *   1. start offsets   before the groups, because a pipeline deletes records only after it has committed their offsets
- *   2. groups          before the samples, so that no group points beyond the records
- *   3. samples, cut    sample the high watermarks, and wait until all batches before them are stored
- *   4. topics          give up if a partition has appeared meanwhile, because it may hold part of a transaction
- *   5. schemas         after the samples, so that each record has its schema
+ *   1. Read the log start offsets. An application such as Kafka Streams commits its offsets and then deletes the
+ *      records that it has read. If step 2 came first, a group's offset could point at deleted records.
+ *   2. Read the consumer group offsets. If step 3 came first, a group's offset could point beyond the stored records.
+ *   3. Sample the high watermarks, and wait until the target has stored all batches below them.
+ *   4. List the topics again. Abandon the checkpoint if there is a new partition, which may hold part of a transaction.
+ *   5. Sync the schemas. This comes after step 3, so that the target has the schema of every stored record.
  */
 
 import { groupBy, sum, unique } from '../../base/lists.js'
@@ -34,9 +36,15 @@ const PAUSE_MS_PER_ROW = 0.1
 const QUIET_MS = 750
 /** If the last checkpoint is older than this, the status lists what the next one is waiting for. */
 const OVERDUE_MS = 2000
-/** How many checkpoint attempts in a row we abandon because a compacted log has an ambiguous gap. See `#judgeGaps`. */
+/**
+ * If compaction may have removed records during a checkpoint, we retry the checkpoint at most this many times in a row.
+ * See `#judgeGaps`.
+ */
 const GAP_ATTEMPTS_MAX = 3
-/** A checkpoint lists at most this many producers with open transactions. A strict promotion fails with even one. */
+/**
+ * A checkpoint lists at most this many producers with open transactions. The list need not be complete, because one
+ * entry is enough to make `ottla mirror promote --strict` fail.
+ */
 const OPEN_PRODUCERS_MAX = 10
 /** How long the offset of a deleted group is remembered. By then it has expired in the target too. */
 const GONE_OFFSET_MS = 8 * 86_400_000
@@ -70,8 +78,8 @@ export class Checkpointer {
   }
 
   /**
-   * Lists what delays the next checkpoint. It also lists the partitions that still receive records, because a promotion
-   * waits until the source is idle.
+   * Lists what delays the next checkpoint. It also lists the partitions that still receive records, because a failover
+   * to the target (a promotion) waits until the source is idle.
    */
   listWaits(): Problem[] {
     const { logs, job, target } = this.#session
@@ -162,8 +170,8 @@ export class Checkpointer {
     if (hasNewOffsets || session.logs.length > logs.length + leftOut.length)
       throw checkpointAbandoned('partitions were added')
     const unprovenTables = this.#judgeGaps(logs.filter((log, at) => log.gapCounts.ofTransactions > gapCounts[at]!))
-    // A log that seemed to end with a gap may have received batches since. Abandon the checkpoint if they are not
-    // stored in the target yet.
+    // We may have assumed that the last offsets of a source log hold no batches, and then fetched batches at those
+    // offsets after all. Abandon the checkpoint if the target has not stored these batches yet.
     const unstored = logs.find((log, at) => log.withEmptyTail(log.storedOffset) < search.samples[at]!.at(-1)!)
     if (unstored !== undefined) throw checkpointAbandoned(`${unstored.name} has new records after a gap`)
     const late = groupBy(cut.late, ({ partition }) => partition)
@@ -194,7 +202,8 @@ export class Checkpointer {
       absentTopics,
     }
     const offsets = offsetRows(state, groups.groups(cut.late), id => groups.isUnread(id), new Map(cuts), timeMs)
-    // Store the problems together with the checkpoint, because a promotion may use the checkpoint immediately.
+    // Store the current problems in the same write as the checkpoint. A failover may use the checkpoint immediately,
+    // and must be able to report what is missing from it.
     const change = () => ({
       checkpoint,
       cuts: [...cuts, ...otherCuts],
@@ -207,9 +216,11 @@ export class Checkpointer {
   }
 
   /**
-   * Abandons the checkpoint if a compacted log has a new, ambiguous gap. Such a gap may be a harmless side effect of a
-   * transaction. But compaction may also have removed a value there, and the key's newer value may lie beyond the
-   * checkpoint. After GAP_ATTEMPTS_MAX attempts we accept the gaps, and return their partitions for the report.
+   * Abandons the checkpoint if we found a new offset gap in a compacted log while taking the checkpoint. The gap may be
+   * harmless, because some brokers skip an offset for each transaction. But compaction may also have removed a key's
+   * value there, and the checkpoint may be too early to include the key's newer value.
+   *
+   * After GAP_ATTEMPTS_MAX abandoned attempts in a row, we accept the gaps and return the affected partitions.
    */
   #judgeGaps(withGaps: readonly SourceLog[]): TopicPartition[] {
     const tables = withGaps.filter(log => log.compaction.isOn)
@@ -248,8 +259,8 @@ function listKnownGroups({ offsets }: MirrorState): GroupName[] {
 }
 
 /**
- * Builds the checkpoint's rows of committed offsets. Rows stay unchanged for partitions outside the checkpoint, and for
- * groups that could not be read.
+ * Builds the rows in which the checkpoint stores the consumer group offsets. An existing row stays unchanged if the
+ * checkpoint does not cover its partition, or if we could not read its group.
  */
 function offsetRows(
   state: MirrorState,

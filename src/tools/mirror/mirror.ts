@@ -184,12 +184,14 @@ class Mirror {
     const origin = { clusterId, settings: job.settings, startedMs, readsRegistry: job.source.registry !== null }
     await target.update(() => ({ origin }))
     await release(target, 'wait')
-    // Read the open transactions again, because the staged batches just appended may have begun or ended some.
+    // Ask the target again which transactions are open. `release` has just appended batches to the mirrored topics, and
+    // these batches may have begun or ended transactions.
     await target.confirm([...target.copies.values()])
     const syncAcls = sharedRuns(() => followAcls(session))
     const topics = new TopicFollower(session, syncAcls)
     await topics.resume()
-    // Keep the stored problems about hidden topics and groups. The source may fail before we can check them again.
+    // Keep the earlier warnings about topics and groups that we could not see or read in the source. Otherwise they
+    // would be lost if the source failed before our next check.
     const stored = (...kinds: string[]) => target.state.problems.filter(({ kind }) => kinds.includes(kind))
     session.problems.set('hidden', stored('source-hides-topics', 'source-hides-groups'))
     session.problems.set('groups', stored('group-not-copied'))

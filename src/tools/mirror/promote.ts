@@ -1,11 +1,12 @@
 /*
- * A promotion turns the mirrored topics into ordinary topics. Each step can be repeated, so running the command again
- * completes an interrupted promotion.
+ * A promotion turns the mirrored topics into ordinary, writable topics. Each step can be repeated, so running the
+ * command again completes an interrupted promotion.
  *
- *   1. Claim the state topic and the mirrored topics. No mirror can write or start after that.
- *   2. Append the staged batches. COMMIT markers outside the last checkpoint become ABORT markers. Pad empty tails.
- *   3. Abort the open transactions, and apply the start offsets and the committed offsets of the checkpoint.
- *   4. Release the mirrored topics, then the state topic. Producers can now write, so step 3 is never repeated.
+ *   1. Become the only writer of the mirrored topics and of the topic with the mirror's state. This fences the mirror.
+ *   2. Append the batches that still wait in the state topic. If the last checkpoint does not include a transaction,
+ *      turn its COMMIT markers into ABORT markers. If a source log ends with an offset gap, pad the mirrored log too.
+ *   3. Abort the open transactions, and apply the checkpoint's log start offsets and consumer group offsets.
+ *   4. Unlock the mirrored topics, then the state topic. Producers can now write, so step 3 is never repeated.
  */
 
 import { strict as assert } from 'node:assert'
@@ -48,7 +49,8 @@ export async function promoteMirror(job: PromotionJob): Promise<Promotion> {
   const quietEnds = listEnds(state)
   const groups = isBegun ? { ahead: [], active: [] } : await compareGroups(target, () => reader.catchUp())
   const undecided = describeGroups(groups, job.groupOffsets)
-  // Start over if the source has received new records since we saw it idle. `compareGroups` has reread the state.
+  // Start over if the source has received new records since we saw it idle. The end offsets in `state` are current,
+  // because `compareGroups` has just reread the state topic.
   if (isQuiet && !isDeepStrictEqual(listEnds(state), quietEnds)) return promoteMirror(job)
   const plan = withProblems({ ...describePlan(name, state, isQuiet), groupsAhead: groups.ahead }, undecided)
   if (job.isDryRun) return { ...plan, wasPromoted: false, abortedTransactions: 0, ends: [] }

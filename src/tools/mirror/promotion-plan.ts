@@ -1,4 +1,4 @@
-/** Works out from a mirror's state which data a promotion would be missing. */
+/** Works out which data the target would lack if the mirror were promoted, which makes its topics writable. */
 
 import { nameOf } from '../../kafka-client/partitions.js'
 import { dateOf } from '../../runtime/node/real-time.js'
@@ -11,8 +11,9 @@ import type { PromotionJob, PromotionPlan } from './types.js'
 const SPLIT = 'Transactions that wrote to it may be there in part.'
 
 /**
- * Describes what a promotion would be missing. `isQuiet` means that the source has responded and has no new records.
- * `ends` has the actual end offsets of the mirrored partitions, and defaults to those that the mirror last reported.
+ * Describes which data the target would lack after a failover (a promotion). `isQuiet` means that the source has
+ * responded and has no new records. `ends` has the actual end offsets of the mirrored partitions. Without `ends`, we
+ * use the end offsets that the mirror last reported.
  */
 export function describePlan(
   name: string,
@@ -69,7 +70,8 @@ function reportPartitions(state: MirrorState, ends: ReadonlyMap<string, number> 
     const text = `${key}: the target has lost offsets ${end} to ${cut.endOffset - 1}, which it had.`
     if (end < cut.endOffset) report.problem('records-lost-in-target', text, partitionOf(cut))
   }
-  // Omit the remedies. They may advise deleting a mirrored topic, which may now hold the only copy of its records.
+  // Report the problems below without their remedies. A remedy may advise deleting a mirrored topic, but after a
+  // failover that topic may hold the only copy of its records.
   for (const [key, history] of state.histories) {
     const { stopped, mayLackTombstones } = history
     if (stopped !== null) report.problem('partition-stopped', `${key} was stopped: ${stopped}.`, partitionOf(history))
@@ -89,7 +91,8 @@ function reportPartitions(state: MirrorState, ends: ReadonlyMap<string, number> 
 }
 
 /**
- * Adds problems to a promotion's plan or result. A result from an older Ottla version lists its problems as text only.
+ * Returns `plan` with `problems` added to its list of missing data. A plan that an older Ottla version has stored has
+ * no `missingDetails`, so we build them from the sentences in `missing`.
  */
 export function withProblems<T extends PromotionPlan>(plan: T, problems: readonly Problem[]): T {
   const report = new Report()
@@ -99,8 +102,8 @@ export function withProblems<T extends PromotionPlan>(plan: T, problems: readonl
 }
 
 /**
- * Lists the groups whose offsets would differ from the source's after a promotion. `choice` is the value of
- * --group-offsets. Differences that this flag settles are left out.
+ * Lists the groups whose offsets in the target would differ from those in the source after a failover. `choice` is the
+ * value of --group-offsets. A difference is not listed if the user has accepted or resolved it with this flag.
  */
 export function describeGroups({ ahead, active }: GroupDifferences, choice: PromotionJob['groupOffsets']): Problem[] {
   const keep = 'To keep its offsets in the target, add --group-offsets target.'

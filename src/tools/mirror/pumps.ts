@@ -1,6 +1,7 @@
 /*
- * Moves batches from the source to the target. Each leader of the source has two loops: one checks the history of its
- * partitions, and one, the pump, fetches them. A pump sends its next fetch while the last response is being stored.
+ * Moves batches from the source to the target. We run two loops for each source broker that leads partitions. The first
+ * loop checks that these partitions have not diverged from what we have mirrored. The second loop, the pump, fetches
+ * their batches. A pump sends its next fetch while the previous response is being stored.
  */
 
 import { strict as assert } from 'node:assert'
@@ -41,7 +42,7 @@ const NOTHING: Arrival = { records: new Uint8Array(), gaps: [] }
 interface Asked {
   readonly log: SourceLog
   readonly position: FetchPosition
-  /** The generation of the log when the fetch was sent. */
+  /** The value of `log.generation` when the fetch was sent. If it has changed since, the response is outdated. */
   readonly generation: number
   /** The usable part of the response, or null. */
   arrival: (Arrival & { readonly isDamaged?: boolean }) | null
@@ -55,11 +56,11 @@ export class Pumps {
   readonly #pumping = new Set<number>()
   readonly #checking = new Set<number>()
   /**
-   * When each partition was last served, in monotonic time. A partition counts as served if a fetch response has
-   * batches for it, or had room for them.
+   * When each partition last had its turn in a fetch, in monotonic time. A partition has had its turn if the response
+   * contained batches for it, or if it was lagging and other partitions had not filled the response.
    */
   readonly #servedAt = new Map<SourceLog, number>()
-  /** For each partition, a promise that resolves when its chunks so far are stored. */
+  /** For each partition, a promise that resolves when the target has stored all batches fetched so far. */
   readonly #stored = new Map<SourceLog, Promise<void>>()
 
   constructor(session: MirrorSession, topics: TopicFollower) {
@@ -68,7 +69,9 @@ export class Pumps {
     this.#throttle = new ByteThrottle(session.job.clock, session.job.bytesPerSecond)
   }
 
-  /** Starts the checks and the pumps that the partitions need now. */
+  /**
+   * Starts each loop that a source leader needs and that is not running yet: the divergence check or the fetch loop.
+   */
   startLoops(): void {
     const session = this.#session
     for (const log of session.logs) {
@@ -107,8 +110,8 @@ export class Pumps {
       return log.stop(`the source has diverged: it lacks copied records before offset ${endOffset}`)
     }
     if (verdict === 'skipped') log.remember({ skippedBefore: endOffset })
-    // Without topic ids, we cannot tell whether compaction removed our last batch or the topic was recreated. So we
-    // compare the keys of both logs.
+    // The source no longer has the last batch that we mirrored. Without topic ids, we cannot tell whether compaction
+    // removed that batch or the topic was recreated. So request a comparison of the keys in the source and the target.
     if (verdict === 'plausible' && log.topicId === ZERO_UUID && log.compaction.isOn) log.suspectTombstones()
     log.passCheck(verdict === 'same')
   }
@@ -180,8 +183,9 @@ export class Pumps {
   }
 
   /**
-   * Orders the partitions of a fetch so that lagging ones take turns at the front. The first partitions can fill the
-   * whole response, and Kafka reads only one partition per fetch from tiered storage.
+   * Orders the partitions of a fetch so that the lagging partitions take turns at the front. Otherwise some could
+   * starve: the first partitions can fill the whole response, and Kafka reads only one partition per fetch from tiered
+   * storage.
    */
   #inTurn(logs: readonly SourceLog[]): SourceLog[] {
     const behind = sortedBy(logs.filter(isBehind), log => this.#servedAt.get(log) ?? -1)
@@ -196,7 +200,10 @@ export class Pumps {
     return stagingFill >= 0.5 && !isNeeded
   }
 
-  /** Runs the checks of a response that may need further requests. Sets `asked.arrival` if the response is usable. */
+  /**
+   * Validates one partition's fetch response, which may take further requests to the source. Sets `asked.arrival` if
+   * the response is usable.
+   */
   async #inspect(asked: Asked, fetched: LeaderFetch): Promise<void> {
     const { source, clock } = this.#session.job
     const { log, position, generation } = asked
@@ -209,9 +216,10 @@ export class Pumps {
     // Before we report a gap as a loss, reread the topic config: compaction may have been turned on a moment ago.
     if (gaps.some(gap => log.isLoss(gap)) && !log.history.missing) await this.#topics.readCompaction(log.topic)
 
-    // Check that the source still has the last mirrored batch of each open transaction, because a gap may hide the
-    // transaction's marker. If we missed that marker, the producer's next marker would wrongly commit or abort the
-    // mirrored records. Compaction removes the batch before the marker, and a lost segment may have held both.
+    // An offset gap may hide the marker of an open transaction. If we missed that marker, the producer's next marker
+    // would wrongly commit or abort the mirrored records. So check that the source still has the transaction's last
+    // mirrored batch. Compaction removes a marker only after it has removed the transaction's batches, and a lost
+    // segment may have held both the batch and the marker.
     for (const { batches } of log.findTransactionsAtRisk({ records, gaps }, clock.wallTime())) {
       const { offset } = batches.at(-1)!
       const probe = await fetchOne(source.client, log, offset)
@@ -235,8 +243,8 @@ export class Pumps {
   }
 
   /**
-   * Applies one partition's response to its log. `hadRoom` is true if the response certainly had room for batches of
-   * this partition.
+   * Applies one partition's fetch response to `log`. `hadRoom` is true if we know that other partitions did not fill
+   * the response before the broker came to this partition.
    */
   #take({ log, generation, arrival }: Asked, { highWatermark }: LeaderFetch, sentMs: number, hadRoom: boolean) {
     const { job, silences } = this.#session
@@ -276,7 +284,10 @@ export class Pumps {
     session.wake()
   }
 
-  /** Runs `work` unless the log has changed since `generation`, and handles its errors. */
+  /**
+   * Runs `work`, unless an event such as a leader change has increased `log.generation` beyond `generation`. Passes
+   * errors of `work` to `#fail`.
+   */
   async #guard(log: SourceLog, generation: number, work: () => Promise<void>): Promise<void> {
     if (log.generation === generation) await work().catch(error => this.#fail(log, generation, error))
   }

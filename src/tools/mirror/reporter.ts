@@ -94,7 +94,8 @@ export function describeProblems(session: MirrorSession) {
       { remedy: 'Bring all partitions of the source online, or raise the limit if the mirror is far behind.' },
     )
   }
-  // Add the session's problems first, so that the problems of many partitions cannot push them out of the list.
+  // The report's length is limited. Add the general problems first, so that problems of single partitions cannot crowd
+  // them out.
   for (const problems of session.problems.values()) report.add(problems)
   for (const [topic, logs] of session.topics) {
     for (const [stopped, some] of groupBy(logs, log => log.stopped)) {
@@ -134,7 +135,7 @@ function reportPartition(session: MirrorSession, log: SourceLog, report: Report)
   report.problem('partition-unreadable', `${name} cannot be read: ${message}`, partitionOf(log))
 }
 
-/** Lists the records that a mirrored partition lacks permanently. It ignores gaps before `startOffset`. */
+/** Lists the records that a mirrored partition lacks and will never get. Gaps before `startOffset` are ignored. */
 export function describeLosses(history: HistoryRow, startOffset: number): Problem[] {
   const { topic, deleted, skippedBefore = 0 } = history
   const missing = trim(history.missing ?? null, startOffset)

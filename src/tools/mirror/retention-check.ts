@@ -33,8 +33,8 @@ export async function findEarlyDeletions({ job, target, logs }: MirrorSession): 
     const lost = ofTopic.filter(({ name }) => (kept.get(name) ?? -1) >= 0 && kept.get(name)! < starts.get(name)!)
     if (lost.length === 0) continue
 
-    // A log that is smaller than retention.bytes was normally not trimmed by size. We cannot conclude this with
-    // compaction or tiered storage, because they may shrink the local log further.
+    // If a log is smaller than retention.bytes, size-based retention cannot normally have deleted its records. This
+    // does not hold with compaction or tiered storage, which may have shrunk the local log after the deletion.
     const mayShrink = configs['cleanup.policy']?.includes('compact') || configs['remote.storage.enable'] === 'true'
     const partitions = (await target.client.topics([topic]))[0]?.partitions ?? []
     const sizes = await leaderLogs(new Survey(target.client), partitions)

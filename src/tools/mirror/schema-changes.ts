@@ -21,13 +21,19 @@ import {
 } from '../transfer/schema-merge.js'
 
 const ID_MAX = 2 ** 31 - 1
-/** The distance between the id ranges of two registries. It shrinks near ID_MAX, so that the ids do not run out. */
+/**
+ * The target's new schema ids begin about ID_STEP above the source's ids. Near ID_MAX we use the smaller LAST_ID_STEP,
+ * so that the ids do not run out.
+ */
 const [ID_STEP, LAST_ID_STEP] = [1_000_000, 1000]
 
 interface SchemaChanges {
   readonly records: RegistryRecord[]
   readonly problems: string[]
-  /** One note for each config in `records` to which we added settings that it inherits in the target. */
+  /**
+   * Messages for the user. Each names the settings that we added to a mirrored registry config because its subject or
+   * context inherits them in the target.
+   */
   readonly notes: string[]
 }
 
@@ -35,8 +41,8 @@ interface SchemaChanges {
 type IsMirrored = (record: RegistryRecord) => boolean
 
 /**
- * Plans the records that sync the target's registry with the source's. `isFromTopic` is false if `source` was read
- * through a REST API, which does not show records of unknown types.
+ * Returns the records to write to the target's schema registry so that it matches the source's. `isFromTopic` is false
+ * if `source` was read through a REST API. Unlike `_schemas`, that API omits record types that Ottla does not know.
  */
 export function planSchemaChanges(
   source: RegistryState,
@@ -45,8 +51,8 @@ export function planSchemaChanges(
   isFromTopic = true,
 ): SchemaChanges {
   const mirrored = listVersionsIn(target, null).filter(version => isMirrored(toSchemaRecord(version)))
-  // First repair schemas that were mirrored with missing fields, because they would look like different schemas. The
-  // writer asks for another plan afterwards.
+  // An older mirror may have dropped fields of a schema, and the comparison below would mistake it for a different
+  // schema. So return only the repairs for now. The caller writes them, and then calls this function again.
   const completions = mirrored.flatMap(present => planCompletion(source, present))
   if (completions.length > 0) return { records: completions, problems: [], notes: [] }
   // A source that has lost its schemas counts ids from the start again. What it lacks then was not deleted by a user.
@@ -81,11 +87,11 @@ export function planSchemaChanges(
 }
 
 /**
- * Reserves a range for the target's new schema ids, far above the source's. During a staged migration both registries
- * assign ids, and one id must not mean two schemas.
+ * Reserves a range for the target's new schema ids, far above the source's ids. While clients migrate in stages, both
+ * registries assign ids, and one id must not mean two schemas.
  *
- * If the target's range is already far below the source's, it stays there. Otherwise two clusters that mirror each
- * other would keep raising their ranges until no ids are left.
+ * If the target already has a range far below the source's range, we leave it there. If we moved it, two clusters that
+ * mirror each other would keep raising their ranges until no ids are left.
  */
 function planIdRange(source: RegistryState, target: RegistryState): RegistryRecord[] {
   const targetIdMax = Math.max(target.reservedId, target.usedIdMax, source.usedIdMax)
@@ -99,7 +105,7 @@ function findIdFarAbove(id: number): number {
   return Math.ceil(id / step + 0.5) * step
 }
 
-/** Copies a version again if a mirror of Ottla 0.10.0 has dropped some of its fields, such as encoding rules. */
+/** Copies a schema version again if Ottla 0.10.0 mirrored it without some of its fields, such as encoding rules. */
 function planCompletion(source: RegistryState, present: SchemaVersion): RegistryRecord[] {
   const original = source.version(present.subject, present.version)
   if (original?.id !== present.id) return []
@@ -109,8 +115,8 @@ function planCompletion(source: RegistryState, present: SchemaVersion): Registry
 }
 
 /**
- * Plans the changes to records of unknown types. A record about a subject is mirrored only if all versions of that
- * subject in the target came from the source.
+ * Plans how to mirror the `_schemas` records whose types Ottla does not know. If such a record belongs to a subject, we
+ * add it only if all of the subject's versions in the target came from the source.
  */
 function planUnknownRecords(source: RegistryState, target: RegistryState, isMirrored: IsMirrored): RegistryRecord[] {
   const isSourceLost = source.subjectNames().length === 0 && source.unknownRecords.size === 0

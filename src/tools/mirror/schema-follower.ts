@@ -117,7 +117,7 @@ export class SchemaFollower {
     this.#origin ??= (await this.#source.metadata([])).clusterId ?? 'unknown'
     this.#writer ??= await openSchemasWriter(this.#target, this.#clock, this.#signal)
     const { reader } = this.#writer
-    // The writer asks for a new plan after each batch, so the same note can come up several times.
+    // `write` calls the callback below again after each batch, so the same note can come up several times.
     const notes = new Set<string>()
     await this.#writer.write(() => {
       if (reader.revision === this.#settledRevision) return []

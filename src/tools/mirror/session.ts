@@ -27,9 +27,9 @@ export class MirrorSession {
   /** The current problems, by the task that has found them. */
   readonly problems = new Map<string, readonly Problem[]>()
   readonly silences = new Silences()
-  /** The mirrored partitions that still have keys which the source has deleted. See tombstone-check.ts. */
+  /** The partitions in which the target still has keys that the source has deleted. See tombstone-check.ts. */
   readonly withDeletedKeys = new Set<SourceLog>()
-  /** Lists what the next checkpoint or a promotion waits for. */
+  /** Lists what delays the next checkpoint, or would delay a failover to the target. */
   listWaits = (): Problem[] => []
   /** The monotonic time at which the source last answered. */
   sourceSeenAt: number
@@ -71,7 +71,7 @@ export class MirrorSession {
     )
   }
 
-  /** Stores the history rows that have changed. */
+  /** Writes the `history` of each log (leader epochs, gaps and so on) to the state topic, if it has changed. */
   async storeHistories(logs: readonly SourceLog[]): Promise<void> {
     const changed = logs.filter(log => !this.#storedHistories.has(log.history))
     let histories: [string, HistoryRow][] = []

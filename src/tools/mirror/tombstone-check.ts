@@ -1,12 +1,12 @@
 /*
- * Checks whether a mirrored partition has missed tombstones.
+ * Checks whether the mirror has missed tombstones, which leaves keys in the target that the source has deleted.
  *
  * Compaction removes a value only if its key has a later record. Suppose that the target has a value that the source
  * lacks, and neither log has a later record for that key. Then the later record was a tombstone, and the source removed
  * it before we could mirror it.
  *
- * Without topic ids, the source's topic may also have been recreated. Then it can have latest values that the target
- * lacks.
+ * If the source has no topic ids, its topic may also have been recreated without our noticing. So in that case we also
+ * look for keys whose latest value is in the source but not in the target.
  */
 
 import { createHash } from 'node:crypto'
@@ -21,17 +21,20 @@ import type { MirrorSession } from './session.js'
 import type { SourceLog } from './source/source-log.js'
 
 /**
- * The check tracks at most this many keys for which it has not yet found a later record. If there are more, it assumes
- * that tombstones were missed.
+ * The check remembers each key whose value exists in only one cluster, until it finds a later record for that key. If
+ * it has to remember more than this many keys, it assumes that tombstones were missed.
  */
 const KEYS_MAX = 500_000
-/** A check that found deleted keys is repeated with a growing back-off, because new records may repair those keys. */
+/**
+ * If the target has keys that the source has deleted, we repeat the check with this growing back-off. A new record for
+ * such a key makes both clusters agree again.
+ */
 const REPETITIONS = { firstMs: 2000, factor: 8, maxMs: Infinity }
 
 interface Plan {
-  /** How many suspect gaps the check covers. */
+  /** How many offset gaps that may have held tombstones we had found when we planned this check. */
   suspectGaps: number
-  /** The end offset of the log after the last of those gaps. */
+  /** The log's end offset when we planned this check. Only values below this offset are checked. */
   endOffset: number
   dueAt: number
   readonly backOff: BackOff

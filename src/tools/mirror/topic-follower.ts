@@ -30,10 +30,14 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 /** How long a topic that could not be created waits for the next attempt. */
 const REFUSAL_MS = 2000
 /**
- * If an outage, such as a restart of the target, keeps a topic from being mirrored, checkpoints wait this long for it.
+ * How long checkpoints wait for a topic that we cannot start to mirror because of a temporary error, such as a restart
+ * of the target. After that, checkpoints are taken without the topic.
  */
 const OUTAGE_WAIT_MS = 5 * 60_000
-/** How often we check whether ACLs hide topics or groups. While something is hidden, HIDDEN_RECHECK_MS applies. */
+/**
+ * How often we check whether the source's ACLs hide topics or groups from the mirror. While they hide any, we check
+ * every HIDDEN_RECHECK_MS instead.
+ */
 const HIDDEN_CHECK_MS = 60_000
 const HIDDEN_RECHECK_MS = 10_000
 const DELETED = 'the topic was deleted at the source, or this user may not see it'
@@ -43,7 +47,7 @@ interface Refusal {
   /** The monotonic times of the first refusal and of the last one. */
   readonly since: number
   readonly at: number
-  /** Whether the cause is an outage, so that the topic can probably be mirrored soon. */
+  /** Whether the error is temporary, so that the topic can probably be mirrored soon. */
   readonly mayEndSoon: boolean
 }
 
@@ -80,7 +84,7 @@ export class TopicFollower {
     this.#addLogs([...target.copies.values()])
     for await (const chunks of readStaged(target)) {
       for (const chunk of chunks) {
-        // Earlier versions may have staged batches in legacy record formats.
+        // Earlier Ottla versions may have left batches in the state topic that use message format v0 or v1.
         const records = upgradeLegacyBatches(chunk.records)
         topics.get(chunk.copy.topic)![chunk.copy.partition]!.replay({ ...chunk, records })
       }
@@ -90,8 +94,8 @@ export class TopicFollower {
       if (allowsGaps(job.settings, log.topic)) log.remember({ missing: null, deleted: null })
     }
 
-    // Find compacted partitions in which the target has lost records of the last checkpoint. Fetching those again may
-    // not restore them, because the source may have compacted them away since.
+    // Find the compacted partitions in which the target has lost records that the last checkpoint includes. We may not
+    // be able to fetch these records again, because the source may have compacted them away in the meantime.
     const { cuts, values } = target.state
     const shortened = this.#session.logs.filter(
       log => log.history.wasCompacted && log.endOffset < (cuts.get(log.name)?.endOffset ?? 0),
@@ -236,8 +240,8 @@ export class TopicFollower {
   }
 
   /**
-   * Stops the partitions of topics that have no topic id and are no longer listed. If such a topic reappears, only its
-   * last mirrored batch can show that it is the same topic.
+   * Stops mirroring each topic that has no topic id and that the source no longer lists. If the name reappears, it may
+   * be a new topic. So mirroring resumes only if that topic has the last batch that we mirrored.
    */
   async #stopDeleted(): Promise<void> {
     const logs = this.#session.logs.filter(log => log.topicId === ZERO_UUID && !this.listed.has(log.topic))
@@ -275,8 +279,8 @@ export class TopicFollower {
     const compaction = { isOn: mayBeCompacted(options), tombstoneMs: tombstoneMsOf(options) }
     const isKnown = 'cleanup.policy' in options.options || 'cleanup.policy' in options.inherited
     for (const log of this.#session.topics.get(name)!) {
-      // Keep the strictest config seen. Gaps remain after compaction is turned off, and raising delete.retention.ms
-      // does not bring back removed tombstones.
+      // Once we have seen compaction enabled, keep treating the topic as compacted, because its gaps remain. Also keep
+      // the lowest delete.retention.ms seen, because raising it does not bring back removed tombstones.
       const { isOn, tombstoneMs } = log.compaction
       const isShorter = compaction.isOn && compaction.tombstoneMs < (tombstoneMs || Infinity)
       if (!isOn || isShorter) log.compaction = compaction

@@ -45,7 +45,7 @@ export interface PartitionStatus extends TopicPartition {
   readonly endOffset: number
   readonly sourceEndOffset: number
   readonly lagRecords: number
-  /** The replication lag in time: the target has everything older than that. */
+  /** The replication lag in time: the target has every record that reached the source more than `lagMs` ago. */
   readonly lagMs: number
   /** Why the partition is no longer copied, or null. */
   readonly stopped: string | null
@@ -71,7 +71,7 @@ export interface MirrorStatus {
   readonly partitions: readonly PartitionStatus[]
   readonly problems: readonly string[]
   readonly problemDetails: readonly Problem[]
-  /** What delays the next checkpoint or a promotion. The status does not count these entries as problems. */
+  /** What delays the next checkpoint, or would delay a failover. These entries do not count as problems. */
   readonly waitsFor: readonly Problem[]
 }
 
@@ -84,9 +84,12 @@ export interface PromotionJob {
   readonly waitMs: number | null
   /** Whether to promote although the first copy of a topic is unfinished, which may show transactions in part. */
   readonly acceptsUnfinished: boolean
-  /** Whether to refuse the promotion if any data is or may be missing. */
+  /** Whether to refuse to make the mirrored topics writable if any data is missing, or may be missing. */
   readonly isStrict?: boolean | undefined
-  /** Which offsets a group keeps if it is ahead in the target. By default it keeps the target's, with a warning. */
+  /**
+   * Which offsets a group gets if it has read further in the target than in the source. By default, it keeps the
+   * target's offsets, and the user gets a warning.
+   */
   readonly groupOffsets?: 'source' | 'target' | undefined
   readonly isDryRun: boolean
   readonly clock: JobClock

@@ -19,13 +19,14 @@ import { isSelected, matches } from '../transfer/source/selection.js'
 import { ByteThrottle } from '../transfer/throttle.js'
 import type { VerifyJob } from './verify.js'
 
-/** The configs that depend on the brokers and disks of a cluster. They may differ. */
+/** The configs that may differ between source and target, because they depend on a cluster's brokers and disks. */
 const LOCAL_CONFIGS = /^(min\.insync\.replicas$|remote\.|local\.retention\.)|\.throttled\.replicas$/
 
 export type ClusterView = Awaited<ReturnType<typeof readCluster>>
 
 /**
- * Reads the selected topics and groups. It asks for the `expected` topics by name, as ACLs may hide them from a list.
+ * Reads the selected topics and groups of one cluster. It also asks for the `expected` topics by name, because a list
+ * of all topics silently omits the topics that ACLs hide.
  */
 export async function readCluster(job: VerifyJob, side: 'the source' | 'the target', expected: readonly string[]) {
   const [client, findings] = [side === 'the source' ? job.source.client : job.target, new Findings()]
@@ -39,7 +40,7 @@ export async function readCluster(job: VerifyJob, side: 'the source' | 'the targ
     if (topic.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) absent.add(topic.name!)
     else findings.unreadable('Records', refusal(topic, `topic '${topic.name}'`))
   }
-  // Read the groups first, so that their offsets do not lie beyond the end offsets.
+  // Read the committed offsets before the partitions' end offsets, so that no committed offset lies beyond the end.
   const offsets = job.without.includes('groups')
     ? undefined
     : await survey(reading, 'Some groups', async brokers => offsetsOfGroups(brokers, await listGroups(brokers)))
@@ -54,7 +55,7 @@ export async function readCluster(job: VerifyJob, side: 'the source' | 'the targ
   return { reading, topics, absent, groups, configs, ranges: await surveyRanges(reading, topics) }
 }
 
-/** Compares the target with the source. The source was read twice: before and after the target. */
+/** Compares the target with the source. `views` has three reads, in this order: source, target, source again. */
 export function compareSettings(job: VerifyJob, views: readonly [ClusterView, ClusterView, ClusterView]): Findings {
   const [[first, target, last], findings] = [views, new Findings()]
   for (const name of target.absent) findings.add('wrong', `The target lacks topic '${name}'.`)
@@ -97,8 +98,8 @@ function isTooSmall(name: string, value: string): boolean {
 }
 
 /**
- * Compares a group's offsets. They may advance during the comparison, so the target's offset must lie between the
- * source's offsets from the first and the second read.
+ * Compares a group's committed offsets, which may advance during the comparison. We read the source before and after
+ * the target, and accept any offset in the target that lies between these two source offsets.
  */
 function compareGroup(job: VerifyJob, findings: Findings, id: string, views: readonly ClusterView[]): void {
   const [first, own, last] = views.map(({ groups }) => new Map(groups.get(id)?.map(one => [nameOf(one), one])))
@@ -112,8 +113,9 @@ function compareGroup(job: VerifyJob, findings: Findings, id: string, views: rea
     const [range, offset, after] = [target.ranges.get(name), own!.get(name)?.offset, last!.get(name)]
     if (range === undefined || after === undefined) continue
     const lowest = Math.min(before, after.offset, views[0]!.ranges.get(name)?.end ?? Infinity)
-    // A share group may have acknowledged records beyond its start offset, so the target's offset may be higher. Its
-    // lag counts only the unfinished records, so the end offset minus the lag is an upper bound.
+    // A share group may have acknowledged records beyond its start offset in the source, so its offset in the target
+    // may be higher. The group's lag is the number of records that it has not finished. So we accept offsets up to the
+    // source's end offset minus that lag.
     const sourceEnd = views[2]!.ranges.get(name)?.end ?? range.end
     const highest = Math.max(before, after.offset, sourceEnd - (after.lag ?? Infinity))
     const text = `Group '${id}' has offset ${after.offset} in ${name} in the source, and ${offset ?? 'none'} in the target.`
@@ -157,7 +159,8 @@ export async function noteSource(job: VerifyJob, { reading: { client, findings }
         one.schemaOfId(version.id, contextOf(version.subject)),
       )
       if (isSameSchema(version, own) && isSameSchema(wanted!, served) && (version.deleted || !own!.deleted)) continue
-      // In a staged migration, clients that have not migrated yet still register new schemas in the source.
+      // If only some topics have failed over, the clients of the other topics still register schemas in the source. It
+      // is no error if the target lacks these newer schemas.
       const isLater = job.promotedEnds !== null && isStage && (own ?? served) === undefined && version.id > copiedIdMax
       differences.add(
         isLater ? 'changed' : 'wrong',
@@ -167,7 +170,10 @@ export async function noteSource(job: VerifyJob, { reading: { client, findings }
   }
 }
 
-/** Reads `_schemas`, or else the source's registry. Resolves with null if there are no schemas to compare. */
+/**
+ * Reads the source's schemas from its `_schemas` topic or, if that topic is not available, from its registry's REST
+ * API. Resolves with null if there are no schemas to compare.
+ */
 async function readSchemas({ source: { client, registry }, without, signal }: VerifyJob) {
   if (without.includes('schemas')) return null
   const reader = new SchemasReader(client, SCHEMAS_TOPIC, signal)

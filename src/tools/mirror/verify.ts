@@ -1,6 +1,7 @@
 /**
  * Compares the target of a mirror with its source, by reading both as a consumer would. It changes nothing. It does not
- * reuse the mirror's logic for gaps, so it checks that logic too. docs/internals/mirror-design.md has the rules.
+ * share the mirror's code for offset gaps, so it can find bugs in that code. docs/internals/mirror-design.md describes
+ * the rules of the comparison.
  */
 import { allFinished } from '../../base/concurrency.js'
 import type { Client } from '../../kafka-client/client.js'
@@ -21,10 +22,10 @@ export interface VerifyJob {
   readonly selection: TopicSelection
   /** The topics that the mirror has created in the target. */
   readonly mirroredTopics: readonly string[]
-  /** The parts that are not compared: 'groups', 'configs', 'schemas' or 'hidden'. */
+  /** The checks to skip: 'groups', 'configs', 'schemas', or 'hidden' (whether ACLs hide topics or groups). */
   readonly without: readonly string[]
   allowsGaps(topic: string): boolean
-  /** After a promotion: for each partition, the first offset that is not from the source. */
+  /** For each partition, the offset at which the mirrored records end. Null if there was no failover yet. */
   readonly promotedEnds: ReadonlyMap<string, number> | null
   /** How long to wait for the target to reach the state that the source had when the comparison began. */
   readonly waitMs: number
@@ -54,7 +55,10 @@ export async function verifyMirror(job: VerifyJob) {
   return { ...findings.comparison, partitions: names.length }
 }
 
-/** Takes a snapshot of the source, and rereads both clusters until the target has caught up with it or time is up. */
+/**
+ * Reads the source's offsets and configs once. Then rereads both clusters until the target has caught up with that
+ * first read, or `job.waitMs` has passed.
+ */
 async function waitForTarget(job: VerifyJob) {
   const { clock, signal } = job
   const deadline = clock.now() + job.waitMs
@@ -91,8 +95,9 @@ function openLogs({ clock, promotedEnds, ...job }: VerifyJob, name: string, targ
     isCompacted: theirs['cleanup.policy']?.includes('compact') ?? true,
     mayLoseTombstones: () => isOlder(startMs, tombstoneMs),
     isExpired: (ms: number) => policy !== 'compact' && isOlder(ms, retentionMs),
-    // Retention by size applies only to a log that has reached retention.bytes. If the log is compacted, or has records
-    // after the compared range, `bytes` may understate its size. We then assume that the limit was reached.
+    // Whether size-based retention may have deleted records, which requires that the log has reached retention.bytes.
+    // `bytes` may understate the log's size if the log is compacted, or has records after the compared range. In these
+    // two cases we assume that the limit was reached.
     isFull: (bytes: number) =>
       policy !== 'compact' && retentionBytes >= 0 && (policy !== 'delete' || copy.end > end || bytes >= retentionBytes),
   }
@@ -113,7 +118,8 @@ async function compareLogs(job: VerifyJob, logs: readonly LogComparison[], first
     await log.finish()
     const isPromoted = job.promotedEnds !== null
     if (log.isStopped || (!isPromoted && end >= first.ranges.get(original.name)!.end)) return
-    // A promotion aborts the open transactions itself, so their ABORT markers in the source are no loss.
+    // Look for source records that the target lacks. After a failover, ignore the source's ABORT markers, because the
+    // failover has aborted all open transactions in the target anyway.
     const next = await original.find(end, ({ marker }) => marker !== 'FILLER' && !(isPromoted && marker === 'ABORT'))
     const cause = isPromoted ? 'The source has them beyond the end of the promotion' : 'The mirror has not copied them'
     if (next !== null) log.say('wrong', `the target lacks ${offsetsText(next.record.offset, original.end)}. ${cause}`)

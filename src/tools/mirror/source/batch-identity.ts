@@ -12,8 +12,8 @@ const PRODUCER_EPOCH_AT = 51
 
 export interface LastBatch extends SourceBatch {
   /**
-   * A hash of the last record. It identifies a batch without a leader epoch, whose bytes may vary because the broker
-   * converts the record format.
+   * A hash of the batch's last record. We use it to recognize a batch that has no leader epoch. The checksum of such a
+   * batch can differ between fetches, because the broker may convert it from an old record format.
    */
   readonly lastRecord: string | null
 }
@@ -26,7 +26,10 @@ export function isAdded(bytes: Uint8Array, at: number): boolean {
   return batch.isControl(bytes, at) && batch.maxTimestamp(bytes, at) === batch.NO_TIMESTAMP
 }
 
-/** Identifies a batch by a checksum that excludes the producer id. `leaderEpoch` is the batch's epoch in the source. */
+/**
+ * Describes a batch so that we can recognize it later. The checksum excludes the producer id, which differs between
+ * source and target. `leaderEpoch` is the batch's epoch in the source.
+ */
 export function identifyBatch(bytes: Uint8Array, at: number, leaderEpoch: number): LastBatch {
   const rest = crc32c(bytes, at + PRODUCER_EPOCH_AT, at + batch.sizeInBytes(bytes, at))
   const crc = (rest ^ batch.maxTimestamp(bytes, at)) >>> 0

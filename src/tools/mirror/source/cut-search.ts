@@ -22,8 +22,9 @@ export function checkpointAbandoned(reason: string): Failure {
 }
 
 /**
- * Samples the source's high watermarks until it finds a transactionally consistent cut (see transfer/source/cut.ts),
- * and waits until the target has all records before that cut.
+ * Finds a cut: an end offset for each partition, chosen so that the target gets each committed transaction completely
+ * or not at all (see transfer/source/cut.ts). It samples the source's high watermarks until they yield a cut, and waits
+ * until the target has all records before the cut.
  */
 export class CutSearch {
   /** The sampled high watermarks of each log. */

@@ -39,9 +39,10 @@ export class GroupReading {
   }
 
   /**
-   * Fetches the committed offsets from the group coordinators, including those of `known` groups that are no longer
-   * listed. This must finish before the high watermarks are sampled. `ends` has the end offsets of the source's
-   * partitions, which must have been read before this call.
+   * Fetches the committed offsets from the group coordinators. It also asks for the `known` groups that ListGroups no
+   * longer returns. `ends` has the end offsets of the source's partitions.
+   *
+   * The caller must read `ends` before this call, and sample the checkpoint's high watermarks only after it.
    */
   async begin(
     offsetsTopic: ClusterMetadata['topics'][number] | undefined,
@@ -64,7 +65,7 @@ export class GroupReading {
     this.#unread = new Set(this.report.details.map(({ group }) => group))
   }
 
-  /** Whether we may have missed offsets of this group. A problem that names no group may concern every group. */
+  /** Whether we failed to read this group's offsets. A failure without a group id counts for every group. */
   isUnread(id: string): boolean {
     return this.#unread.has(id) || this.#unread.has(undefined)
   }
@@ -100,8 +101,8 @@ export class GroupReading {
       }
       const { records, damage } = await trustBatches(this.#client, positions[at]!, checked(result, log.name))
       const taken = log.take(records, 0, 0)
-      // Stop reading a damaged offsets topic. The offsets from the coordinators are still usable, but may not match the
-      // transactions exactly.
+      // If `__consumer_offsets` is damaged, stop reading it. We can still use the offsets from the coordinators, but
+      // they may not match exactly the transactions that the checkpoint includes.
       if (damage !== null && !log.isDone) {
         this.logs = []
         return

@@ -1,10 +1,11 @@
 /*
  * Checks that the source still has the records that a mirror has copied. A log can only diverge when its leader changes
- * or restarts, so this runs at the start, after each new leader epoch, and after each error.
+ * or restarts. So the check runs when the mirror starts, after each new leader epoch, and after each error.
  *
- * Like a backup (see transfer/source/same-history.ts), we check that the source still has the last copied batch. If
- * retention or compaction has removed that batch, a backup starts from scratch, but a mirror cannot. So the mirror
- * falls back to the truncation check of a consumer: the batch's leader epoch must not end before the batch does.
+ * We look for the last copied batch in the source, as a backup does (see transfer/source/same-history.ts). Retention or
+ * compaction may have removed that batch. A backup then copies the partition again, but a mirror cannot. Instead, it
+ * detects truncation as a consumer does: it asks the source at which offset the batch's leader epoch ends. If that
+ * offset is below the end of the batch, the log has diverged.
  */
 
 import { ErrorCode } from '#protocol/errors.js'
@@ -25,15 +26,19 @@ import { findEpochEnd, listAll, positionAt } from './requests.js'
 import type { SourceLog } from './source-log.js'
 
 /**
- * For a stopped partition, the check also fetches this many bytes beyond the last mirrored batch, to see whether the
- * source's log is still damaged there.
+ * If we have stopped mirroring a partition, the check fetches up to this many bytes, and not only the last mirrored
+ * batch. This shows whether the batches that follow in the source are damaged.
  */
 const STOPPED_FETCH_BYTES = 4 * 1024 * 1024
 
 /**
- * 'plausible': the source no longer has the last mirrored batch, but nothing shows a divergence. 'skipped': the
- * mirrored partition ends with a filler at offsets where the source has records. Versions before 0.12.0 wrote such
- * fillers when they mistook a slow source for a compacted one.
+ * The result of looking for the last mirrored batch in the source:
+ *
+ *   same        The source has that batch.
+ *   plausible   We cannot confirm that the source has that batch, but nothing shows a divergence.
+ *   skipped     The mirror has padded offsets as a gap, although the source has records there. Versions before 0.12.0
+ *               did this when they mistook a slow source for a compacted one.
+ *   diverged    The source's log is shorter than the mirrored log, or has other records.
  */
 export type HistoryVerdict = 'same' | 'plausible' | 'skipped' | 'diverged'
 

@@ -7,7 +7,10 @@ import type { MirrorSession } from '../session.js'
 import { positionAt } from './requests.js'
 import type { SourceLog } from './source-log.js'
 
-/** Single empty responses are normal, as when another partition has filled the response. */
+/**
+ * We investigate a partition only after this many fetch responses in a row had no records for it. A single empty
+ * response is normal, for example when another partition has filled the response.
+ */
 const EMPTY_RESPONSES_MIN = 3
 const EXAMINATIONS = doubling(250, 5000)
 
@@ -19,7 +22,7 @@ interface Silence {
   readonly backOff: BackOff
 }
 
-/** Tracks the partitions for which the source sends no records, although their high watermarks are ahead. */
+/** Tracks the partitions whose fetches return no records, although the high watermark is above the fetch offset. */
 export class Silences {
   readonly #silences = new Map<SourceLog, Silence>()
 
@@ -38,15 +41,18 @@ export class Silences {
     this.#silences.delete(log)
   }
 
-  /** The monotonic time since which the responses for a partition are empty, or null. */
+  /**
+   * Returns when the partition's current series of empty fetch responses began, in monotonic time. Returns null if
+   * there is no such series, or if it is shorter than EMPTY_RESPONSES_MIN.
+   */
   sinceAt(log: SourceLog): number | null {
     const silence = this.#silences.get(log)
     return silence !== undefined && silence.count >= EMPTY_RESPONSES_MIN ? silence.sinceAt : null
   }
 
   /**
-   * Checks whether the partitions with empty responses really have no further batches. A partition counts as lagging
-   * until that is confirmed.
+   * For each partition whose fetches keep returning nothing, checks whether the source really has no batches between
+   * the fetch offset and the high watermark. Until that is confirmed, the partition counts as lagging.
    */
   async examine(session: MirrorSession): Promise<void> {
     const { clock, source, settings } = session.job

@@ -23,7 +23,7 @@ export interface TakenChunk extends Chunk {
   readonly hasCommit: boolean
 }
 
-/** Batches that passed `trustBatches`, converted to the current record format, and the gaps between them. */
+/** The validated batches of a fetch response, in the current record format, and the offset gaps between them. */
 export interface Arrival {
   readonly records: Uint8Array
   readonly gaps: readonly Gap[]
@@ -32,15 +32,19 @@ export interface Arrival {
 /** What the mirror knows about the compaction of a topic. */
 export interface Compaction {
   readonly isOn: boolean
-  /** How long the source keeps tombstones, and the markers of removed transactions. */
+  /** How long the source keeps a tombstone, or a transaction marker whose records compaction has removed. */
   readonly tombstoneMs: number
 }
 
 /**
- * How far one partition of the source is read. It does no I/O.
+ * Tracks how far the mirror has read one partition of the source. It does no I/O. These offsets divide the source's log
+ * into ranges, in ascending order:
  *
- *   copy.endOffset       storedOffset        endOffset       reachedOffset     sourceEndOffset
- *   ---- in the copy ----|---- staged ----|-- being written --|-- no batches --|-- not fetched --|
+ *   up to copy.endOffset    The batches are in the mirrored partition.
+ *   up to storedOffset      The batches wait in the mirror's state topic until a checkpoint includes them.
+ *   up to endOffset         The batches are fetched, and are being written to the target.
+ *   up to reachedOffset     The source has no batches at these offsets.
+ *   up to sourceEndOffset   The batches are not fetched yet.
  */
 export class SourceLog implements TopicPartition {
   readonly topic: string
@@ -67,11 +71,14 @@ export class SourceLog implements TopicPartition {
   #lastBatch: LastBatch | null | undefined
   /** Set by `skipTo`: the log start offset to which we skipped, and when each producer last wrote to the source. */
   #start = { offset: 0, idleSinceMs: new Map() as ReadonlyMap<number, number> }
-  /** 'resumed' means that the source may have got records while no mirror ran. */
+  /**
+   * 'new': nothing was mirrored before this session. 'resumed': we continue an earlier run, and the source may have
+   * received records in between. Both change to 'caught up' when a fetch reaches the high watermark.
+   */
   #pass: 'new' | 'resumed' | 'caught up'
   /** When a fetch last reached the high watermark, or else when the copy began. */
   #completeMs: number
-  /** Whether a checkpoint had covered the topic when this session began. */
+  /** Whether the topic's initial copy was already complete when this `SourceLog` was created. */
   readonly #wasComplete: boolean
 
   constructor(copy: Copy, topicId: string, history: HistoryRow | undefined, sinceMs: number, wasComplete: boolean) {
@@ -100,7 +107,10 @@ export class SourceLog implements TopicPartition {
     }
   }
 
-  /** The history row that must be stored before any batch taken so far. Each change creates a new object. */
+  /**
+   * What the state topic keeps about this partition, such as its leader epochs and gaps. It must be stored before the
+   * fetched batches are written to the target. Each change creates a new object.
+   */
   get history(): HistoryRow {
     return this.#history
   }
@@ -127,20 +137,23 @@ export class SourceLog implements TopicPartition {
     return this.#leader.epoch
   }
 
-  /** Whether we have already seen a higher leader epoch. If so, this leader is stale, and may not know it yet. */
+  /** Whether we have seen a higher leader epoch than this leader's. If so, it is stale, but may not know that yet. */
   get hasOldLeader(): boolean {
     return this.#leader.epoch < this.#leader.highestEpoch
   }
 
   /**
-   * A counter that increases with each error, leader change and removal of records. An increase invalidates all earlier
-   * fetch responses and samples of the high watermark.
+   * A counter that increases after an error or a leader change, and when we find that the source has removed records.
+   * Fetch responses and high watermarks that we got before an increase must not be used after it.
    */
   get generation(): number {
     return this.#generation
   }
 
-  /** Counts the gaps that may have been tombstones, and separately the gaps that transactions explain. */
+  /**
+   * Two counters of offset gaps. `suspect` counts the gaps where compaction may have removed a tombstone.
+   * `ofTransactions` counts the gaps that may only be offsets which the broker skipped for transactions.
+   */
   get gapCounts() {
     return this.#gapCounts
   }
@@ -149,7 +162,10 @@ export class SourceLog implements TopicPartition {
     return this.#endOffset
   }
 
-  /** The end offset, or the end of the empty tail after it. See transfer/source/empty-tail.ts. */
+  /**
+   * The offset up to which there is nothing left to fetch. It is above `endOffset` if we have confirmed that the source
+   * has no batches at the offsets in between. See transfer/source/empty-tail.ts.
+   */
   get reachedOffset(): number {
     return Math.max(this.#endOffset, this.#emptyTailEnd)
   }
@@ -173,12 +189,15 @@ export class SourceLog implements TopicPartition {
     return this.#history.epochs.findLast(([, offset]) => offset < this.#endOffset)?.[0] ?? -1
   }
 
-  /** Returns `offset`, unless the source's log has only a gap from there on. In that case, returns the gap's end. */
+  /**
+   * If the source's log ends with an offset gap that begins at `offset`, returns the end of that gap. Otherwise returns
+   * `offset`.
+   */
   withEmptyTail(offset: number): number {
     return offset === this.#endOffset ? this.reachedOffset : offset
   }
 
-  /** Whether no known cause explains a gap, so that the source may have lost records there. */
+  /** Whether the source may have lost records in this gap, because neither compaction nor transactions explain it. */
   isLoss({ cause }: Gap): boolean {
     return cause === 'unknown' && !this.compaction.isOn && !this.#history.wasCompacted
   }
@@ -208,7 +227,10 @@ export class SourceLog implements TopicPartition {
     if (this.#stage.name !== 'absent') this.#enter({ name: 'checking', outage: extendOutage(this.outage, error, now) })
   }
 
-  /** Resumes after a check found no divergence. A stopped partition resumes only if the source has its last batch. */
+  /**
+   * Resumes mirroring after a check found no divergence. If the partition was stopped, it resumes only if the source
+   * still has the last mirrored batch.
+   */
   passCheck(hasLastBatch: boolean): void {
     assert.equal(this.#stage.name, 'checking')
     if (hasLastBatch && this.#history.stopped !== null) this.remember({ stopped: null })
@@ -228,16 +250,18 @@ export class SourceLog implements TopicPartition {
   }
 
   /**
-   * Skips ahead to the source's log start offset. `idleSinceMs` has the time of each producer's last write in the
-   * source. `cutOffset` is the end of this partition in the last checkpoint.
+   * Skips ahead to `offset`, the source's log start offset. `idleSinceMs` has the time of each producer's last write in
+   * the source. `cutOffset` is this partition's end offset in the last checkpoint.
    */
   skipTo(offset: number, idleSinceMs: ReadonlyMap<number, number>, cutOffset = 0): void {
     assert(offset > this.fetchOffset)
     const startOffset = Math.max(this.fetchOffset, this.reachedOffset)
-    // Skipping is no loss at the start of the initial copy: those records were deleted before the mirror began.
+    // The skipped records count as lost unless the initial copy is just starting. In that case, the source deleted them
+    // before the mirror began.
     const isLoss = this.#endOffset > 0 || this.#wasComplete || this.hasCaughtUp
-    // Kafka Streams deletes the records of a repartition topic once it has read them, which is normally no loss. We
-    // report only deleted records before the last checkpoint, because that checkpoint's groups may still need them.
+    // Kafka Streams deletes the records of a repartition topic once it has read them, which is normally no loss. So for
+    // these topics, report only the records below `cutOffset`. After a failover, consumers resume from the offsets of
+    // the last checkpoint, and may still need those records.
     const endOffset = REPARTITION_TOPIC.test(this.topic) ? Math.min(offset, cutOffset) : offset
     if (isLoss && endOffset > startOffset) {
       this.remember({ deleted: widen(this.#history.deleted, { startOffset, endOffset }) })
@@ -259,7 +283,7 @@ export class SourceLog implements TopicPartition {
     this.#completeMs = sentMs
   }
 
-  /** Notes that the source has no further batches up to `endOffset`. This does not advance the fetch offset. */
+  /** Notes that the source has no batches between the fetch offset and `endOffset`. The fetch offset stays as it is. */
   seeEmptyTail(endOffset: number, nowMs: number): void {
     assert(endOffset > this.fetchOffset)
     this.#addGap(this.gaps.explain({ startOffset: this.fetchOffset, endOffset }), nowMs)
@@ -281,7 +305,10 @@ export class SourceLog implements TopicPartition {
     this.#lastBatch = isAdded(bytes, at) ? null : identifyBatch(bytes, at, this.lastEpoch)
   }
 
-  /** Takes the new batches of a response for `fetchOffset`. Returns null if it has none. */
+  /**
+   * Advances the log past the new batches of a fetch response, and returns these batches for the caller to store.
+   * Returns null if there are none to store.
+   */
   take({ records, gaps }: Arrival, sentMs: number, nowMs: number): TakenChunk | null {
     assert.equal(this.#stage.name, 'copying')
     let start = 0
@@ -294,8 +321,8 @@ export class SourceLog implements TopicPartition {
       return null
     }
 
-    // We had assumed that the log has no batches at these offsets. A checkpoint in progress may rely on that, so
-    // invalidate its samples.
+    // This batch lies at offsets where we had assumed that the source has none. A checkpoint in progress may rely on
+    // that assumption. Increasing the generation makes that checkpoint start again.
     if (baseOffset < this.#emptyTailEnd) this.#generation++
     this.#emptyTailEnd = 0
     for (const gap of gaps) {
@@ -308,7 +335,10 @@ export class SourceLog implements TopicPartition {
     return this.#accept(aborts.length === 0 ? fetched : Buffer.concat([...aborts, fetched]))
   }
 
-  /** Pads the log up to the source's start offset, because the source has deleted all of its records. */
+  /**
+   * Returns batches without data that advance the mirrored partition to the source's log start offset. They are needed
+   * when the source has deleted all of its records, so that no real batch follows.
+   */
   padToStart(): TakenChunk {
     const { offset } = this.#start
     assert(offset > this.#endOffset)
@@ -317,7 +347,10 @@ export class SourceLog implements TopicPartition {
     return this.#accept(Buffer.concat([...aborts, ...filler]))
   }
 
-  /** Returns the open transactions whose marker may have been compacted away or lost, in a gap within `records`. */
+  /**
+   * Returns the open transactions whose COMMIT or ABORT marker we may have missed: `records` has an offset gap where
+   * the source may have lost the marker, or removed it by compaction.
+   */
   findTransactionsAtRisk({ records, gaps }: Arrival, nowMs: number): TrackedPart[] {
     const mayLackMarkers = this.#mayMissRemovals(nowMs) || gaps.some(gap => this.isLoss(gap))
     if (this.transactions.open.size === 0 || !mayLackMarkers) return []
@@ -336,7 +369,8 @@ export class SourceLog implements TopicPartition {
   #enter(stage: SourceStage): void {
     this.#stage = stage
     this.#generation++
-    // Forget the empty tail, because a new leader may still have records that the old one has compacted away.
+    // Stop assuming that the source has no batches after `endOffset`. A new leader may still have records there that
+    // the old leader had compacted away.
     this.#emptyTailEnd = 0
   }
 
@@ -353,8 +387,8 @@ export class SourceLog implements TopicPartition {
   }
 
   /**
-   * Whether compaction may have removed a tombstone or marker that applies to records which we have already mirrored.
-   * See transfer/source/holes.ts.
+   * Whether compaction in the source may have removed a tombstone or a transaction marker before we could fetch it.
+   * This matters only if we have already mirrored records that it could apply to. See transfer/source/holes.ts.
    */
   #mayMissRemovals(nowMs: number): boolean {
     const { isOn, tombstoneMs } = this.compaction
@@ -364,15 +398,16 @@ export class SourceLog implements TopicPartition {
   }
 
   #addGap({ cause }: Gap, nowMs: number): void {
-    // A gap invalidates a checkpoint in progress only if records were removed there. Some brokers leave a gap for every
-    // transaction. If those gaps counted too, no checkpoint would ever complete.
+    // If records were removed in this gap, increase the generation, which makes a checkpoint in progress start again.
+    // Do not increase it for the offset that some brokers skip for every transaction, or no checkpoint would ever
+    // complete.
     const isRemoval = cause !== 'transactions'
     if (isRemoval) this.#generation++
     else this.#gapCounts = { ...this.#gapCounts, ofTransactions: this.#gapCounts.ofTransactions + 1 }
     if (!isRemoval && !this.compaction.isOn && !this.#history.wasCompacted) return
 
-    // Removed records in a topic that is not compacted are suspect: compaction may have been on briefly, between two
-    // reads of the topic config.
+    // If records were removed although the topic config shows no compaction, we may have missed tombstones too.
+    // Compaction may have been on briefly, between two of our reads of the config.
     const isUnexpected = isRemoval && !this.compaction.isOn && this.hasCaughtUp && this.#endOffset > this.#start.offset
     if (isUnexpected || this.#readsUnwatched || this.#mayMissRemovals(nowMs)) this.suspectTombstones()
   }

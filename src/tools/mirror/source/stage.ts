@@ -1,12 +1,12 @@
 /*
- * The life cycle of a partition of the source, as a mirror sees it.
+ * The states that a mirror gives each partition of the source. `SourceStage` describes them.
  *
  *   absent <--> checking --> copying --> stopped
  *                 ^  |         |          ^  |
- *                 |  +---------|----------+  |      a check finds a divergence or damage
- *                 +------------+-------------+      a new leader, or an error of a fetch
+ *                 |  +---------|----------+  |      to `stopped`: the source's log has diverged or is damaged
+ *                 +------------+-------------+      back to `checking`: the leader changed, or a fetch failed
  *
- * A partition begins in `checking`, and can become `absent` in any stage.
+ * A partition begins in `checking`, and can become `absent` in any state.
  */
 import { ErrorCode } from '#protocol/errors.js'
 import { backOffMs } from '../../../base/back-off.js'
@@ -26,10 +26,10 @@ export interface Outage {
 export type SourceStage =
   /** The source does not list the partition, or the user has deselected it. */
   | { readonly name: 'absent'; readonly reason: string }
-  /** The source must show that it has the mirrored records before more are fetched. See history-check.ts. */
+  /** Before we fetch more, we check that the source still has the records mirrored so far. See history-check.ts. */
   | { readonly name: 'checking'; readonly outage: Outage | null }
   | { readonly name: 'copying'; readonly outage: Outage | null }
-  /** The log cannot be continued. `HistoryRow.stopped` has the reason, so that it outlives this process. */
+  /** The partition cannot be mirrored further. The reason is kept in `HistoryRow.stopped`, which survives restarts. */
   | { readonly name: 'stopped' }
 
 export function extendOutage(outage: Outage | null, error: Failure, now: number): Outage {

@@ -22,7 +22,7 @@ export class GroupWriter {
   #renewedAt: number
   readonly #rewinds: boolean
 
-  /** With `rewinds`, groups that are ahead in the target get the source's offsets too. */
+  /** If `rewinds` is true, a group that has read further in the target is moved back to its offsets in the source. */
   constructor(target: MirrorTarget, rewinds = false) {
     this.#rewinds = rewinds
     this.#renewedAt = target.clock.now()
@@ -50,7 +50,10 @@ export class GroupWriter {
     return problems
   }
 
-  /** Deletes the committed offsets that only the target has. If that is refused, `compareGroups` still lists them. */
+  /**
+   * Deletes the committed offsets that exist in the target but not in the source. If the target refuses, we ignore the
+   * error, because `compareGroups` reports the remaining offsets later.
+   */
   async removeSurplus(): Promise<void> {
     const { client, state } = this.#target
     const surplus = (await compareGroups(client, async () => state)).ahead.filter(one => one.sourceOffset === null)
@@ -73,7 +76,7 @@ export class GroupWriter {
   }
 }
 
-/** The groups whose offsets differ between target and source, and that the mirror's own commits will not fix. */
+/** The groups whose offsets in the target differ from the source's, and that the mirror does not overwrite. */
 export interface GroupDifferences {
   readonly ahead: GroupAhead[]
   /** The groups that have members in the target, and whose offsets there differ from the source's. */
@@ -85,7 +88,7 @@ export async function compareGroups(client: Client, readState: () => Promise<Mir
   await mapConcurrently(
     [...groupBy((await readState()).offsets.values(), ({ group }) => group)],
     async ([group, rows]) => {
-      // Ignore a refusal here, because `GroupWriter` reports it.
+      // If the target refuses to return a group's offsets, skip the group. `GroupWriter` reports that error.
       const offsets = await readTargetOffsets(client, { id: group, type: rows[0]!.type }).catch(explainRefusal)
       for (const { topic, partition, offset } of typeof offsets === 'string' ? [] : offsets) {
         present.set(offsetKey({ group, topic, partition }), { group, topic, partition, offset })
@@ -97,7 +100,8 @@ export async function compareGroups(client: Client, readState: () => Promise<Mir
   const { offsets, cuts } = await readState()
   const ahead = [...present].flatMap(([key, one]): GroupAhead | [] => {
     const row = offsets.get(key)
-    // An offset that exists only in the target counts as ahead: in the source, auto.offset.reset would apply.
+    // A group counts as ahead if only the target has an offset for this partition. In the source, the group would start
+    // from auto.offset.reset, so it may skip records in the target.
     if (row?.goneSinceMs !== null) return cuts.has(nameOf(one)) ? { ...one, sourceOffset: null } : []
     return one.offset > row.highest ? { ...one, sourceOffset: row.offset } : []
   })

@@ -20,7 +20,7 @@ export interface Copy extends CopyId {
   readonly name: string
   startOffset: number
   endOffset: number
-  /** The transactions that were open at the last `adopt` or `confirm`. */
+  /** The partition's open transactions, as the target reported them in the last call of `adopt` or `confirm`. */
   open: CopyEnd['open']
 }
 
@@ -103,7 +103,10 @@ export class MirrorTarget {
     return ends
   }
 
-  /** Pads each mirrored partition whose source log ends with a gap, so that new records do not reuse those offsets. */
+  /**
+   * If a source log ends with an offset gap, pads the mirrored partition to the end of that gap. Otherwise, records
+   * produced to the target would get offsets that the source has already used.
+   */
   async padEmptyTails(): Promise<void> {
     assert.equal(this.writer.kind, 'promotion', 'only a promotion pads a copy')
     const chunks = [...this.copies.values()].flatMap(copy => {

@@ -1,14 +1,21 @@
 /*
- * Batches wait in the state topic until a checkpoint includes their transactions.
+ * Batches are staged: they wait in the mirror's state topic until a checkpoint includes their transactions.
  *
  * A COMMIT marker in a mirrored topic cannot be undone: consumers see the transaction, and compaction drops older
- * values. So we append a marker only when the target has the whole transaction. But in another partition, the rest of
- * that transaction may come after the marker of a later transaction:
+ * values. So we append a marker only when the target has the whole transaction. Some of that transaction may itself
+ * still be staged, behind the marker of another transaction that has to wait.
  *
- *   partition A   a1 C1 |                 The checkpoint has transaction 1, but not 2.
- *   partition B   b1 b2 | C2 C1           All after | is staged. A promotion appends it, and turns C2 into ABORT.
+ * In this example, r1 is a record of transaction 1, and C1 is its COMMIT marker. Likewise, r2 and C2 belong to
+ * transaction 2. The last checkpoint includes transaction 1, but not transaction 2.
  *
- * A staged record has a `ChunkKey` as JSON in its key, and the batches in its value.
+ *                 in the mirrored topic | staged
+ *   partition A   r1 C1                 |
+ *   partition B   r1 r2                 | C2 C1
+ *
+ * A failover (a promotion) appends the staged batches and turns C2 into an ABORT marker. Transaction 1 is then
+ * committed in both partitions.
+ *
+ * In the state topic, a record's key is a `ChunkKey` as JSON, and its value holds the staged batches.
  */
 import { strict as assert } from 'node:assert'
 import * as batch from '#protocol/records/batch.js'

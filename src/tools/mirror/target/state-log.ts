@@ -89,7 +89,8 @@ export class Journal {
   async trim(): Promise<void> {
     const startOffset = this.neededOffset
     if (startOffset <= this.#startOffset) return
-    // The state partition must keep its last snapshot. Only the staging partition may become empty.
+    // The partition with the mirror's state must keep its last snapshot. Only the partition in which batches wait for a
+    // checkpoint (STAGING_PARTITION) may become empty.
     assert(startOffset < this.endOffset + Number(this.id.partition === STAGING_PARTITION), 'needed records stay')
     await this.#appender.append([{ ...this.id, afterOffset: this.endOffset, startOffset }])
     this.#startOffset = startOffset

@@ -30,7 +30,7 @@ export interface Checkpoint {
   readonly unprovenProducers: readonly number[]
   /** Some of the producers that have an open transaction in the source. */
   readonly openProducers?: readonly number[]
-  /** The compacted partitions whose keys may lack their last values. */
+  /** The compacted partitions in which the target may lack the latest value of some keys. */
   readonly unprovenTables?: readonly TopicPartition[]
   readonly selection: TopicSelection
   /** The selected topics that have no copy in the target. */
@@ -69,8 +69,8 @@ export interface CutRow extends TopicPartition {
   readonly startOffset: number
   readonly endOffset: number
   /**
-   * Set if the source's log has only a gap after `endOffset`. A promotion pads the mirrored partition up to this
-   * offset, which is the end of the gap.
+   * Set if the source's log ends with an offset gap that begins at `endOffset`. The value is the end of that gap. At a
+   * failover, the mirrored partition is padded up to this offset.
    */
   readonly paddedEndOffset?: number
   /** The offsets of the COMMIT markers before `endOffset` whose transactions the checkpoint does not include. */
@@ -88,13 +88,13 @@ export interface HistoryRow extends TopicPartition {
   readonly caughtUpOffset?: number | null
   /** Why the partition is no longer copied. */
   readonly stopped: string | null
-  /** Whether the reason is a damaged batch in the source. */
+  /** Whether the partition was stopped because of a damaged batch in the source. */
   readonly isSourceDamaged?: boolean
   /** Whether the source may have removed tombstones before they were copied. */
   readonly mayLackTombstones: boolean
-  /** Whether a mirror has ever seen the topic as compacted, which explains its gaps. */
+  /** Whether the mirror has ever seen compaction enabled for the topic. If so, offset gaps do not count as losses. */
   readonly wasCompacted?: boolean
-  /** The range of the gaps that nothing explains. */
+  /** One offset range that spans all gaps where the source may have lost records. */
   readonly missing?: OffsetRange | null
   /** The range of the records that the source deleted before they were copied. */
   readonly deleted?: OffsetRange | null
@@ -155,7 +155,7 @@ export function offsetKey({ group, topic, partition }: Pick<OffsetRow, 'group' |
   return `${topic} ${partition} ${group}`
 }
 
-/** Returns the end offset that a promotion gives the partition if no later batch arrives. */
+/** Returns the end offset that the mirrored partition would have after a failover, if no further batch arrives. */
 export function paddedEndOf(cut: CutRow | undefined): number {
   return cut?.paddedEndOffset ?? cut?.endOffset ?? 0
 }
@@ -173,7 +173,8 @@ export class MirrorState {
   get problems(): Problem[] {
     const { problems = [], problemDetails = [] } = this.values
     const details = new Map(problemDetails.map(one => [textOf(one), one]))
-    // Earlier versions appended the advice to delete the mirrored topic. Split it off, so that a promotion omits it.
+    // In earlier versions, a problem's sentence could end with the advice to delete the mirrored topic. Move that
+    // advice to `remedy`, which is not shown at a failover, when the topic may hold the only copy of its records.
     return problems.map(sentence => {
       const [text, remedy] = sentence.split(/ (?=To give the copy up and start again)/)
       return details.get(sentence) ?? { kind: 'other', text: text!, ...(remedy && { remedy }) }
