@@ -10,7 +10,10 @@ export interface BrokerView {
   isActive(brokerId: number): boolean
   /** Whether the given log directory is online on that broker, according to the metadata. */
   hasDirectory(brokerId: number, directoryId: string): boolean
-  /** Whether a broker keeps integrity records for its logs. Kafka and older versions of Ottla do not. */
+  /**
+   * Whether a broker keeps integrity records: files that list the segments and gaps that each log should have. Kafka
+   * and older versions of Ottla do not keep them.
+   */
   keepsIntegrityRecords?(brokerId: number): boolean
 }
 

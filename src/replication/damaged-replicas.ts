@@ -31,8 +31,8 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
         const log = directory.get(topic.name, partition)
         if (log !== undefined && (log.topicId ?? topic.id) === topic.id) {
           endOffset = Math.max(endOffset, log.logEndOffset)
-          // A clean shutdown checkpoints the high watermark of every log. If this log's entry is missing, we cannot
-          // tell whether the log has lost records at its end, so we assume that it has.
+          // A clean shutdown checkpoints the high watermark of every log. If the checkpoint has no entry for this log,
+          // we cannot tell whether the log has lost its last records. To be safe, we treat it as having lost them.
           const isUnvouched = directory.wasCleanShutdown && !directory.checkpointedHighWatermarks.has(name)
           hasLostTail ||= (log.state.integrity.hasLostTail || isUnvouched) && replicas.length > 1
         }

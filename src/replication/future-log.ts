@@ -4,13 +4,15 @@ import { expectFutureLog } from './move-invariants.js'
 import { truncationTarget } from './partition/truncation-target.js'
 
 /**
- * Trims a future replica (AlterReplicaLogDirs) to the offset range of the current log. Each bar is a range of offsets:
+ * Trims a future replica (AlterReplicaLogDirs) to the offset range of the current log. Without trimming, the future
+ * replica could keep records at offsets that the current log has truncated and later reuses. Throws LogError.
  *
- *   log        |=========|
- *   future |===============|    becomes    |=========|
- *   future |====|                          |=|
+ * In these two examples, each bar is a range of offsets:
  *
- * This is needed because the log may later reuse truncated offsets for other records. Throws LogError.
+ *                     before trimming      after trimming
+ *   current log           |=========|          |=========|
+ *   future replica 1  |===============|        |=========|
+ *   future replica 2  |=====|                  |=|
  */
 export function alignFutureLog(
   future: PartitionLog,
@@ -24,13 +26,16 @@ export function alignFutureLog(
 }
 
 /**
- * Truncates a future replica where its leader epochs diverge from the current log. The two can diverge if the current
- * log is truncated during a restart, or while the future replica's directory is offline. The dropped records are kept
- * on disk (set aside), because the current log may have lost them in a crash, and they may exist nowhere else. Throws
- * LogError. Below, `1@0` means that epoch 1 starts at offset 0:
+ * Truncates a future replica at the offset where its leader epochs diverge from those of the current log. They can
+ * diverge if the current log is truncated during a restart, or while the future replica's directory is offline.
  *
- *   log    {1@0 .. 40} {3@40 .. 90}
- *   future {1@0 .. 50} {2@50 .. 70}     is truncated to 40
+ * The truncated records are saved in separate files. They may be the only copy, if the current log has lost them in a
+ * crash. Throws LogError.
+ *
+ * In this example, the future replica is truncated to offset 40:
+ *
+ *   current log      epoch 1 has offsets 0-39, epoch 3 has offsets 40-89
+ *   future replica   epoch 1 has offsets 0-49, epoch 2 has offsets 50-69
  */
 export function alignLeftFutureLog(future: PartitionLog, log: PartitionLog, cause: SetAsideCause): void {
   alignFutureLog(future, log, cause)

@@ -12,7 +12,8 @@ export interface FetchChecks {
   /** Checks the CLUSTER_ACTION permission, which followers need in order to fetch. */
   readonly cluster: RepeatedCheck
   /**
-   * Checks the ALTER permission on the cluster. A consumer needs it, besides READ, for a mirror's staging partition.
+   * Checks the ALTER permission on the cluster. A consumer needs both ALTER and READ to fetch from the internal
+   * partition in which a mirror buffers the batches of mirrored topics.
    */
   readonly staging: RepeatedCheck
 }

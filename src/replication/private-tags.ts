@@ -123,10 +123,10 @@ function summarize({ setAside, absolutePath }: LogDirectory, kind: SetAsideSumma
   return { directory: absolutePath, kind, bytes, partitionCount: names.length, partitions: names.slice(0, NAMES_MAX) }
 }
 
-/** The logs of one directory that cannot be compacted. */
+/** A summary of the logs that cannot be compacted, for one log directory. */
 export interface UncleanableSummary {
   readonly partitionCount: number
-  /** The names of the first few partitions. `reason` belongs to the first. */
+  /** The names of the first few uncleanable partitions. `reason` says why the first of them cannot be compacted. */
   readonly partitions: readonly string[]
   readonly reason: string
 }

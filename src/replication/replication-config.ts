@@ -42,7 +42,7 @@ export interface ReplicationConfig {
   readonly scrubIntervalMs: Millis
   /** `log.retention.check.interval.ms`. */
   readonly retentionCheckMs: Millis
-  /** `log.flush.scheduler.interval.ms`. With Infinity, each log is flushed when its `flush.ms` is over. */
+  /** `log.flush.scheduler.interval.ms`. If it is Infinity, each log is flushed as soon as its `flush.ms` is over. */
   readonly flushCheckMs: Millis
   /** `log.flush.offset.checkpoint.interval.ms`. */
   readonly recoveryPointCheckpointMs: Millis

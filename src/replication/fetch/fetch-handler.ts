@@ -89,8 +89,8 @@ export class FetchHandler {
   /** A callback that records the duration of each fetch; null while metrics are off. */
   onTime: ((elapsed: Millis, isFollower: boolean) => void) | null = null
   /**
-   * Whether a follower must get no records yet, because we have stored a promise that we have sent it nothing since it
-   * was fenced. AbsentReplicas sets this function, and withdraws the promise.
+   * Whether a follower must get no records yet. This is true while a file on our disk may still say that we have sent
+   * the follower nothing since it was fenced. AbsentReplicas sets this function, and updates that file.
    */
   withholds: (replicaId: number) => boolean = () => false
   readonly #options: FetchHandlerOptions
@@ -99,8 +99,8 @@ export class FetchHandler {
   readonly #ahead: ReadAhead
   readonly #waitMsMax: Millis
   /**
-   * A scratch location for `bytesReadable`. That method must not overwrite the partition's own location, because the
-   * response may still need it.
+   * A scratch ReadLocation in which `bytesReadable` locates records. That method must not use the ReadLocation of the
+   * fetched partition, because the response may still need its content.
    */
   readonly #counted = readLocation()
   readonly #onUnexpected = (error: unknown): void => {

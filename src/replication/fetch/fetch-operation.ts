@@ -42,7 +42,10 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** The response's partitions and fetch session. They are computed once and then cached here. */
   outcome: FetchOutcome | null = null
   readonly #handler: FetchHandler
-  /** The id of the latest `#countAll` call. A partition's `countedBytes` is stale if its `countedBy` is another id. */
+  /**
+   * Identifies the latest count of readable bytes (`#countAll`). Each partition stores in `countedBy` which count it
+   * was part of, so that we can ignore a `countedBytes` from an earlier count.
+   */
   #number = 0
   #forgetClose: (() => void) | null = null
   /** The running total of readable bytes across all partitions; -1 before the first count. */
@@ -82,9 +85,9 @@ export class FetchOperation implements Parkable, LoadWaiter {
     this.#bytesReadable = -1
     if (pass.pending.length === 0) {
       if (isWoken || pass.bytes >= parameters.minBytes || pass.remoteBytes > 0) return now
-      // The logs may hold `minBytes` although this pass read less, because a read stops at the end of a segment and
-      // skips a batch that does not fit. Respond early in that case, but only with some records. An empty response
-      // would make the client poll in a busy loop.
+      // We have read less than `minBytes`, but the logs may hold more: a read stops at the end of a segment, and skips
+      // a batch that does not fit. If the logs hold `minBytes`, respond now, provided that we have read some records.
+      // An empty response would make the client poll in a busy loop.
       return pass.bytes > 0 && waitsUntil > now && this.#countAll() >= parameters.minBytes ? now : waitsUntil
     }
     const terms = { startedAt, waitsUntil, minBytes: parameters.minBytes, isFollower: parameters.replicaId >= 0 }

@@ -56,8 +56,8 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
   }
   asked.highWatermark = highWatermark
   asked.lastStableOffset = lastStableOffset
-  // Followers delete their records below the log start offset that we report. So report 0 to them while a repair may
-  // still lower our log start offset.
+  // A follower deletes its records below the log start offset that we report. If we may have lost our first segments,
+  // we need the follower's records to repair them, so we report 0.
   asked.logStartOffset = mayStartEarlier && parameters.replicaId >= 0 ? 0 : logStartOffset
   asked.boundOffset = bound
   asked.activeBaseOffset = log.activeBaseOffset
@@ -99,8 +99,8 @@ export function locateRecords(
 }
 
 /**
- * Whether the fetch reads from an earlier segment than the one with the offset `bound`. Waiting cannot add records to
- * such a fetch, because a read stops at the end of its segment. As in Kafka, a fetch at the log end belongs to the
+ * Whether the fetch reads from a segment before the one that contains the offset `bound`. Such a fetch gains nothing by
+ * waiting, because a read stops at the end of its segment. As in Kafka, a fetch at the log end counts as reading the
  * segment that was active when the fetch arrived.
  */
 export function isOnOlderSegment(asked: FetchPartition, { state }: PartitionLog, bound: number): boolean {

@@ -90,7 +90,7 @@ interface Outcomes {
 /** Drives a FetcherMachine: talks to one leader and applies the responses to the local follower logs. */
 export class Fetcher {
   readonly leaderId: number
-  /** The replicas that have got batches from this leader in its current epoch. */
+  /** The local replicas that have appended batches from this leader during its current leader epoch. */
   readonly #appended = new WeakSet<FollowerFetchState>()
   readonly #parts: FetcherParts
   readonly #clientId: string

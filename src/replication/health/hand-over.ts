@@ -34,8 +34,8 @@ export interface HandOverParts {
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
   /**
-   * Finds the damaged replicas. If a repair takes long, its replica leaves the ISR like a replica on a stalled disk,
-   * but it keeps fetching.
+   * Tells which replicas are damaged. If the repair of a replica takes long, the replica leaves the ISR, as it would on
+   * a stalled disk. The damaged replica still keeps fetching from the leader.
    */
   readonly repairs?: Pick<Repairs, 'damaged' | 'isOut'>
   readonly actions: HandOverActions
@@ -276,8 +276,8 @@ export class HandOver {
 }
 
 /**
- * Whether a replica is removed or offline. An offline replica needs no hand-over, because the heartbeats already report
- * its failed directory to the controller.
+ * Whether a replica is removed or offline. We need not ask the controller to take an offline replica out of the ISR,
+ * because the broker's heartbeats already report the failed log directory.
  */
 function isGone({ isRemoved, isOffline }: Partition): boolean {
   return isRemoved || isOffline

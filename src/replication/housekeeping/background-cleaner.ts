@@ -70,7 +70,7 @@ export class BackgroundCleaner {
     for (const worker of this.#workers) if (worker.pausedAt !== null) this.#pause(worker, worker.pausedAt)
   }
 
-  /** Lists the logs of a directory that cannot be compacted. */
+  /** Lists the logs in `directory` that the cleaner cannot compact. */
   uncleanableIn(directory: LogDirectory): UncleanableLog[] {
     return this.#workers.find(worker => worker.directory === directory)?.cleaner.uncleanableLogs() ?? []
   }

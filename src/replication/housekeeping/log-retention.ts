@@ -110,8 +110,8 @@ export class LogRetention {
     if (released > 0 && !isGone()) await log.recordIntegrity(released)
     await log.io.whenRoom()
 
-    // Rolling the active segment needs the producer state, so load it. Plan again after each wait, because the active
-    // segment may have expired in the meantime.
+    // Load the producer state if the plan rolls the active segment, because a roll needs that state. Make a new
+    // retention plan after each wait, because the active segment may have expired in the meantime.
     for (plan = await planNow(); plan?.rolls === true; plan = await planNow()) {
       const preparing = log.prepare()
       if (preparing === null) break
@@ -126,7 +126,8 @@ export class LogRetention {
     const { log, name } = partition
     await log.prepareEpochs()
     const epoch = log.state.epochs.epochOf(offset - 1)
-    // Pretend that the epoch ends at `offset`. The lookup then stops exactly there, even inside a remote segment.
+    // We need the producer state at exactly `offset`, which may lie inside a remote segment. `findBeginning` never
+    // reads past the end of the leader epoch, so we tell it that the epoch ends at `offset`.
     const target = { offset, epoch, epochEndOffset: offset, logStartOffset: log.logStartOffset }
     try {
       return (await this.#replicas.tier?.findBeginning(partition, target, isGone))?.producerSnapshot ?? null
@@ -139,9 +140,9 @@ export class LogRetention {
 }
 
 /**
- * Before retention deletes segments, they must be removed from the log's integrity record. The caller does that in the
- * background, so that appends do not wait for the sync of that file. This function returns the offset below which the
- * caller must remove segments, or 0 if the caller has nothing to do.
+ * Returns the offset below which the caller must remove segments from the log's `integrity-checkpoint`, or 0 if the
+ * caller has nothing to remove. That file lists the segments that should exist, so it must be updated before retention
+ * deletes a segment. The caller updates it in the background, so that appends do not wait for its sync.
  */
 function releasedOffset({ log: { state, io }, config }: Partition, { count, doubted }: RetentionPlan): number {
   if (io.mode === 'inline' || config.cleanupPolicy.compact || doubted.length > 0) return 0

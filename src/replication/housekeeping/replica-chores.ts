@@ -9,7 +9,10 @@ import type { Chore, Housekeeping } from './housekeeping.js'
 
 /** The maximum interval between checks for files to remove, in case the wall clock jumps ahead. */
 const SECOND_MS = 1000
-/** How often the logs save a ResumePoint. After a kill, recovery checks only the records appended since then. */
+/**
+ * How often each log saves how far it is written (a ResumePoint). If the process is killed, log recovery checks only
+ * the records after that point.
+ */
 const RESUME_POINT_MS = 1000
 /** File removal may be delayed this long beyond `file.delete.delay.ms`, so that files are removed in batches. */
 const REMOVAL_MS = 50
@@ -94,8 +97,8 @@ function createCheckpointChores(
 }
 
 /**
- * Enforces `flush.ms`. With `log.flush.scheduler.interval.ms`, all logs are checked at that interval, as in Kafka.
- * Without it, each log reports when its sync is due, so idle logs and those without `flush.ms` are never checked.
+ * Enforces `flush.ms`. If `log.flush.scheduler.interval.ms` is set, all logs are checked at that interval, as in Kafka.
+ * Otherwise each log tells us when its next sync is due, so we never check a log that is idle or has no `flush.ms`.
  */
 function addFlush(housekeeping: Housekeeping, replicas: ReplicaManager, config: ReplicationConfig): void {
   if (config.flushCheckMs !== Infinity) {
@@ -120,7 +123,7 @@ function addFlush(housekeeping: Housekeeping, replicas: ReplicaManager, config: 
       for (const log of waiting) {
         if (log.isClosed || log.nextFlushDueMs === Infinity) waiting.delete(log)
         else if (log.nextFlushDueMs <= now) {
-          // If this sync leaves a record unsynced, the log reports that, and is added to `waiting` again.
+          // If records are still unsynced after this sync, the log calls `watch`, which adds it to `waiting` again.
           waiting.delete(log)
           log.syncInBackground()
         }

@@ -100,13 +100,13 @@ export class Partition {
   /** True while this replica has damaged records, and no other replica has an intact copy. ReplicaRepair sets it. */
   isBeyondRepair = false
   /**
-   * True if the running repair is needed only because this follower missed tombstones that the leader's compaction has
-   * removed. Such a repair is no sign of a bad disk.
+   * True if this follower is being repaired only because it fell behind: the leader's compaction removed tombstones
+   * before the follower had fetched them. Such a repair is no sign of a bad disk.
    */
   hasMissedTombstones = false
   /**
-   * The offset up to which the leader had compacted its log when this follower began to copy the compacted records. It
-   * is 0 while the follower is not copying such records. See `checkPurged`.
+   * While this follower catches up through the compacted part of the leader's log, this is the offset at which that
+   * part ended when the follower began. At other times it is 0. See `checkPurged`.
    */
   copiedCleanedBelow = 0
 
@@ -323,7 +323,7 @@ export class Partition {
 
   /* ---- The log of a follower ---- */
 
-  /** Whether the leader keeps integrity records, and so explains each gap in its log to us (see DeletionNotes). */
+  /** Whether the leader tracks which gaps its log should have, and tells us in Fetch responses (see DeletionNotes). */
   get isLeaderAccounting(): boolean {
     return this.#host.brokers.keepsIntegrityRecords?.(this.leaderId) ?? false
   }

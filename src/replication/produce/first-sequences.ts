@@ -28,8 +28,8 @@ const FINAL_ERRORS: readonly number[] = [
  */
 export class FirstSequences {
   /**
-   * Producers with ids below this may start at any sequence, because their earlier records may have been deleted. The
-   * test controls set it when they reset the broker.
+   * A producer whose id is below this value may start at any sequence. The test broker sets the value when it is reset
+   * or restored from a snapshot, because that may discard the earlier records of existing producers.
    */
   exemptIdsBelow = 0
   /** An upper bound (exclusive) for the producer ids that existed when this broker started. */
@@ -38,13 +38,14 @@ export class FirstSequences {
   /** The sequence at which a producer may continue in an empty partition, by partition, producer id and epoch. */
   readonly #next = new Map<string, number>()
   /**
-   * Has an entry for each deleted partition whose list of producers was unknown to this broker. Any producer with an id
-   * below the entry's value may have written to that partition.
+   * Maps the name of a deleted partition to a producer id. Any producer with a lower id may have written to that
+   * partition. A partition has an entry only if this broker did not know its exact producers at the deletion.
    */
   readonly #idsBelow = new Map<string, number>()
   /**
-   * The producers whose batch 0 was refused and will be sent again. They must start at sequence 0, even if their id is
-   * below one of the bounds above. The key omits the topic's name, because a request with an unknown topic id has none.
+   * The producers whose batch with sequence 0 was refused and will be sent again. They must start at sequence 0, even
+   * if `exemptIdsBelow` or `#idsBelow` would exempt them. The map's key omits the topic name, because we cannot know
+   * the name if the request has an unknown topic id.
    */
   readonly #retrying = new Map<string, true>()
 
@@ -54,7 +55,7 @@ export class FirstSequences {
 
   /**
    * Remembers the producers of a partition whose topic is being deleted. `log` is undefined if this broker has no
-   * replica of it. Reads nothing from the disk.
+   * replica of the partition. This method uses only the producer state that is already in memory.
    */
   noteDeletion(partition: string, log: PartitionLog | undefined, nextProducerId: number): void {
     if (log === undefined) remember(this.#idsBelow, partition, nextProducerId)
@@ -71,7 +72,8 @@ export class FirstSequences {
   /** Notes that the whole batch at `at` was refused. `topic` is undefined if this broker does not know the topic. */
   noteRefusal(topic: string | undefined, index: number, buffer: Uint8Array, at: number, errorCode: number): void {
     if (!batch.hasProducerId(buffer, at)) return
-    // MESSAGE_TOO_LARGE is final only for a single record. Java's producer splits a larger batch and sends it again.
+    // A client gives up after MESSAGE_TOO_LARGE only if the batch has a single record. If the batch has several
+    // records, Java's producer splits it and sends the parts.
     const isUnsplittable = errorCode === ErrorCode.MESSAGE_TOO_LARGE && batch.recordsCount(buffer, at) === 1
     if (!isUnsplittable && !FINAL_ERRORS.includes(errorCode)) {
       if (batch.baseSequence(buffer, at) === 0) remember(this.#retrying, batchKeyOf(index, buffer, at), true)

@@ -29,9 +29,9 @@ interface Findings {
  */
 export class PendingProduce {
   readonly results = new ProduceResults()
-  /** The partition of each result; null if the batch failed or was skipped. */
+  /** The partition to which each batch of the request was appended; null if the batch failed or was skipped. */
   readonly partitions: (Partition | null)[] = []
-  /** The end offset of the appended records of each result. */
+  /** For each batch of the request, the offset after its last appended record. */
   readonly ends: number[] = []
   /** The positions of the request's topics to which the client may not write; null if there are none. */
   denied: Set<number> | null = null
@@ -49,7 +49,7 @@ export class PendingProduce {
   /** The deadline of a deferred request; null until the request first waits for a log directory. */
   timeoutAt: Millis | null = null
 
-  /** Clears the state of the previous request, which must not have been deferred. */
+  /** Clears this instance for the next request. Do not call this after `defer`: a deferred request keeps it. */
   reset(): void {
     this.results.count = 0
     this.denied = null
@@ -60,7 +60,10 @@ export class PendingProduce {
     this.verification = null
   }
 
-  /** Prepares the request to continue in later turns, and records the leader state of the batches appended so far. */
+  /**
+   * Prepares the request to continue in a later turn of the event loop. For each batch that is already appended, it
+   * remembers the partition's leader state, so that a later change of leader can be detected.
+   */
   defer(): void {
     const leaders = this.partitions.slice(0, this.results.count).map(partition => partition?.leader ?? null)
     this.findings = { schemas: new Set(), records: new Map(), errors: new Map(), leaders }

@@ -40,9 +40,9 @@ const ACKS_LEADER = 1
 const ACKS_ALL = -1
 
 /**
- * A costly append is timed and charged to the event loop's time budget, for example if its batch is compressed or has
- * at least HEAVY_BYTES. For cheap appends, the timing itself would cost too much. A request with many partitions
- * (METERED_PARTITIONS) is always timed, because each partition may need a slow segment roll.
+ * If a request has at least this many partitions, its appends count as costly, because each may need a slow segment
+ * roll. An append is also costly if, for example, its batch is compressed or has at least HEAVY_BYTES. We measure the
+ * time of costly appends, and charge it to the event loop's time budget. Cheap appends are not worth measuring.
  */
 const METERED_PARTITIONS = 256
 
@@ -520,8 +520,8 @@ export class ProduceHandler {
       recordsBytes[i]! >= HEAVY_BYTES ||
       partitionCount >= METERED_PARTITIONS
     if (isMetered && !this.#options.work.admit()) return 'time'
-    // A large request with small batches is never deferred. Its time is still charged to the budget, so that its
-    // connection takes turns with the others under overload.
+    // If a large request has only small batches, we append them without waiting for the event loop's time budget. We
+    // still charge their time to the budget, so that an overloaded broker also serves the other connections.
     if (raw.end - raw.start >= HEAVY_BYTES) this.#options.work.begin()
     if (!checksSchemas) return null
     return this.#options.schemaCheck().acceptsAtOnce(this.#schemaCheckedBatch(raw, i, partition)) ? null : 'schemas'

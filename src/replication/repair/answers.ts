@@ -10,7 +10,7 @@ import type { Partition } from '../partition/partition.js'
 import type { Examiner } from './examiner.js'
 import type { AnswerFields, Question } from './peer-tag.js'
 
-/** One digest covers about this many bytes at most, so that the answer arrives before the request times out. */
+/** The approximate limit on the bytes that we hash for one digest request, so that we answer before its timeout. */
 const DIGESTED_BYTES_MAX = 16 * 1024 * 1024
 
 export async function answerQuestion(
@@ -57,8 +57,8 @@ export async function readForRepair(
 ) {
   const { log } = partition
   const { state } = log
-  // Where the log may have gaps, a damaged base offset looks like just another gap. Only the digest of the whole
-  // segment can reveal it, so examine the segment first.
+  // If the log may have gaps between offsets, a batch with a damaged base offset looks like a batch after a gap. Only
+  // the digest of the whole segment can reveal that damage, so check the segment before we send its batches.
   const segment = state.segments[state.segmentIndexOf(fromOffset)]
   const mayHaveGaps = fromOffset < state.integrity.contiguousFrom
   if (mayHaveGaps && segment?.recorded?.digest != null) await examiner.examineUnlessRecent(log, segment)

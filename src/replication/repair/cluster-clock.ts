@@ -14,9 +14,9 @@ export interface ClusterClockParts {
 }
 
 /**
- * Another broker's clock. Each time is stored as an offset from our monotonic time (see ClusterClock). `own` is the
- * time of that broker's machine. `confirmed` holds the time that the broker uses, or is empty if no comparison has
- * confirmed that time.
+ * Another broker's clock. `own` is the wall time of that broker's machine. `confirmed` has one element, the time that
+ * the broker actually uses, or is empty if the broker has not confirmed that time by comparing clocks. Both times are
+ * stored as differences from our monotonic time.
  */
 interface PeerClock {
   readonly own: Millis
@@ -25,14 +25,14 @@ interface PeerClock {
 
 /** The pause between two comparisons of the clocks. */
 const POLL_MS: Millis = 30_000
-/** The pause while our clock is unconfirmed, or contradicted by the other brokers. */
+/** The pause between two comparisons while the other brokers have not confirmed our clock, or disagree with it. */
 const DOUBTED_POLL_MS: Millis = 1000
 const ASKED_MAX = 4
 /** How long a comparison waits for answers, so that a broker that hangs does not delay the result. */
 const ANSWER_MS_MAX: Millis = 2000
 /**
- * The interval at which a problem with the clock is logged. If no other broker answers, the first warning also waits
- * this long.
+ * How often a lasting problem with the clock is logged. If the problem is only that no other broker answers, we also
+ * wait this long before the first warning.
  */
 const LOG_MS: Millis = 300_000
 
@@ -42,12 +42,13 @@ const LOG_MS: Millis = 300_000
  *
  * Each clock is stored as an *offset*: its wall time minus our monotonic time. An offset changes only when the clock is
  * set or the machine sleeps. So we notice a jump of our own clock as soon as we read it, and keep using the old offset.
- * A comparison with the other brokers then decides which time we use:
  *
- *   most brokers agree                             their time, even if our own clock differs
- *   no majority, a clock shows our confirmed time  our time, which stays confirmed
- *   no majority, another broker is confirmed       that broker's time
- *   otherwise                                      the latest of all times, and nothing expires by time
+ * We then ask the other brokers for their times, and apply the first rule that fits. Rules 1 to 3 *confirm* a time.
+ *
+ *   1. If most clocks agree, use their time, even if our own clock differs.
+ *   2. If our time was confirmed earlier and at least one clock still agrees with it, keep using it.
+ *   3. If our time was not confirmed but another broker's time is, use that broker's time.
+ *   4. Otherwise use the time that is furthest ahead, and let nothing expire by time.
  *
  * A broker trusts its own clock if the cluster has no other broker that supports this comparison.
  */
@@ -59,9 +60,9 @@ export class ClusterClock {
   readonly #parts: ClusterClockParts
   #peerIds: number[] = []
   #hasPeers = false
-  /** The offset of the time that this broker uses. */
+  /** The wall time that this broker uses, minus the monotonic time. */
   #offset: Millis
-  /** The offset of this machine's clock when it was last compared. */
+  /** This machine's wall time minus the monotonic time, as of the last comparison with the other brokers. */
   #ownOffset: Millis
   #isConfirmed = false
   #isOutvoted = false
@@ -81,14 +82,17 @@ export class ClusterClock {
     this.port = { now, at, soon, wallTime: () => this.#wallTime() }
   }
 
-  /** Returns this machine's time and the confirmed time (-1 if there is none), for another broker that asks. */
+  /**
+   * Answers another broker's request for our time. `wallTime` is this machine's clock. `confirmedTime` is the time that
+   * we use, or -1 if no comparison of clocks has confirmed it.
+   */
   describe(): { readonly wallTime: Millis; readonly confirmedTime: Millis } {
     return { wallTime: this.#parts.clock.wallTime(), confirmedTime: this.#isConfirmed ? this.#wallTime() : -1 }
   }
 
   /**
-   * Returns the current time for decisions about expiry. While the clock is unconfirmed, returns -Infinity, so that
-   * nothing expires.
+   * Returns the current time for decisions about expiry. Until a comparison with the other brokers has confirmed our
+   * time, it returns -Infinity, so that nothing expires.
    */
   expiryTime(): Millis {
     const wallTime = this.#wallTime()
@@ -138,7 +142,7 @@ export class ClusterClock {
     if (this.#isPolling || this.#isClosed) return
     this.#isPolling = true
     this.#timer?.cancel()
-    // Our caller may be in the middle of an append, so ask in a later turn.
+    // Our caller may be in the middle of an append, so compare the clocks in a later turn of the event loop.
     this.#parts.clock.soon(() => void this.#compare())
   }
 
@@ -148,8 +152,8 @@ export class ClusterClock {
     const asking = this.#peerIds.slice(0, ASKED_MAX).map(async id => {
       const answer = await this.#askOffset(id)
       answers.push(answer)
-      // If our clock is unconfirmed, it may be wrong, and records get timestamps while we wait for slow brokers. So
-      // adopt another broker's confirmed time as soon as its answer arrives.
+      // While our time is unconfirmed, we may be giving records wrong timestamps. So do not wait for all answers: use
+      // the time of any broker that reports a confirmed time.
       if (!this.#isConfirmed) this.#offset = answer?.confirmed[0] ?? this.#offset
     })
     await pauseUntil(
@@ -191,8 +195,8 @@ export class ClusterClock {
     this.#offset = trusted ?? this.#offset
     const isSupported = all.some(offset => this.#agree(offset, this.#offset))
     this.#isConfirmed = trusted !== undefined || (this.#isConfirmed && isSupported)
-    // If no time is confirmed, use the latest time of all clocks. We then never reject a valid timestamp as being in
-    // the future, and no other broker treats the timestamps that we assign as expired.
+    // If we cannot tell which clock is right, use the one that is furthest ahead. We then never reject a valid
+    // timestamp as being in the future, and no other broker treats the timestamps that we assign as expired.
     if (!this.#isConfirmed) this.#offset = Math.max(this.#offset, ...others, this.#isOutvoted ? -Infinity : own)
     this.#isOutvoted = !this.#agree(own, this.#offset) && (this.#isConfirmed || this.#isOutvoted)
     const [nearest] = others.sort((left, right) => Math.abs(left - own) - Math.abs(right - own))

@@ -15,14 +15,18 @@ import type { SourceParts } from './sources.js'
  */
 export type Verdict = 'fine' | 'wrong' | 'undecided' | 'unanswered'
 
-/** Compares a range of valid batches with the other in-sync replicas. Usually the first answer decides. */
+/**
+ * Checks whether the other in-sync replicas have the same batches as we do in a range of offsets, by comparing digests.
+ * Our batches must have passed the local checks. Usually we need to ask only one replica.
+ */
 export async function compareRange(parts: SourceParts, partition: Partition, own: DigestedRange): Promise<Verdict> {
   const { nodeId, peers, image } = parts
   const { fromOffset, toOffset } = own
   const place = { topicId: partition.topic.id, partition: partition.index, leaderEpoch: partition.leaderEpoch }
   const question = { action: 'digest', ...place, fromOffset, toOffset }
   const others = partition.isr.filter(id => id !== nodeId && findLineageId(image()?.cluster.broker(id)) !== null)
-  // Each replica first asks the replica with the next higher node id, so three replicas cover all three pairs.
+  // Ask the replica with the next higher node id first. With three replicas, 1 asks 2, 2 asks 3, and 3 asks 1, so every
+  // pair is compared.
   const dissenters: Answer[] = []
   const silent = new Set<number>()
   for (const id of [...others.filter(id => id > nodeId).sort(), ...others.filter(id => id < nodeId).sort()]) {

@@ -1,8 +1,10 @@
 /**
- * A private tagged field of a partition in a Fetch response, in which the leader explains which records it has deleted
- * on purpose. The leader sends the field only while the follower has not caught up with all deletions: the leader's log
- * starts later, or a gap or a removed tombstone or transaction marker lies ahead of the fetch offset. Kafka's followers
- * ignore the field.
+ * A private tagged field of a partition in a Fetch response, in which the leader says which records it has deleted on
+ * purpose. Kafka's followers ignore the field. The leader sends it only in these cases:
+ *
+ * - the leader's log start offset is higher than the follower's;
+ * - the leader's log may have a gap after the fetch offset;
+ * - compaction has removed a tombstone or a transaction marker at or after the fetch offset.
  */
 
 import type { Reader } from '#protocol/reader.js'
@@ -17,8 +19,8 @@ const VALUE_BYTES = 32
 export const DELETION_NOTES_BYTES = 4 + VALUE_BYTES
 
 /**
- * Offsets that tell where the leader has deleted or compacted records. IntegrityRecord and the function `cleanedBelow`
- * define them.
+ * Offsets that tell where the leader has deleted or compacted records. The fields are documented in the class
+ * IntegrityRecord and at the function `cleanedBelow`.
  */
 export interface DeletionNotes {
   readonly deletedBelow: number

@@ -4,14 +4,14 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { Segment } from '#storage/segment/segment.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 
-/** A segment is examined before another replica copies its batches, unless its last examination is this recent. */
+/** Before we send a segment's batches for a repair, we check it for damage, unless we did so within this time. */
 const RECENT_MS: Millis = 60_000
 
 type OnRebuilt = (log: PartitionLog, reason: string) => void
 
 /**
- * Examines segments for the scrubber and for repairs, and remembers when each segment was last examined. Its methods
- * reject with LogError if the log changes during an examination.
+ * Checks segments for damage, on behalf of the scrubber and of repairs, and remembers when each segment was last
+ * checked. Its methods reject with LogError if the log changes during a check.
  */
 export class Examiner {
   checkedBytes = 0
@@ -31,7 +31,10 @@ export class Examiner {
     return this.#examinedAt.get(segment) ?? -Infinity
   }
 
-  /** Runs `examineSegment`. Without a `pace`, it reads at full speed, but lets other work run between two reads. */
+  /**
+   * Checks a segment for damage. `pace` limits the read rate. If it is absent, the segment is read at full speed, but
+   * other work can run between two reads.
+   */
   async examine(log: PartitionLog, segment: Segment, pace?: Pace): Promise<DigestedRange[]> {
     const ranges = await examineSegment(
       log,

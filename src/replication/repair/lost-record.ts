@@ -9,14 +9,15 @@ import { type Answer, askPeer } from './peer-tag.js'
 import type { SourceParts } from './sources.js'
 
 /**
- * Finds out what a log has lost, if its integrity record is missing or outdated. Whatever removed that file may have
- * removed segments too, so this function asks the other replicas, and marks these parts for repair:
+ * Finds out which records a log has lost, if its integrity record (the file that lists its segments) is missing or
+ * outdated. Whatever removed that file may have removed segments too. So this function asks the other replicas, and
+ * marks these parts for repair:
  *
  * - the offsets before the log's start, if an in-sync replica has them;
  * - the gaps between the log's segments;
- * - all compacted segments, if an older copy has replaced the integrity record.
+ * - all compacted segments, if the integrity record was overwritten with an older version of itself.
  *
- * If the answer of a needed replica is missing, `isDoubted` stays true, and a later call tries again.
+ * If a replica whose answer we need does not respond, `isDoubted` stays true, and a later call tries again.
  */
 export async function settleDoubt(parts: SourceParts, partition: Partition, nowMs: number): Promise<void> {
   const { log } = partition
@@ -26,8 +27,8 @@ export async function settleDoubt(parts: SourceParts, partition: Partition, nowM
   if (partition.log !== log || log.isClosed || log.state.truncations !== truncations) return
   if (integrity.isStartDoubted && !settleStart(partition, answers, nowMs)) return
 
-  // A witness is a replica that still has its integrity record. With a witness, we mark every gap for repair. That does
-  // no harm to a gap that compaction has left, because the witness has no batches to fill it with.
+  // A witness is another replica that still knows which segments it should have. If there is a witness, we try to
+  // refill each of our gaps. This is harmless if compaction made the gap: the witness has no batches there either.
   const hasWitness = answers.some(answer => answer?.kind === 'intact')
   if ((gaps.length > 0 || integrity.isStale) && !hasWitness && answers.includes(null)) return
   if (integrity.isStale) {
@@ -68,8 +69,9 @@ async function findGaps({ state }: PartitionLog): Promise<[Segment, number][]> {
 }
 
 /**
- * Decides from the other replicas' answers where the log should start, and marks lost first records for repair. Returns
- * false if it cannot decide yet, because a replica that may have earlier records is down or not in sync.
+ * Decides from the other replicas' answers where the log should start. If our log starts too late, marks the missing
+ * offsets for repair. Returns false if it cannot decide yet, because a replica that may have earlier records is down or
+ * not in sync.
  */
 function settleStart(partition: Partition, answers: readonly (Answer | null)[], nowMs: number): boolean {
   const { log } = partition

@@ -26,10 +26,10 @@ const QuestionMessage = message({
      *
      * - time: the receiver's wall clock;
      * - read: intact batches from `fromOffset` on, whether they are committed or not;
-     * - digest: a digest of the committed batches in the range, if the replica is in sync in this leader epoch;
+     * - digest: a digest of the committed batches in the range, if the receiver is in sync in `leaderEpoch`;
      * - start: the log start offset, returned as `nextOffset`. The answer's kind is `absent` if the log ends before
-     *   `fromOffset`, and `damaged` if the log has lost its integrity record;
-     * - check: that the receiver examines its log, because it has sent damaged batches for `fromOffset`.
+     *   `fromOffset`, and `damaged` if the log has lost the file that lists its segments;
+     * - check: the receiver should check its log for damage, because it has sent bad batches for `fromOffset`.
      */
     action: string,
     topicId: uuid.default(ZERO_UUID),
@@ -49,7 +49,10 @@ const AnswerMessage = message({
     wallTime: int64.default(-1),
     /** The time that the broker uses, if other brokers have confirmed it; otherwise -1. */
     confirmedTime: int64.default(-1),
-    /** `kind`, `nextOffset` and `batches` are as in IntactBatches. The kind `unavailable` counts as no answer. */
+    /**
+     * `kind`, `nextOffset` and `batches` hold the result of a read, and are documented in IntactBatches. If `kind` is
+     * `unavailable`, the sender acts as if the broker had not answered.
+     */
     kind: string.default('absent'),
     nextOffset: int64.default(-1),
     batches: bytes.nullable().default(null),

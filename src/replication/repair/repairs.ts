@@ -31,7 +31,7 @@ const RUNNING_MAX = 2
 const BACK_OFF = doubling(100, 30_000)
 /** A damaged replica leaves the ISR only if its repair takes longer than this. Most repairs are faster. */
 const HAND_OVER_MS: Millis = 1000
-/** The minimum interval at which a follower tells its leader about damaged batches of one partition. */
+/** A follower tells its leader about damaged batches at most once in this time, per partition. */
 const COMPLAINT_MS: Millis = 5000
 const DAMAGED_LISTED_MAX = 1000
 const REPAIRS_LISTED_MAX = 100
@@ -41,8 +41,8 @@ const NO_PEERS: Peers = { call: () => Promise.reject(new Error('there are no oth
 
 /**
  * Schedules all repairs of this broker's replicas. Damage can be found at startup, or by a read, a coordinator,
- * compaction, an upload, a follower or the scrubber. Each of them reports the suspected file to its log directory, from
- * which this class collects the reports.
+ * compaction, an upload, a follower or the scrubber. Whoever finds it reports the file to the log directory that
+ * contains the file. This class collects those reports from the log directories.
  */
 export class Repairs {
   readonly scrubber: Scrubber
@@ -74,7 +74,7 @@ export class Repairs {
 
   start(): void {
     for (const directory of this.#replicas.directories) directory.watchSuspects(() => this.#wakeAt(-Infinity))
-    // Write the integrity records that are missing, or that are out of date after a crash.
+    // Write each log's `integrity-checkpoint` (its list of segments) if the file is missing, or outdated by a crash.
     for (const { log } of this.#replicas.onlinePartitions()) {
       if (log.state.integrity.isDirty) ignoreLogError(() => log.syncInBackground())
     }
@@ -167,7 +167,7 @@ export class Repairs {
     const report = repair.finish()
     if (report !== null) this.addReport(report)
     this.#onChange(partition)
-    // A future replica may have copied the damage before it was found, so restart the move to the other directory.
+    // If the log is being moved to another directory, restart the move: the future replica may have copied the damage.
     const target = partition.future?.directory
     if (repair.foundAt === Infinity || target === undefined) return
     ignoreLogError(() => {
@@ -196,7 +196,7 @@ export class Repairs {
     if (this.#repairs.has(partition)) cluster.handOver?.checkSoon()
   }
 
-  /* ---- Hand-over ---- */
+  /* ---- Leaving the ISR ---- */
 
   /** Returns the replicas with confirmed damage. */
   damaged(): Partition[] {
@@ -239,7 +239,10 @@ export class Repairs {
     return answerQuestion(question, partition, this.#replicas.nodeId, this.#parts.examiner)
   }
 
-  /** Performs an operator's request to start a scrub, or to give up damaged records. Throws ApiError. */
+  /**
+   * Performs an operator's request: either starts a scrub, or allows a repair to drop damaged records that no replica
+   * can supply. Throws ApiError.
+   */
   perform({ action, topic, partition: index, ranges, unreachable }: ScrubRequest): void {
     if (action === 'scrub') this.scrubber.request(topic)
     else if (action === 'give-up') {

@@ -15,15 +15,14 @@ export interface ReplicaRepairParts extends SourceParts {
 
 export type RepairReport = ScrubStatus['repairs'][number]
 
-/** This many attempts of a repair read the damaged segment again, because the disk's read error may be transient. */
+/** How many times a repair reads a damaged segment again, once per retry. The disk's read error may be transient. */
 const REEXAMINATIONS = 3
 /** The minimum time between two examinations of a suspected segment, so that false alarms cannot keep the disk busy. */
 const EXAMINE_PAUSE_MS: Millis = 2000
 
 /**
- * The repair of one replica, from the first suspicion until no damage is left. Each attempt takes these steps:
- *
- *   examine the suspected segments -> replace each damaged one -> rebuild what is derived from them
+ * The repair of one replica, from the first report of possible damage until no damage is left. Each attempt checks the
+ * reported segments, replaces the damaged ones, and then rebuilds damaged derived files, such as indexes.
  */
 export class ReplicaRepair {
   readonly partition: Partition
@@ -43,9 +42,9 @@ export class ReplicaRepair {
   #loggedMissing = ''
   #areEpochsWrong = false
   #renewals = 0
-  /** The value of `#situation` when the last attempt had finished its examinations. */
+  /** The damaged offsets and the count of `renew` calls (`#situation`), as of the last attempt's segment checks. */
   #attempted = ''
-  /** The value of `#situation` for which `findings` was computed. */
+  /** The damaged offsets and the count of `renew` calls (`#situation`), as of the attempt that produced `findings`. */
   #answered = ''
 
   constructor(partition: Partition, parts: ReplicaRepairParts) {
@@ -73,7 +72,7 @@ export class ReplicaRepair {
     return this.partition.log.state.damagedSegments[0]?.damage[0]?.reason ?? this.#report.reason
   }
 
-  /** Notes that something has changed, such as the set of live brokers, so that another attempt may succeed. */
+  /** Notes that a retry of the repair may now succeed, for example because a broker has come back. */
   renew(): void {
     this.#renewals++
   }
@@ -103,7 +102,8 @@ export class ReplicaRepair {
     })
     if (log.state.damagedSegments.length > 0) {
       this.#noteDamage(onFound)
-      // Wait for a running compaction, which uses the same temporary file names. It stops soon on a damaged log.
+      // Try again later if a compaction is running, because it uses the same temporary file names as the repair. The
+      // compaction will stop soon, because the log is damaged.
       if (log.state.isCompacting) return false
       await this.#replaceSegments()
       for (const segment of log.state.damagedSegments) {
@@ -127,8 +127,8 @@ export class ReplicaRepair {
     for (const segment of [...log.state.segments]) {
       const kind = segment.damage[0]?.kind
       const isRepeated = kind === 'batches' && this.attempts > 0 && this.attempts <= REEXAMINATIONS
-      // The pause normally counts from the segment's last examination, but frequent scrubs could then extend it
-      // forever. So count it from the start of this repair, if that is earlier.
+      // We check a suspected segment only EXAMINE_PAUSE_MS after its last check. Frequent scrubs could postpone that
+      // moment forever, so measure the pause from the start of this repair if that is earlier.
       const pausedMs = now() - Math.min(examiner.examinedAt(segment), this.#beganAt)
       const isDue = suspects.has(segment.baseOffset) && pausedMs >= EXAMINE_PAUSE_MS
       if (segment.isRemoved || !(kind === 'unexamined' || isRepeated || isDue)) continue
@@ -172,15 +172,18 @@ export class ReplicaRepair {
     const [first] = findings.missing
     if (first?.fromOffset === partition.log.logStartOffset)
       await dropExpiredStart(this.#parts, partition, first.toOffset)
-    // The log now starts after the first missing offset, so these findings are outdated. The next attempt starts at
-    // once.
+    // If the log start offset has moved past the first missing offset, this attempt's list of missing offsets is
+    // outdated, so do not keep it. The next attempt starts at once.
     if (first !== undefined && first.fromOffset < partition.log.logStartOffset) return
     this.findings = findings
     this.#answered = this.#attempted
     this.#logMissing()
   }
 
-  /** Once all replicas have answered, logs the offsets for which none has an intact copy. Does not repeat a message. */
+  /**
+   * Logs the offsets of which no replica has an intact copy, but only after all replicas have answered. The same
+   * offsets are not logged twice in a row.
+   */
   #logMissing(): void {
     const { partition, findings } = this
     const ranges = formatRanges(findings.missing)

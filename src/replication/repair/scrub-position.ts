@@ -23,7 +23,7 @@ export async function readScrubPosition({ io, path, offline }: LogDirectory): Pr
   return match && { name: match[1]!, offset: Number(match[2]) }
 }
 
-/** Stores the position, or removes it after a complete pass. Throws LogError. */
+/** Stores the scrubber's position. A null position removes the file, after a complete scrub. Throws LogError. */
 export function writeScrubPosition(directory: LogDirectory, position: ScrubPosition | null): void {
   directory.writeHint(FILE_NAME, position && Buffer.from(`${position.name} ${position.offset}\n`))
 }

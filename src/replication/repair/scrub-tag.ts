@@ -1,6 +1,7 @@
 /**
- * A private tagged field of DescribeLogDirs, with which an operator starts a scrub, reads its results, or gives up
- * damaged records. Kafka and Ottla before 0.13.0 ignore it, so their responses lack the field.
+ * A private tagged field of DescribeLogDirs. With it, an operator starts a scrub, reads the results of a scrub, or
+ * allows a repair to drop damaged records ('give-up'). Kafka and Ottla before 0.13.0 ignore the field in a request, and
+ * do not send it in the response.
  */
 
 import { array, bool, type DecodedFields, int32, int64, message, string, struct } from '#protocol/schema.js'
@@ -16,12 +17,14 @@ const ScrubRequestMessage = message({
   fields: {
     /** 'status' needs DESCRIBE on the cluster. 'scrub' and 'give-up' need ALTER. All three return the status. */
     action: string,
-    /** The topic to scrub, or null for all. With 'give-up', the topic of the records. */
+    /**
+     * For 'scrub', the topic to check, or null for all topics. For 'give-up', the topic whose records may be dropped.
+     */
     topic: string.nullable().default(null),
     partition: int32.default(-1),
     /** With 'give-up': the offsets that may be dropped if no replica has them intact. */
     ranges: array(range),
-    /** With 'give-up': the replicas that need not answer. */
+    /** For 'give-up': the brokers whose answers the repair need not wait for before it drops the records. */
     unreachable: array(int32),
   },
 })
@@ -40,7 +43,7 @@ const ScrubStatusMessage = message({
     doubts: array(string),
     /** The bytes that this process has checked, in the background or on request. */
     checkedBytes: int64,
-    /** When the last complete pass over all logs ended, ms since 1970; -1 if this process has not completed a pass. */
+    /** When the last scrub of all logs ended, in ms since 1970; -1 if this process has not completed one. */
     lastPassMs: int64,
     /** The number of replicas that are damaged now. `damaged` lists the first 1,000. */
     damagedCount: int32,
@@ -70,7 +73,7 @@ const ScrubStatusMessage = message({
         ranges: array(range),
         /** The nodes that supplied records. */
         sources: array(int32),
-        /** The offsets that an operator gave up. */
+        /** The offsets that were dropped with an operator's permission, because no replica could supply them. */
         givenUp: array(range),
         timeMs: int64,
       }),

@@ -41,12 +41,12 @@ const DOUBTS_MAX = 10
 export class Scrubber {
   /** The progress of the scrubs that operators have asked for. */
   requested = { isRunning: false, checkedBytes: 0, totalBytes: 0 }
-  /** Describes each check that the requested scrubs could not complete, and each comparison that had no majority. */
+  /** Warnings from requested scrubs: a check could not be completed, or replicas differ and no majority decides. */
   readonly doubts = new Set<string>()
   readonly #parts: ScrubberParts
   /**
-   * The replicas that a requested scrub has yet to check. Each value is the base offset of the segment that was active
-   * when the scrub was requested.
+   * The replicas that a requested scrub has yet to check. Each maps to the base offset of the last segment to check,
+   * which is the segment that was active when the scrub was requested.
    */
   readonly #waiting = new Map<Partition, number>()
   readonly #passEndedAt = new Map<LogDirectory, Millis>()
@@ -61,8 +61,8 @@ export class Scrubber {
   }
 
   /**
-   * The time at which the least recently scrubbed online directory completed its pass, ms since 1970. It is -1 until
-   * every online directory has completed a pass.
+   * When the last complete scrub of a log directory ended, in ms since 1970. Of all online directories, the oldest such
+   * time is returned. It is -1 until each of them has been scrubbed once.
    */
   get lastPassMs(): Millis {
     const online = this.#parts.replicas.directories.filter(({ offline }) => offline === null)
@@ -74,7 +74,7 @@ export class Scrubber {
     for (const directory of this.#parts.replicas.directories) void this.#loop(directory)
   }
 
-  /** Stops all passes. A sleeping pass never wakes up, and a running pass ends at its next read. */
+  /** Stops scrubbing. No scheduled scrub will start, and a running scrub ends at its next read. */
   close(): void {
     this.#isClosed = true
     for (const timer of this.#timers) timer.cancel()

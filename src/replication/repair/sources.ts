@@ -1,4 +1,4 @@
-/** Reads intact batches from the replicas of a partition, and checks them again on arrival. */
+/** Reads intact batches from the replicas of a partition, and validates the batches again when they arrive. */
 
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'

@@ -11,12 +11,12 @@ import { type Piece, readPiece, type SourceParts } from './sources.js'
 export class Findings {
   /** The offsets that no replica could supply. */
   readonly missing: OffsetRange[] = []
-  /** The offsets that no replica could supply, and that an operator has given up. */
+  /** The offsets that no replica could supply, and that an operator has allowed the repair to drop. */
   readonly givenUp: OffsetRange[] = []
   readonly sources = new Set<number>()
   /** The replicas that did not answer, or whose batches could not be used in this attempt. */
   readonly unreachable = new Set<number>()
-  /** The replicas that are damaged at a missing offset too. */
+  /** The replicas that could not supply a missing offset because their own copy of it is damaged too. */
   readonly damagedToo = new Set<number>()
   /** True if the repair has copied batches whose leader epoch differs from this log's epoch history. */
   areEpochsWrong = false
@@ -55,9 +55,9 @@ export class SpanRepair {
   /** The offset after the last batch that the repair has accepted. */
   #takenEnd = 0
   #gapEnd = 0
-  /** The lowest `cleanedBelow` of the sources so far. */
+  /** The offset up to which every replica that has supplied batches so far has compacted its log. */
   #cleanedBelow = Infinity
-  /** The highest `purgedBelow` of the sources so far. */
+  /** The offset after the last tombstone or marker removed by any replica that has supplied batches so far. */
   #purgedBelow = 0
   #lastSource = -1
 
@@ -70,8 +70,8 @@ export class SpanRepair {
   }
 
   /**
-   * Repairs the segment, and resolves with whether every offset had a source. Rejects with LogError if the log changes
-   * meanwhile.
+   * Repairs the segment. Resolves with true if it found an intact copy of every offset on some replica. Rejects with
+   * LogError if the log changes meanwhile.
    */
   async run(damaged: Segment): Promise<boolean> {
     const { state } = this.#log
@@ -82,15 +82,18 @@ export class SpanRepair {
   }
 
   /**
-   * The offset below which this replica may have removed tombstones or markers. The integrity record does not know
-   * about compactions that ran before it was created, so we assume that those removed tombstones too.
+   * The offset below which this replica may have removed tombstones or transaction markers. `integrity.purgedBelow`
+   * misses the compactions that ran before we began to track it, so we assume that those removed tombstones too.
    */
   get #ownPurgedBelow(): number {
     const { integrity, cleanedOffset } = this.#log.state
     return Math.max(integrity.purgedBelow, Math.min(integrity.gapsBelow, cleanedOffset))
   }
 
-  /** Does the work of `run`. Resolves with null if the repair turns out to be wide, and so must start again. */
+  /**
+   * Does the work of `run`. Resolves with null if it finds that the log must be replaced from its start, not just in
+   * the damaged segment. The caller must then call this method again.
+   */
   async #replace(damaged: Segment): Promise<boolean | null> {
     const { state } = this.#log
     const segments = this.#isWide ? this.#wideSpan() : [damaged]
@@ -115,8 +118,8 @@ export class SpanRepair {
   }
 
   /**
-   * Returns the segments that a wide repair replaces. They begin at the start of the log, and are all closed. They
-   * cover every damaged segment, and every offset at which this replica has removed a tombstone or marker.
+   * Returns the segments to replace if the repair must begin at the start of the log. They include every damaged
+   * segment, and every segment from which this replica has removed a tombstone or marker, but never the active one.
    */
   #wideSpan(): Segment[] {
     const { state } = this.#log
@@ -142,15 +145,16 @@ export class SpanRepair {
       if (isComplete && !this.#options.isTrial) await rewrite.add(found.batches)
       offset = found.nextOffset
     }
-    // Our own later segments will follow the new ones, so they must pass the same check as any other source.
+    // The rest of our own log will follow the repaired segments. So check that it has not lost a tombstone for a value
+    // that the repaired segments still contain.
     const isLogJoined = !this.#isWide || this.#mayFollow(this.#log.state.integrity.purgedBelow, toOffset)
     return isComplete && isLogJoined
   }
 
   /**
-   * Asks the replicas in turn for the batches at `fromOffset`, and resolves with the first usable piece. If no replica
-   * has them, resolves with the next offset that some replica may have. Resolves with 'wide' if the repair must start
-   * again as a wide one.
+   * Asks the replicas in turn for the batches at `fromOffset`, and resolves with the first usable answer. If no replica
+   * has those batches, resolves with the next offset that some replica may have. Resolves with 'wide' if the repair
+   * must start again and replace the log from its start.
    */
   async #findPiece(fromOffset: number, spanEnd: number): Promise<Piece | number | 'wide'> {
     const { nodeId } = this.#parts
@@ -162,8 +166,9 @@ export class SpanRepair {
     let withGap: Piece | null = null
     const damagedToo: number[] = []
     /**
-     * The replicas whose compaction is too far ahead of the earlier sources, or that have moved these offsets to tiered
-     * storage. We count them as unreachable, so that the offsets are not declared lost and a later attempt asks again.
+     * The replicas that we cannot copy from now. Either they have removed tombstones that the batches copied so far may
+     * need, or they have moved these offsets to tiered storage. We count them as unreachable, so that the offsets are
+     * not declared lost and a later attempt asks again.
      */
     const ahead: number[] = []
 
@@ -187,7 +192,7 @@ export class SpanRepair {
       }
     }
 
-    // No replica has batches at exactly `fromOffset`. Accept a gap if the integrity record explains it.
+    // No replica has a batch at exactly `fromOffset`. Accept the gap if our log is known to have gaps in this part.
     const gapEnd = withGap === null ? Infinity : firstOffsetOf(withGap)
     const isGivenUp = this.#isGivenUp({ fromOffset, toOffset: gapEnd })
     if (withGap !== null && gapEnd <= this.#log.state.integrity.gapsBelow && !isGivenUp) return withGap
@@ -199,7 +204,7 @@ export class SpanRepair {
 
   /**
    * Whether the operator allows us to drop this range. A replica that does not answer may still have the records, so
-   * the operator must also have given up each such replica.
+   * the operator must also have listed each such replica as unreachable.
    */
   #isGivenUp(range: OffsetRange): boolean {
     const { ranges, unreachable } = this.#options.expendable
@@ -217,7 +222,7 @@ export class SpanRepair {
       : [nodeId, ...others]
   }
 
-  /** Whether the piece's batches belong to this log's history, and can follow the batches that were accepted so far. */
+  /** Whether a replica's batches are the ones that our log had, and fit after the batches that we have copied. */
   #fits(piece: Piece, spanEnd: number): boolean {
     const { batches, nodeId, nextOffset, committedBelow } = piece
     if (batches.length === 0) return true
@@ -226,8 +231,8 @@ export class SpanRepair {
     // committed on both.
     const { highWatermark, isPassedOver } = this.#partition
     const isCommitted = !isPassedOver && nextOffset <= Math.min(highWatermark, committedBelow)
-    // Our epoch history may lack the start of an epoch that began inside the damage. So also accept batches that have
-    // the epoch of our first record after the damage: the same leader wrote them.
+    // If a leader epoch began inside the damaged range, our epoch history may place its start too late. So also accept
+    // batches with the same epoch as our first record after that range: the same leader wrote them.
     const nextEpoch = this.#log.epochOf(this.#doubted.toOffset)
     const isOfNextEpoch = batches.every(batch => leaderEpochAt(batch, 0) === nextEpoch)
     const hasNext = this.#doubted.toOffset < this.#log.logEndOffset
@@ -242,9 +247,10 @@ export class SpanRepair {
   }
 
   /**
-   * Whether a source with this `purgedBelow` may supply the batches from `offset` on. The danger is a tombstone at or
-   * after `offset` that this source has removed. The source is safe if there is no such tombstone, or if all earlier
-   * sources have already compacted away the values that those tombstones deleted.
+   * Whether we may copy the batches from `offset` on from a replica that has removed its tombstones below
+   * `purgedBelow`. A missing tombstone could bring back a deleted value that we have already copied. So we may copy if
+   * the replica has removed no tombstone at or after `offset`. We may also copy if all replicas that supplied the
+   * earlier batches have compacted up to `purgedBelow`, because their batches then contain no such value.
    */
   #mayFollow(purgedBelow: number, offset: number): boolean {
     return purgedBelow <= Math.max(offset, this.#cleanedBelow)

@@ -24,8 +24,8 @@ export function formatAbsences(lineage: string, absences: StoredAbsence[]): Buff
 }
 
 /**
- * Parses the file. Returns an empty list if the file is damaged. Also returns an empty list if the file names another
- * `lineage`, which means that Kafka or an older Ottla has run on this node since the file was written.
+ * Parses the file. Returns an empty list if the file is damaged, or if its stored id differs from `lineage`. That id
+ * changes whenever Kafka or an older Ottla has run on this node, which makes the file's content outdated.
  */
 export function parseAbsences(lineage: string, file: Buffer): StoredAbsence[] {
   if (file.length <= CHECKSUM_BYTES || file.readUInt32BE() !== crc32c(file, CHECKSUM_BYTES, file.length)) return []

@@ -11,8 +11,8 @@ import { ignoreLogError } from '../replication-error.js'
 import { ABSENCE_FILE, formatAbsences, parseAbsences, type StoredAbsence } from './absence-file.js'
 
 /**
- * How long we wait after a metadata change before we record which brokers are absent. A fenced broker that fetches
- * during this time does not count as absent.
+ * After a metadata change, we wait this long before we record which fenced brokers have stopped fetching from us. A
+ * fenced broker that fetches during the wait is not recorded.
  */
 const QUIET_MS: Millis = 1000
 
@@ -20,36 +20,36 @@ type Replicas = Pick<ReplicaManager, 'nodeId' | 'image' | 'onlinePartitions' | '
 type Ports = { readonly disk: Disk; readonly clock: Clock; readonly logger: Logger }
 
 /**
- * Stores evidence that the replicas on fenced brokers are not ahead of ours, so that an unclean recovery need not wait
- * for those brokers.
+ * Stores proof that the replicas on fenced brokers are not ahead of ours, so that an unclean recovery need not wait for
+ * those brokers.
  *
- * When the broker of a replica is fenced, each in-sync replica syncs its log once per leader epoch, and stores a
- * statement (an Absence): "my log ended at this offset, and I have sent that broker nothing since". The statement can
- * be stored before the sync completes, because the controller believes it only if the log still reaches that offset.
+ * When the broker of a replica is fenced, each in-sync replica syncs its log once per leader epoch, and stores a note,
+ * called an Absence: "my log ended at this offset, and I have sent that broker nothing since". We may store the note
+ * before the sync completes. If a crash then shortens the log to below that offset, the controller ignores the note.
  * See `absence-proof.ts`.
  *
- * Invariant: before we send records to a broker, we durably remove that broker from all stored statements.
+ * Invariant: before we send records to a broker, we durably remove that broker from all stored notes.
  */
 export class AbsentReplicas implements MetadataSubscriber {
   readonly name = 'absent replicas'
   readonly #replicas: Replicas
   readonly #folder: string
   readonly #ports: Ports
-  /** The latest Absence that each replica has recorded, by topic id and partition. */
+  /** For each local replica, its latest note of which fenced brokers got no records. Keyed by topic id and index. */
   readonly #absences = new Map<string, StoredAbsence>()
-  /** The brokers that `#absences` names. */
+  /** The ids of all brokers that an entry of `#absences` lists as absent. */
   #named: ReadonlySet<number> = new Set()
   /**
-   * The brokers that the file on disk may name. It is null (unknown) before the first save, because a killed process
-   * may have left a change of the file unsynced.
+   * The brokers that the file on disk may list as absent. It is null (unknown) until we first save the file, because
+   * the previous process may have been killed before it synced its last change.
    */
   #stored: ReadonlySet<number> | null = null
   /** The brokers that have fetched since `#timer` was set. */
   readonly #heard = new Set<number>()
   #timer: Timer | null = null
-  /** The id of this process's lineage; null until the file is loaded. */
+  /** An id that changes whenever Kafka or an older Ottla has run on this node; null until the file is loaded. */
   #lineage: string | null = null
-  /** True while some broker is fenced or unregistered. Otherwise changes of partitions need no check. */
+  /** True while some broker is fenced or unregistered. Only then can a partition change make a broker absent. */
   #isWatching = false
   #isDirty = false
   #isSaving = false
@@ -67,8 +67,9 @@ export class AbsentReplicas implements MetadataSubscriber {
   }
 
   /**
-   * Loads the file at the first call, and schedules a check after relevant changes. It must be called before
-   * ReplicaManager gets its first metadata, so that no replica leads before the file is loaded.
+   * On the first call, loads the file `absent-replicas`. After a change of brokers or partitions, schedules a check for
+   * absent brokers. This method must get the first metadata before ReplicaManager does, so that no replica becomes
+   * leader before the file is loaded.
    */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (this.#lineage === null) this.#load(image)
@@ -93,8 +94,8 @@ export class AbsentReplicas implements MetadataSubscriber {
   }
 
   /**
-   * Called when a broker fetches. Removes the broker from all absences. Returns true if the broker must get no records
-   * yet, because the file on disk may still list it as absent.
+   * Called when a broker fetches, which means that it is no longer absent. Removes the broker from `#absences`. Returns
+   * true if the broker must get no records yet, because the file on disk may still list it as absent.
    */
   #onFetch(brokerId: number): boolean {
     if (this.#timer !== null) this.#heard.add(brokerId)
@@ -106,7 +107,7 @@ export class AbsentReplicas implements MetadataSubscriber {
     return this.#stored?.has(brokerId) ?? true
   }
 
-  /** Removes the brokers for which `isWrong` is true from all absences. Returns whether any absence has changed. */
+  /** Removes each broker for which `isWrong` is true from `#absences`. Returns whether it has removed any. */
   #withdraw(isWrong: (broker: Absence['brokers'][number], absence: StoredAbsence) => boolean): boolean {
     let isChanged = false
     for (const [key, absence] of this.#absences) {
@@ -125,7 +126,10 @@ export class AbsentReplicas implements MetadataSubscriber {
     this.#timer = clock.at(clock.now() + QUIET_MS, () => this.#check())
   }
 
-  /** Removes the outdated absences, which the controller would ignore, and records the brokers that are absent now. */
+  /**
+   * Updates `#absences`: removes the entries that the controller would ignore as outdated, and adds the fenced or
+   * unregistered brokers that have stopped fetching.
+   */
   #check(): void {
     this.#timer = null
     const { cluster, topics } = this.#replicas.image!
@@ -147,14 +151,14 @@ export class AbsentReplicas implements MetadataSubscriber {
   }
 
   /**
-   * Records that `brokers` are absent, and syncs the log. Does nothing if the partition's absence for this leader epoch
-   * already names them all. Returns whether it has recorded a new absence.
+   * Stores a note that `brokers` have got no records of this partition since its current log end, and syncs the log.
+   * Does nothing if a note from this leader epoch already lists all of them. Returns whether it has stored a note.
    */
   #state(partition: Partition, brokers: Absence['brokers']): boolean {
     const { topic, index, leaderId, leaderEpoch, isr, log } = partition
     const { nodeId } = this.#replicas
-    // A replica outside the ISR records no new absence, but keeps its old one. If the replica was the leader before a
-    // crash, the controller needs that old absence for an unclean recovery.
+    // A replica outside the ISR writes no new note about absent brokers, but keeps its old note. If the replica was the
+    // leader before a crash, the controller needs that old note for an unclean recovery.
     if (brokers.length === 0 || leaderId === NO_LEADER || !isr.includes(nodeId)) return false
     const known = this.absenceOf(partition)
     const isNamed = ({ id }: { readonly id: number }) => known!.brokers.some(broker => broker.id === id)

@@ -3,11 +3,11 @@ import type { Trial } from './trial.js'
 
 interface Client {
   readonly name: string
-  /** Matches a software name, a default client id or an assignor of the client. */
+  /** A pattern that identifies the library by its software name, its default client id or one of its assignors. */
   readonly sign: RegExp
-  /** Advice on how to commit a record's offset only after the record is finished. */
+  /** Advice on how to commit a record's offset only after the consumer has processed the record. */
   readonly commit: string
-  /** True if the client commits every 5 s by default, and such a commit includes the record that is being processed. */
+  /** True if the client auto-commits every 5 s by default, even the offset of a record that is still in progress. */
   readonly commitsInBackground?: boolean
   /** Advice for records that are lost at a shutdown or rebalance. */
   readonly stop?: string

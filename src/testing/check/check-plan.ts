@@ -75,7 +75,7 @@ export function planOf(options: CheckOptions): CheckPlan {
   }
 }
 
-/** Returns a number from 0 to 1 that depends only on the seed and the name of the decision. */
+/** Returns a pseudo-random number from 0 to 1. The same `seed` and `decision` always give the same number. */
 export function chance(seed: number, decision: string): number {
   return (murmur2(Buffer.from(`${seed} ${decision}`)) >>> 0) / 2 ** 32
 }

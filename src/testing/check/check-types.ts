@@ -2,11 +2,14 @@ import type { RecordToProduce } from '../controls/data/data-types.js'
 
 export type CheckScenario = 'commit-crash' | 'work-crash' | 'rebalance' | 'sigterm' | 'broker-restart' | 'lost-response'
 
-/** The consumer to check. Set exactly one of `done`, `output` and `finished`. */
+/**
+ * Describes the consumer to check. Set exactly one of `done`, `output` and `finished`: they tell the check which
+ * records the consumer has finished processing.
+ */
 export interface CheckOptions {
   /** The program and its arguments. It gets KAFKA_BOOTSTRAP_SERVERS in its environment. No shell is used. */
   readonly command: readonly string[]
-  /** The topic that the consumer reads. The check writes records to it, and creates it if necessary. */
+  /** The topic that the consumer reads. The check creates the topic if it does not exist, and writes records to it. */
   readonly topic: string
   readonly group: string
 
@@ -38,14 +41,17 @@ export interface CheckOptions {
   readonly scenarios?: readonly CheckScenario[] | undefined
   /** The random seed for the order of the scenarios and the timing of the crashes. Default: a random number. */
   readonly seed?: number | undefined
-  /** Fails the check if a record is finished twice. */
+  /** If true, the check fails when the consumer processes a record twice. */
   readonly exactlyOnce?: boolean | undefined
   /**
    * How long to wait for the consumer to start, to commit, or to finish its next record: milliseconds, or text such as
    * '1min'. Default: 40 s.
    */
   readonly timeout?: number | string | undefined
-  /** How long an idle consumer may take to finish a record that it has already committed. Default: 3 s. */
+  /**
+   * If the consumer has committed a record but not finished it, the check reports the record as lost after the consumer
+   * has been idle for this long. Default: 3 s.
+   */
   readonly grace?: number | string | undefined
   /** Variables that are added to the environment of the command. */
   readonly env?: Readonly<Record<string, string>> | undefined
@@ -66,7 +72,7 @@ export interface CheckFinding {
   readonly key: string
   readonly partition: number
   readonly offset: number
-  /** What happened to the record, with the commit that caused it. */
+  /** Describes what happened to the record, and names the commit that caused it. */
   readonly cause: string
 }
 

@@ -44,7 +44,7 @@ async function createTopics(plan: CheckPlan, { kafka, inside }: CheckTarget): Pr
   await kafka.createTopics(unique([...deadLetters, ...(output === undefined ? [] : [output])]))
 }
 
-/** Runs the scenarios in order, and decides which records are lost. The check ends at the first loss or stall. */
+/** Runs the scenarios in order, and finds lost records. It stops once a record is lost or the consumer is stuck. */
 class Check {
   readonly trial: Trial
   readonly #outcomes = new Map<CheckScenario, Outcome>()
@@ -79,8 +79,8 @@ class Check {
   }
 
   /**
-   * Runs a scenario. If the consumer commits an unfinished record, the check kills it, which interrupts the scenario.
-   * If that crash loses no record, the scenario starts again.
+   * Runs a scenario. If the consumer commits a record before it has processed the record, we interrupt the scenario and
+   * kill the consumer. If that crash loses no record, the scenario starts again.
    */
   async #runScenario(name: CheckScenario, isLast: boolean): Promise<void> {
     const { trial } = this
@@ -134,14 +134,14 @@ class Check {
     return false
   }
 
-  /** Stops writing, and waits until each record is finished, lost or stalled. */
+  /** Stops writing records, and waits until the consumer has processed or lost each record, or makes no progress. */
   async #settle(): Promise<void> {
     const { trial } = this
     const { ledger, plan } = trial
     trial.isFeeding = false
     const startedAt = now()
-    // A consumer that committed early and still lost nothing in a crash must have its own durable queue. It may poll
-    // that queue only now and then, so it gets a longer grace period.
+    // If the consumer has committed records before processing them, and yet lost none in a crash, it must have its own
+    // durable queue. It may poll that queue only now and then, so wait longer before we call a record lost.
     const graceMs = Math.max(plan.graceMs, 3 * ledger.fastestMs, trial.warnings.has(SURVIVED) ? plan.timeoutMs / 2 : 0)
     const isSettled = async (): Promise<boolean> => {
       const quietMs = now() - Math.max(trial.reportedAt, startedAt)
@@ -170,7 +170,7 @@ class Check {
     )
   }
 
-  /** Reports each unfinished record as lost or stalled. */
+  /** Reports each record that the consumer has not processed: as lost, or as stalled if it can still be delivered. */
   async #judge(stall: string): Promise<void> {
     const { ledger } = this.trial
     const open = [...ledger.open]

@@ -20,7 +20,7 @@ export interface SeenRequest {
    * The offsets that the request commits for the checked topic and group. Empty if the request is not such a commit.
    */
   readonly ranges: readonly CommittedRange[]
-  /** The partitions that this request fetches for the first time since the consumer started, with the fetch offsets. */
+  /** The partitions that the consumer fetches for the first time since it started, each with its fetch offset. */
   readonly starts: readonly (readonly [partition: number, offset: number])[]
 }
 

@@ -10,7 +10,7 @@ import type { CheckTarget } from './check-target.js'
  * space and the record's offset.
  */
 export interface FinishedKeys {
-  /** Where the lines come from, for messages. */
+  /** The name of the file, topic or function that supplies the lines. Error messages use it. */
   readonly name: string
   /** True once the file has become shorter, which means that the consumer overwrites it instead of appending. */
   hasShrunk?: boolean

@@ -57,8 +57,8 @@ export class Instances {
   }
 
   /**
-   * Cleans up after killed instances without waiting for Kafka's timeouts: removes their members from all groups, and
-   * aborts their transactions. An instance that is still running is evicted too, and joins the group again.
+   * Cleans up after killed consumer processes without waiting for Kafka's timeouts: removes their members from all
+   * groups, and aborts their transactions. A process that is still running is removed from its group too, and rejoins.
    */
   async expire(): Promise<void> {
     const { connections, producers } = this.#watch
@@ -70,8 +70,8 @@ export class Instances {
           'group, and run the consumer itself, not a container or service that outlives the command',
       )
     }
-    // Wait briefly for the connections of other groups to close, because the consumer may use those groups too, for
-    // example for retries. A group that stays connected belongs to the user's test, and is left alone.
+    // The killed consumer may also have joined other groups, for example for retries, so wait briefly for their
+    // connections to close. A group that stays connected belongs to the user's test, and is left alone.
     await poll(OTHER_GROUPS_MS_MAX, 5, () => [...connections.keys()].every(isGone))
     for (const [transactionalId, { closed }] of producers) {
       if (!closed && this.running.length > 0) continue

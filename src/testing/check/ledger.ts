@@ -11,17 +11,20 @@ export interface Entry extends RecordPosition {
   readonly key: string
   readonly isCopy: boolean
   readonly writtenAt: Millis
-  /** Set once the consumer has moved past the record without finishing it. Kafka will not deliver it again. */
+  /** Set if the consumer has committed or skipped the record before processing it. Kafka will not redeliver it. */
   passed?: Passing
-  /** True if this was the oldest unfinished record of its partition at a crash, so processing may have begun. */
+  /** True if the consumer may have been processing this record at a crash: it was next in line in its partition. */
   wasInterrupted?: boolean
 }
 
 export interface Passing {
   /**
-   * How the consumer moved past the record. 'early': it committed the record before finishing it. 'dropped': a crash
-   * interrupted the record, and the restarted consumer committed it, probably taking it for a duplicate. 'skipped': the
-   * restarted consumer began to fetch after the record.
+   * How the consumer moved past the record without processing it:
+   *
+   * - 'early': it committed the record before it had finished processing;
+   * - 'dropped': it crashed during the processing. After the restart it committed the record without processing it,
+   *   probably because it took the record for a duplicate;
+   * - 'skipped': after a restart, it began to fetch at a later offset.
    */
   readonly kind: 'early' | 'dropped' | 'skipped'
   readonly scenario: CheckScenario
@@ -34,7 +37,7 @@ const FINDINGS_MAX = 1000
 export class Ledger {
   readonly counts = { written: 0, lost: 0, repeated: 0, 'out of order': 0, stalled: 0 }
   readonly findings: CheckFinding[] = []
-  /** The kinds of findings in each scenario. This includes the findings that `findings` omits because of its limit. */
+  /** The kinds of problems found in each scenario, including problems that did not fit into the `findings` list. */
   readonly kinds = new Map<CheckScenario, Set<CheckFinding['kind']>>()
   /** The unfinished records, oldest first. */
   readonly open = new Set<Entry>()
@@ -49,7 +52,7 @@ export class Ledger {
   hasSkipped = false
   /** True if the consumer starts at the log end offset when a partition has no committed offset. */
   startsAtEnd = false
-  /** The first line from the consumer that matches no record of this check. */
+  /** The first key that the consumer reported as processed, but that matches no record written by this check. */
   strangeLine: string | null = null
   /**
    * Describes the first time that the consumer finished a record before an older one in the same partition. The two
@@ -90,8 +93,8 @@ export class Ledger {
   }
 
   /**
-   * Returns the record that a reported line refers to. Throws NotShown if the line has no offset, and several records
-   * have its key.
+   * Returns the record for a line ('KEY' or 'KEY OFFSET') that the consumer has reported. Throws NotShown if the line
+   * is ambiguous, because it has no offset and several records have that key.
    */
   entryOf(line: string): Entry | undefined {
     const entries = this.#byKey.get(line)
@@ -106,7 +109,10 @@ export class Ledger {
     )
   }
 
-  /** Marks the record that a line refers to as finished. Reports a duplicate if the record was finished already. */
+  /**
+   * Marks a record as finished, given the consumer's line for it ('KEY' or 'KEY OFFSET'). Reports a duplicate if the
+   * record was finished already.
+   */
   finish(line: string, nowMs: Millis): void {
     const entry = this.entryOf(line)
     if (entry === undefined) this.strangeLine ??= line
@@ -143,7 +149,7 @@ export class Ledger {
     }
   }
 
-  /** Applies a commit. Returns the records that it covers although they are unfinished. */
+  /** Notes that the consumer has committed `ranges`. Returns the records in them that it has not yet processed. */
   commit(ranges: readonly CommittedRange[]): Entry[] {
     this.finishedSinceCommit = 0
     return ranges.flatMap(({ partition, from, to, text }) => {
@@ -169,7 +175,8 @@ export class Ledger {
     const cause = `the restarted consumer began at offset ${offset}; its last commit was ${commit}`
     for (const entry of this.#within(partition, 0, offset)) {
       if (commit === undefined) {
-        // Do not count the record as lost: without a committed offset, the consumer may be meant to start at the end.
+        // Do not count the record as lost. The group has no committed offset, and the user may have set
+        // auto.offset.reset=latest on purpose.
         this.startsAtEnd = true
         this.open.delete(entry)
       } else {

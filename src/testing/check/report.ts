@@ -6,7 +6,7 @@ import { adviceFor, recognize } from './advice.js'
 import type { CheckedScenario, CheckFinding, CheckReport, CheckScenario } from './check-types.js'
 import type { Trial } from './trial.js'
 
-/** Whether a scenario was carried out, with a note for the report. Its findings are in the `Ledger`. */
+/** Whether a scenario was carried out, with a note for the report. The `Ledger` holds the problems that it found. */
 export interface Outcome {
   readonly hasHappened: boolean
   readonly note: string

@@ -14,17 +14,20 @@ import type { Trial } from './trial.js'
 export class Missed extends Error {}
 
 /**
- * How long we watch commits before the crash. This is long enough to see two auto-commits, which clients send every 5 s
- * by default, even if the application also commits.
+ * How long we watch the consumer's commits before we crash it. Clients auto-commit every 5 s by default, so this time
+ * includes two auto-commits. Counting commits would not ensure that, because the application may commit too.
  */
 const COMMITS_WATCHED_MS = 11_000
 const COMMITS_WATCHED = { min: 3, max: 8 }
 const WORK_CRASHES = { min: 2, max: 5 }
-/** The highest acceptable probability that every crash of a scenario misses the moment at which it aims. */
+/**
+ * A crash can come too late to interrupt the step that we want to test. So we crash the consumer several times, until
+ * the probability that every crash was too late is at most this value.
+ */
 const MISS_CHANCE_MAX = 0.001
 /**
- * The shortest processing time per record at which we can detect an early commit. A faster consumer often finishes the
- * record while the commit is still on its way to the broker.
+ * If the consumer processes a record faster than this, we cannot reliably detect that it commits before processing.
+ * Such a consumer often finishes the record while the commit is still on its way to the broker.
  */
 const RECORD_MS_MIN = 25
 /** How long a consumer may take to end after SIGTERM. `docker stop` allows the same. */
@@ -77,7 +80,7 @@ export async function warmUp(trial: Trial): Promise<void> {
   throw new NotShown(`${within(trial)}, no commit of the group ${shown(plan.group)} was seen${missing}. ${RARE}`)
 }
 
-/** Lets the consumer work for a time that the seed chooses. */
+/** Lets the consumer work for a short random time, which is derived from the check's seed. */
 export async function workAwhile(trial: Trial): Promise<void> {
   await trial.until('work', () => false, {
     timeoutMs: 400 * chance(trial.plan.seed, `before ${trial.ledger.scenario}`),
@@ -144,8 +147,9 @@ async function crashDuringWork(trial: Trial): Promise<string> {
 }
 
 /**
- * Waits until the consumer is probably in the middle of a record: 25% to 45% of a record's processing time has passed
- * since its last report or commit. Returns a description of the crash that follows.
+ * Waits until the consumer is probably in the middle of processing a record. We measure how long one record takes, and
+ * wait for 25% to 45% of that time after the consumer last finished a record or committed. Returns a description of the
+ * crash that the caller then causes.
  */
 async function untilMiddleOfWork(trial: Trial): Promise<string> {
   const { ledger, plan } = trial
@@ -163,8 +167,9 @@ async function untilMiddleOfWork(trial: Trial): Promise<string> {
 }
 
 /**
- * Waits until the consumer has just reported a record as finished. If it reports to an output topic, it is crashed as
- * soon as its Produce request arrives. Returns a description of the crash.
+ * Waits until the consumer has just reported a record as finished, so that the caller can crash it. A consumer that
+ * reports by writing to an output topic is crashed here, as soon as its Produce request arrives. Returns a description
+ * of the crash.
  */
 async function untilEndOfWork(trial: Trial): Promise<string> {
   trial.strike = ({ isProduce }) => (isProduce && trial.plan.output !== undefined ? 'crash' : null)
@@ -179,8 +184,8 @@ async function crashBeforeCommit(trial: Trial): Promise<void> {
   const { instances, ledger } = trial
   const startedAt = now()
   trial.strike = ({ ranges }) => (ranges.length > 0 ? 'crash before' : null)
-  // Wait only 500 ms for a commit, and then crash the consumer anyway. If it commits less often than that, it nearly
-  // always has records that are finished but not yet committed.
+  // We want to crash the consumer between processing and commit. If no commit comes within 500 ms, crash it anyway: a
+  // consumer that commits so rarely nearly always has processed records that are not yet committed.
   const isDue = () => instances.running.length === 0 || (ledger.finishedSinceCommit > 0 && now() - startedAt > 500)
   if (!(await trial.until('work', isDue))) throw new Missed(`${within(trial)}, no record was finished or committed`)
   await trial.restart('a crash between work and commit')
@@ -247,7 +252,7 @@ async function loseResponses(trial: Trial): Promise<string> {
     return hits.includes(true) || (isProduce && left.delete('write')) ? 'lose response' : null
   }
   await trial.until('commits', () => left.size === 0)
-  // Only the commit and the fetch are required. A consumer may rarely produce, for example only dead letters.
+  // Do not insist on having lost a Produce response: a consumer may produce only rarely, such as for dead letters.
   if (left.has('commit') || left.has('fetch')) throw new Missed(`${within(trial)}, no ${[...left][0]} was seen`)
   return `lost the response to ${kinds.flatMap(kind => (left.has(kind) ? [] : `a ${kind}`)).join(', ')}`
 }

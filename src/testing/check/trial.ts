@@ -15,8 +15,8 @@ import { type WorkRecord, workloadOf } from './workload.js'
 
 const TICK_MS = 10
 /**
- * We keep about one second's worth of records waiting for the consumer, within these limits. The backlog is refilled at
- * most once per `FEED_MS`.
+ * The limits on the number of records that wait for the consumer. Within these limits, we keep as many records waiting
+ * as the consumer processes in one second. We write more at most once per `FEED_MS`.
  */
 const BACKLOG = { min: 8, max: 60 }
 const FEED_MS = 100
@@ -29,8 +29,8 @@ const RECORDS_MAX = 1_000_000
  */
 const FROZEN_MS_MAX = 2000
 /**
- * How many times at most we crash the consumer for committing an unfinished record. A consumer with its own durable
- * queue may do that all the time without losing records.
+ * The maximum number of times that we crash the consumer because it has committed a record before processing it. A
+ * consumer with its own durable queue may always commit like that, and still lose no records.
  */
 const EARLY_CRASHES_MAX = 2
 /** The consumer counts as stalled if it exits more than this many times in a row without finishing a record. */
@@ -78,7 +78,7 @@ export class Trial {
   /** Whether we kill the consumer when it commits an unfinished record. */
   isTrapSet = false
   commitCount = 0
-  /** When the latest commit was examined, or a new process began to fetch. */
+  /** When we examined the consumer's latest commit, or when a new consumer process began to fetch, if that is later. */
   committedAt = now()
   /**
    * The latest commit that covered unfinished records. `count` is the number of those records. `gapMs` is the time
@@ -86,7 +86,8 @@ export class Trial {
    */
   earlyCommit: { readonly count: number; readonly gapMs: Millis } | null = null
   /**
-   * The consumer wrote its latest report between `reportedAfter` and `reportedAt`. We poll, so we know no exact time.
+   * The consumer last reported a finished record at some time between `reportedAfter` and `reportedAt`. We do not know
+   * the exact time, because we poll for its reports.
    */
   reportedAfter = 0
   reportedAt = 0
@@ -157,7 +158,10 @@ export class Trial {
     await this.#inTurn(() => this.#replace(cause))
   }
 
-  /** Waits until the consumer has finished `backlog` and one more record. Throws Interrupted if it stalls. */
+  /**
+   * Waits until the consumer has processed the records in `backlog`, and one more record. Throws Interrupted if the
+   * consumer stops making progress.
+   */
   async recover(backlog = this.ledger.backlog): Promise<void> {
     const { ledger } = this
     const { finishedCount } = ledger
@@ -176,7 +180,7 @@ export class Trial {
     return new Interrupted(`no progress for ${this.plan.timeoutMs / 1000} s`, true)
   }
 
-  /** Writes `count` records in addition to those that keep the backlog filled. */
+  /** Writes `count` extra records to the consumer's topic, in addition to the regular supply. */
   write(count: number): Promise<void> {
     return this.#inTurn(() => this.#write(count))
   }
@@ -235,8 +239,8 @@ export class Trial {
   }
 
   /**
-   * Applies the commits and first fetches of a request to the ledger. If a commit covers unfinished records and
-   * `isTrapSet` is true, this method kills the consumer and throws Interrupted.
+   * Tells the ledger which offsets a request commits, and at which offsets a new consumer process starts to fetch. If
+   * the request commits unprocessed records and `isTrapSet` is true, kills the consumer and throws Interrupted.
    */
   async #examine({ ranges, starts }: SeenRequest, wasAlive: boolean): Promise<void> {
     const { ledger } = this
@@ -246,7 +250,8 @@ export class Trial {
       await this.#collect()
       pending = [...((await this.finished.pending?.()) ?? []), ...(await this.#deadLetters.pending!())]
     } catch (error) {
-      // Ignore this commit if we cannot read the topics, as during a broker restart. A later commit covers its records.
+      // Ignore this commit if we cannot read the output or dead letter topics, for example during a broker restart. We
+      // will check the same records at a later commit.
       if (error instanceof OperationError || error instanceof TimeoutError) return
       throw error
     }
@@ -305,8 +310,8 @@ export class Trial {
     const wanted = Math.min(Math.max(this.#finishTimes.length, BACKLOG.min), BACKLOG.max)
     const length = wanted - ledger.backlog.length
     if (length < wanted / 2) return
-    // Also limit the number of unfinished records. A consumer that commits early seems to have no backlog, and would
-    // otherwise get records faster than it finishes them.
+    // Also limit the number of unprocessed records. `backlog` omits committed records, so a consumer that commits
+    // before processing would otherwise get new records faster than it can process them.
     if (ledger.open.size - this.#openAtRestart < BACKLOG.max) await this.#write(length)
   }
 

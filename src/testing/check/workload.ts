@@ -16,7 +16,10 @@ export interface WorkRecord {
 const NUMBER = /^[1-9]\d*$|^0$/
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 
-/** Returns a function that makes the record at an index. Throws TypeError for a key that cannot be a line of text. */
+/**
+ * Returns a function that generates the record with a given index. The consumer reports each key as one line of text,
+ * so a key that cannot be written that way causes a TypeError.
+ */
 export function workloadOf({ records, keys = Infinity }: CheckPlan): (index: number) => WorkRecord {
   // Use new keys in each check, because a consumer that deduplicates records may remember the keys of earlier checks.
   const prefix = randomBytes(3).toString('hex')

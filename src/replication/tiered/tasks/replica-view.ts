@@ -40,7 +40,7 @@ export function restoreLostEpochs({ metadata }: TieringContext, partition: Parti
     earlier.push(...epochsBetween(segment.epochs, fromOffset, endOffset + 1))
     reached = endOffset + 1
   }
-  // A follower's remote log metadata may be behind. The follower waits until that metadata has all segments up to the
-  // log's first known epoch. Epochs can only be prepended, so a hole between them could not be filled later.
+  // A follower's remote log metadata may be behind, so `earlier` may end before the log's first known epoch begins. In
+  // that case the follower adds nothing yet. Epochs can only be prepended, so it could not fill the hole later.
   if (partition.isLeader || reached >= knownFrom) log.prependEpochs(earlier)
 }

@@ -177,7 +177,7 @@ export class Sweep {
     }
     if (unseen.size > 0 && (await this.#isUpToDate(segments))) this.#reportLost(segments, unseen)
 
-    // Remove old unfinished uploads that no upload in progress owns.
+    // Remove the store's old unfinished uploads, unless the metadata says that their segment is still being copied.
     const isGivenUp = ({ key }: UnfinishedUpload): boolean => {
       const name = parseKey(key)
       return name !== null && segments.byId(name.id)?.state !== SegmentState.COPY_STARTED
