@@ -175,9 +175,10 @@ export class FaultInjector {
    * Makes a node's wall clock jump. Returns false if the clock would end up too far from the true time. The limit is
    * normally 25 minutes, because brokers reject timestamps that are an hour off.
    *
-   * The limit is only one second in three kinds of runs. With transactions, a large jump could keep a transaction open
-   * too long, because its timeout uses the coordinator's clock, as in Kafka. With tiered storage, the ages of remote
-   * segments and orphans depend on the clock too. In runs with damage, only one clock at a time may be far off.
+   * The limit is only one second in three kinds of runs:
+   * - With transactions: a large jump could delay their timeout, which uses the coordinator's clock, as in Kafka.
+   * - With tiered storage: a large jump would falsify the ages of remote segments and of orphaned objects.
+   * - With damaged files: another fault moves one clock by years, and all other clocks must stay accurate.
    */
   #jump(node: SimNode): boolean {
     const random = this.#random

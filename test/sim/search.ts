@@ -35,8 +35,8 @@ interface SeedResult {
 }
 
 /**
- * A mutant for a simulator. With `search`, `args` start the simulator, which tries several seeds. Without it, `args`
- * start a test.
+ * A deliberate bug (a mutant), and how to detect it. If `search` is set, `args` are the command line of the simulator,
+ * which tries several seeds. Otherwise, `args` are the command line of a test.
  */
 export interface SimMutant extends Trial {
   /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
@@ -57,8 +57,8 @@ interface Simulator<Declared extends Flags, Run> {
   flagsOf(run: Run, flags: FlagValues<Declared>): Readonly<Record<string, unknown>>
   run(run: Run, flags: FlagValues<Declared>, echo: Scheduler['echo']): Promise<SeedResult>
   /**
-   * Returns the events that must occur at least once in this many runs. If one never occurs, the search fails, because
-   * the checks that depend on it have proved nothing.
+   * Returns the events that must occur at least once in the given number of runs. The simulator fails if one of these
+   * events never occurs, because the checks that depend on that event have then tested nothing.
    */
   expected?(runs: number, flags: FlagValues<Declared>): readonly string[]
   /** Returns further lines for the table of events. */
@@ -69,8 +69,8 @@ interface Simulator<Declared extends Flags, Run> {
 export function runSimulator<Declared extends Flags, Run extends { readonly seed: number }>(
   simulator: Simulator<Declared, Run>,
 ): Promise<never> {
-  // A run has thousands of warm functions, and fully optimizing them all costs more than it saves. So Node.js 20
-  // optimizes only the hottest ones, and Node.js 24 uses only Maglev, its quick optimizing compiler.
+  // A run calls thousands of functions often enough for V8 to optimize them, which costs more time than it saves. So we
+  // tell Node.js 20 to optimize only the hottest functions, and Node.js 24 to use only its quick compiler, Maglev.
   const v8Major = Number.parseInt(process.versions.v8, 10)
   if (v8Major === 11) setFlagsFromString('--interrupt-budget=400000')
   if (v8Major >= 13) setFlagsFromString('--no-turbofan')
@@ -149,8 +149,8 @@ function spell(flags: Readonly<Record<string, unknown>>): string {
 }
 
 /**
- * Returns the flags and methods for a simulator whose runs are defined by a seed and an episode. Each line of
- * `keptFile` has a regression seed, and optionally its episode.
+ * Returns the flags and methods for a simulator whose runs are defined by a seed and a named scenario (an episode).
+ * Each line of `keptFile` has a regression seed, and optionally the name of its episode.
  */
 export function withEpisodes<Episode extends string>(keptFile: string, episodes: readonly Episode[]) {
   const episode = choice(episodes, 'only run this episode')

@@ -193,8 +193,8 @@ export class Auditor {
   #expectDeletionsReported({ told }: Restored, command: Command): void {
     const base = [...this.#everListed.values()].at(-1)
     if (base === undefined || !base.command.isWhole || !command.isWhole || command.isFull || command.allowsGaps) return
-    // Skip the check if a third command has changed the store meanwhile. That command may have saved the deleted
-    // records, or forced this backup to start from scratch.
+    // Skip the check if any command other than this backup and the previous one has changed the store since the
+    // previous one began. That command may have saved the deleted records, or forced this backup to start from scratch.
     const isAlone = ([other, atMs]: [Command, number]) =>
       other === command || other === base.command || atMs < base.command.startedMs
     if (![...this.#changedAtMs].every(isAlone) || this.#damage.size > 0 || base.restored.told.problemDetails.length > 0)
@@ -232,8 +232,8 @@ export class Auditor {
         throw new Violation('last copy', `only ${gone.id} had offset ${row.offset} of ${log.name}`)
       }
     }
-    // Skip the groups that ACLs hide now, if the removed backup had already reported hidden groups. A later backup
-    // cannot tell whether a missing group is still hidden or has been deleted.
+    // Check that pruning has not deleted the only backup with a group's offsets. Skip a group that ACLs hide now, if
+    // the pruned backup reported hidden groups: later backups cannot tell whether that group is hidden or deleted.
     const wasRestricted = isReported(gone.restored.told.problemDetails, 'source-hides-groups', {})
     for (const { id, commits } of this.#cluster.userGroups) {
       if (wasRestricted && !this.#cluster.showsGroup(id)) continue

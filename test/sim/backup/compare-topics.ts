@@ -129,9 +129,9 @@ export class TopicComparison {
   }
 
   /**
-   * Lists the source logs from which the saved content of an unreadable partition may come. A backup reuses the
-   * previous backup's content for such a partition. Without topic ids, it cannot notice that the topic was recreated in
-   * between, so the content may belong to an earlier topic with the same name.
+   * Lists the source logs that may be the origin of a partition's saved records, if the backup could not read the
+   * partition and reused the previous backup's records. On brokers without topic ids, the list includes deleted topics
+   * with the same name, because the backup cannot notice that a topic was recreated.
    */
   #listStaleVersions(log: SourceLog): SourceLog[] {
     if (!this.#cluster.isOld) return [log]
@@ -141,8 +141,9 @@ export class TopicComparison {
 
   /**
    * For a partition that the backup could not read, checks that the restored log has no gap before its last record.
-   * Offsets that were unreadable at some time are exempt. An earlier backup may have skipped them, and the current
-   * backup reports only the partition, not single offsets.
+   *
+   * A gap is allowed at offsets that a fault has ever made unreadable. An earlier backup may have skipped those
+   * offsets, and the current backup's report names only the partition, not the offsets.
    */
   #expectCompleteToItsEnd({ log, branch, restored: { batches, start, rows } }: Match): void {
     const isDue = (row: Row) => !log.cleaned.has(row) && !log.isMissing(row.offset) && !log.wasUnreadable(row.offset)
@@ -150,7 +151,7 @@ export class TopicComparison {
     if (lost !== undefined) throw new Violation('records', `${log.name} lacks offset ${lost.offset} before its end`)
   }
 
-  /** Whether the restore may lack this offset. */
+  /** Returns whether the restored log is allowed to lack the record at this offset. */
   #isExcused(log: SourceLog, offset: number): boolean {
     if (isReported(this.#problems, 'records-unread', log, offset)) return true
     if (!log.isMissing(offset)) return false

@@ -2,7 +2,10 @@ import { CHANGE_NAMES } from './source/activity.js'
 import { FAULT_NAMES } from './source/faults.js'
 import { HABITS } from './source/habits.js'
 
-/** The events that the source's habits cause (see `HABITS`). The mirror simulator counts these too. */
+/**
+ * The events that are counted when the source cluster is slow, old, damaged or restricted by ACLs. The mirror simulator
+ * counts these events too.
+ */
 export const HABIT_OCCURRENCES = [
   ...HABITS.map(name => `habit: ${name}` as const),
   ...FAULT_NAMES.map(name => `source: ${name}` as const),

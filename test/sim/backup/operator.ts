@@ -281,9 +281,10 @@ export class Operator {
   }
 
   /**
-   * Checks that incremental backups recover after the faults. The operator grants all permissions, and accepts the
-   * missing segments. The first backup after that may still report records that were deleted before they were saved.
-   * The second must report no problem. We use --full only if objects in the store are damaged.
+   * Checks that incremental backups work again after the faults have ended. First, the operator grants all permissions,
+   * and passes --allow-gaps if segments are missing. The next backup may still report records that were deleted before
+   * they were saved, but the backup after it must report no problem. The operator passes --full only if objects in the
+   * store are damaged.
    */
   async #recover(): Promise<void> {
     const commands = this.#commands

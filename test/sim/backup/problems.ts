@@ -33,13 +33,13 @@ export function isReported(problems: readonly Problem[], kind: ProblemKind, subj
 }
 
 /**
- * Returns true if the loss of this offset in a missing segment is reported, or needs no report.
+ * For an offset whose segment is missing from the source, returns true if its loss is reported or needs no report.
  *
- * A report about the marker of the offset's transaction counts too: a backup or mirror may have copied the records
- * before the segment vanished, and lack only the marker.
+ * If the offset is in a transaction, it is enough to report the loss of the transaction's marker: a backup or mirror
+ * may have copied the records before the segment vanished, and lack only the marker.
  *
- * In a log with transactions, the segment's last offset needs no report, because a gap of one offset looks like the
- * start of a transaction on Redpanda.
+ * In a log with transactions, the segment's last offset needs no report. A reader may take that offset for the gap that
+ * Redpanda leaves at the start of each transaction.
  */
 export function isMissingReported(problems: readonly Problem[], log: SourceLog, offset: number): boolean {
   const isLast = log.missing.some(({ endOffset }) => endOffset === offset + 1)
@@ -48,7 +48,10 @@ export function isMissingReported(problems: readonly Problem[], log: SourceLog, 
   return [offset, marker?.baseOffset ?? offset].some(one => isReported(problems, 'records-missing', log, one))
 }
 
-/** Describes the first problem that has no cause in the model. A kind that is absent from `causes` never has one. */
+/**
+ * Describes the first reported problem that nothing in the simulated cluster explains. If `causes` has no entry for a
+ * kind of problem, every problem of that kind is a false alarm.
+ */
 export function findFalseAlarm(problems: readonly Problem[], causes: Causes): string | undefined {
   const found = problems.find(problem => !causes[problem.kind]?.(problem))
   return found && `${found.kind} has no cause: ${found.text}`
@@ -61,8 +64,8 @@ export function listLogs(cluster: SourceCluster, { topic = '', partition }: Subj
 }
 
 /**
- * Returns the causes of problems that backups and mirrors have in common. Hidden topics and groups count as a cause if
- * they were hidden at any time since `sinceMs`.
+ * Returns, for each kind of problem that both backups and mirrors report, a check that the problem is real. A report of
+ * hidden topics or groups is justified if ACLs have hidden them at any time since `sinceMs`.
  */
 export function listSourceCauses(cluster: SourceCluster, sinceMs: number): Causes {
   const accesses = () => cluster.access.since(sinceMs)
@@ -123,8 +126,9 @@ export function findSilentlyHidden(
 }
 
 /**
- * Lists the records that a backup or mirrored topic must have, even if it ends before the source's log does: the
- * non-transactional records before its end, and the records of the transactions whose COMMIT marker it has.
+ * Lists the records that a backup or mirrored topic must have, even if it ends before the source's log does. These are
+ * the non-transactional records before the end of `copied`, and the records of each transaction whose COMMIT marker is
+ * in `copied`.
  */
 export function listRowsWithin(branch: readonly SourceBatch[], copied: readonly Batch[], start: number): Row[] {
   const end = copied.findLast(({ kind, rows }) => kind === 'COMMIT' || rows.length > 0)?.endOffset ?? 0

@@ -4,8 +4,9 @@ import { drawHabits, HABITS, isHabit } from './source/habits.js'
 import { BackupWorld } from './world.js'
 
 /**
- * The values of --episode. An episode from `EPISODES` runs only a first backup and that episode. The other values run
- * the operator's whole sequence, against a source with the named habit or with none.
+ * The values of --episode, which selects a scenario. A value from `EPISODES` runs only a first backup and that
+ * scenario. A value from `HABITS` runs the operator's usual random scenarios against a source with one peculiarity,
+ * such as old brokers. 'no-habits' runs them against a source without any peculiarity.
  */
 export const RUN_EPISODES = [...EPISODES, ...HABITS, 'no-habits'] as const
 export type RunEpisode = (typeof RUN_EPISODES)[number]

@@ -355,7 +355,8 @@ export class LogWatcher {
     this.#rescans.set(nodeId, this.rescansOf(nodeId) + 1)
     for (const path of directories) if (disk.exists(path)) this.#scanFolder(nodeId, disk, path)
 
-    // The scan cannot see the batches whose bytes a fault has removed, so keep our earlier description of those files.
+    // If a fault has deleted or resized a file, the scan may miss batches that the node wrote to it. For such a file,
+    // keep the list of batches that we had before the scan.
     for (const file of files.filter(({ loss }) => loss !== null)) {
       const place = placeOf(file.path)!
       if (file.loss === 'resized' && this.#fileIfAny(nodeId, place)?.batches.length === file.batches.length) continue
@@ -381,7 +382,8 @@ export class LogWatcher {
     // Compaction removes records from batches.
     this.#append(nodeId, place, file, bytes, !this.isCompacted(place.partition))
     file.synced = file.size
-    // A repair may have put the records of deleted segments into this earlier segment. If so, forget those segments.
+    // A repair may have written the records of later, deleted segments into this segment. If so, stop tracking the
+    // deleted segments.
     const lastOffset = file.batches.at(-1)?.lastOffset ?? -1
     for (const { baseOffset, loss } of log.inOrder()) {
       if (loss === 'deleted' && baseOffset > file.baseOffset && baseOffset <= lastOffset) log.files.delete(baseOffset)
@@ -530,13 +532,14 @@ export class LogWatcher {
     if (place !== null) {
       const log = this.#held(nodeId, place).get(place.directory)
       log?.files.delete(place.baseOffset)
-      // Also forget earlier segments that a fault had deleted. When retention drops them, there is no file left to
-      // delete, so the disk reports no change.
+      // Also stop tracking earlier segments whose files a fault has deleted. We get no disk event when retention drops
+      // such a segment, because it has no file left to delete.
       const earlier = log?.inOrder().filter(({ baseOffset }) => baseOffset < place.baseOffset) ?? []
       const isPruned = this.#tieredTopics.has(splitPartition(place.partition)[0]) && isRetention
       if (isPruned && earlier.every(({ loss }) => loss === 'deleted'))
         for (const { baseOffset } of earlier) log?.files.delete(baseOffset)
-      // Likewise, forget deleted segments at the end of the log. The disk reports no change when recovery drops them.
+      // Also stop tracking the log's last segments if a fault has deleted their files. We get no disk event when
+      // recovery drops them from the log.
       for (const file of isRetention ? [] : (log?.inOrder().reverse() ?? [])) {
         if (file.loss !== 'deleted' || file.isGone !== true) break
         log?.files.delete(file.baseOffset)

@@ -98,11 +98,12 @@ export class LossChecker {
   }
 
   /**
-   * Calls `forget`, which drops the records that a fault has removed from the end of a log. If no other replica has
-   * these records, it marks them as destroyed.
+   * Handles a log whose last records a fault has removed. `forget` drops them from the checker's view of the log. If no
+   * other replica has these records, this method marks them as destroyed.
    *
-   * A fault removes only records that another replica has too. However, a process keeps appending to a segment that a
-   * fault has deleted. If that process was the only in-sync replica, the appended records exist nowhere else.
+   * Normally another replica has them, because faults spare a record's last copy. The exception is a broker that keeps
+   * appending to a segment file that a fault has deleted. If that broker was the only in-sync replica, the appended
+   * records exist nowhere else.
    */
   shortened(nodeId: number, name: string, forget: () => void): void {
     const { logs } = this.#world

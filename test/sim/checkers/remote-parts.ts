@@ -31,8 +31,9 @@ export async function findForgotten(
     const epoch = epochs.findLast(([, first]) => first <= baseOffset)?.[0]
     if (epoch !== leaderEpoch)
       return `node ${node.id} has epoch ${epoch} for ${baseOffset} of ${name}, not ${leaderEpoch}`
-    // Skip the producer check if a producer snapshot was damaged. Only snapshots record the producers of tiered
-    // records, and other replicas get their snapshots from tiered storage, so the loss can spread to them.
+    // Skip the producer check if any replica has had a damaged producer snapshot. That replica forgets the producers of
+    // tiered records, which only snapshots list. Other replicas may forget them too, because they download their
+    // snapshots from tiered storage.
     if (damage.hasDamagedSnapshot(name)) continue
     if (producerId < 0 || activeProducers.some(each => each.producerId === producerId)) continue
     return `node ${node.id} does not know producer ${producerId}, who wrote offset ${baseOffset} of ${name}`

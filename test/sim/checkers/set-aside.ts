@@ -27,7 +27,10 @@ export class SetAsideChecker {
       this.#givenUp.push({ nodeId, partition, batches })
   }
 
-  /** Exempts damaged batches from the check. It does not matter whether the damage came before or after `givenUp`. */
+  /**
+   * Stops expecting a node to keep these batches, because a fault has damaged them. This holds whether they are passed
+   * to `givenUp` before or after this call.
+   */
   scarred(batches: readonly LoggedBatch[]): void {
     for (const found of batches) this.#scarred.add(found)
   }

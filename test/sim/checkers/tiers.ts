@@ -55,7 +55,8 @@ export class TierChecker {
       if (log === undefined) continue
       if (log.logStartOffset > history.deletedEnd) this.#expectExpired(watched, log)
       if (log.localStartOffset === watched.localStart || !log.areEpochsLoaded) continue
-      // Skip a replica that suspects that it has lost its first segments. We check it once its start is confirmed.
+      // Skip a replica while it suspects that it has lost its first segments. We check the replica once it has
+      // confirmed where its log starts.
       if (log.state.integrity.isStartDoubted) continue
       const missing = this.findUncopied(history, log, watched.localStart, log.localStartOffset)
       if (missing !== null) {
@@ -134,8 +135,8 @@ export class TierChecker {
     const epochs = log.epochEntries()
     for (const { baseOffset, lastOffset, leaderEpoch } of copied) {
       if (baseOffset > offset || lastOffset < offset) continue
-      // In runs with damage, accept a missing leader epoch: a replica with a damaged checkpoint lacks the epochs of
-      // tiered records for a while. `findForgotten` checks that it gets them back.
+      // In runs that damage files, a replica may lack the leader epoch of a tiered record for a while, because its
+      // leader epoch checkpoint may be damaged. `findForgotten` checks that the replica gets these epochs back.
       const lost = this.#world.plan.damage === null ? undefined : leaderEpoch
       if ((epochs.findLast(([, first]) => first <= offset)?.[0] ?? lost) === leaderEpoch) offset = lastOffset + 1
     }

@@ -30,7 +30,7 @@ export class VoterKeeper {
     const voters = await this.#voters()
     if (voters === null) return
     const missing = this.#missing(voters)
-    // Keep three voters if one has damaged metadata, so that the other two can form a majority without it.
+    // If a voter has damaged metadata, keep at least three voters, so that two healthy ones can form a majority.
     const fewest = this.#world.damage.hasDamagedMetadata ? 3 : 1
     if (voters.length > fewest && (missing.length === 0 || random.below(2) === 0))
       await this.#remove(random.pick(voters))

@@ -14,15 +14,15 @@ import { isIntactIn } from './scars.js'
 /** The most leader elections that we expect between a fault and the damaged node's next start. */
 const LATER_EPOCHS = 8
 const NONE = Buffer.alloc(0)
-/** The faults that can take unsynced records from a disk. */
+/** The faults after which a disk may have lost records that were not yet synced. */
 const POWER_FAULTS = ['power', 'power after a kill', 'crash during a stall', 'crash during an upload']
 
 /**
  * Tracks which files the faults have damaged, and decides which damage the cluster can survive.
  *
- * `LogWatcher` keeps describing each log as its node wrote it, so the other checkers expect the same of a damaged
- * replica as of a healthy one. The only exception is the end of a log: records there are forgotten once their bytes are
- * gone and the process that wrote them has ended.
+ * The other checkers hold a damaged replica to the same rules as a healthy one, because they see each log as its node
+ * wrote it, without the damage. There is one exception: if a fault removes records from the end of a log, the checkers
+ * stop expecting those records once the process that wrote them has ended.
  */
 export class DamageChecker {
   readonly #world: World
@@ -32,7 +32,7 @@ export class DamageChecker {
   readonly #scarred = new Set<string>()
   /** The files, as `<node> <path>`, that a fault has ever damaged. */
   readonly #damagedPaths = new Set<string>()
-  /** The incarnation of the process that was running when a fault last damaged one of its metadata files. */
+  /** Identifies the process that was running on a node when a fault last damaged one of the node's metadata files. */
   #damagedUnder = -1
 
   constructor(world: World) {
@@ -78,8 +78,8 @@ export class DamageChecker {
     const file = logs.segmentAt(node.id, path)
     const partition = partitionOf(path)
     const threatened = this.#threatenedBy(node, path, content ?? NONE)
-    // Allow a wrong topic id on only one replica at a time. Such a replica also discards the records that it gets
-    // later, so with two of them, all copies of those records could be lost.
+    // Damage the topic id of only one replica at a time. At its next start, such a replica discards its whole log,
+    // including records appended after the damage. Two such replicas could discard all copies of a record.
     const hasWrongId = (other: SimNode) => other !== node && this.keptEnd(other.id, partition) === 0
     if (path.endsWith(partitionMetadataName) && this.#world.nodes.some(hasWrongId)) return false
     if (file === undefined && threatened.length === 0) return true
@@ -94,9 +94,9 @@ export class DamageChecker {
   }
 
   /**
-   * Returns whether the damage raises the leader epoch of a batch in the last segment to a plausible value. A power
-   * failure could make that batch the last one in the log. The log would then seem to have diverged, and the leader
-   * election would wait for an operator.
+   * Returns whether the new content gives a batch in the last segment a higher leader epoch that could be a real one.
+   * We must avoid such damage: if a power failure made that batch the last one, the log would seem to have diverged,
+   * and no leader would be elected until an operator stepped in.
    */
   #fakesDivergence({ id }: SimNode, path: string, content: Buffer): boolean {
     const { logs, truth } = this.#world
@@ -111,7 +111,7 @@ export class DamageChecker {
   }
 
   /**
-   * Returns the batches that a node could no longer serve if the file had this content, now or after its next start.
+   * Returns the batches that a node would be unable to serve, at once or after a restart, if the file had this content.
    */
   #threatenedBy({ id }: SimNode, path: string, content: Buffer): LoggedBatch[] {
     const { logs } = this.#world
@@ -130,8 +130,8 @@ export class DamageChecker {
 
   /**
    * Returns the offset from which a damaged replica may discard its records at its next start, or Infinity if it must
-   * keep all. After a power failure, the node cannot tell damage in the last segment from a torn write. It also cannot
-   * tell a log with a damaged topic id from the log of an earlier topic with the same name.
+   * keep all of them. It may discard records in two cases. After a power failure, damage in the last segment looks like
+   * a torn write. And a log with a damaged topic id looks like the log of an earlier topic with the same name.
    */
   keptEnd(nodeId: number, partition: string): number {
     const { logs, nodes, truth } = this.#world
@@ -147,7 +147,10 @@ export class DamageChecker {
     return last.batches.find(found => !isIntactIn(bytes, found))?.baseOffset ?? Infinity
   }
 
-  /** Returns the nodes that will keep their replica of a partition: it is not being reassigned or decommissioned. */
+  /**
+   * Returns the nodes that will keep their replica of a partition. It leaves out nodes that a reassignment is adding or
+   * removing, and nodes that are away or will be decommissioned.
+   */
   #keepersOf(partition: string): SimNode[] {
     const { truth, nodes, plan } = this.#world
     if (partition === METADATA_PARTITION) return nodes.filter(node => truth.isVoter(node))
@@ -201,8 +204,8 @@ export class DamageChecker {
   }
 
   /**
-   * Updates the checkers when a node's process has ended. Until then, the process still knew the records of the
-   * segments that faults had deleted or shortened.
+   * Tells the checkers that a node's process has ended, so that its logs may now be shorter. While the process ran, its
+   * logs still counted the records of segment files that faults had deleted or shortened.
    */
   processEnded(node: SimNode): void {
     const { logs, losses, replicas } = this.#world
@@ -259,8 +262,8 @@ export class DamageChecker {
     const isUploaded = ({ lastOffset }: LoggedBatch): boolean =>
       lastOffset < (running?.localStartOffset ?? 0) && (lastOffset < start || this.#isCopied(partition, lastOffset))
     for (const file of this.#world.logs.log(node.id, partition)?.inOrder() ?? []) {
-      // Skip a deleted segment that is uploaded and below the local log start. Local retention has dropped it, but the
-      // disk reported no change, because the file was already gone.
+      // Do not count a deleted segment as damage if it is in tiered storage and below the local log start offset. Local
+      // retention has dropped it. We saw no disk event for that, because a fault had already deleted the file.
       if (file.loss === 'deleted' && file.batches.every(isUploaded)) continue
       const bytes = contentOf(node, file)
       const damaged = file.batches.find(found => found.lastOffset >= start && !isIntactIn(bytes, found))
@@ -282,7 +285,10 @@ export class DamageChecker {
     return [...this.#damagedPaths].some(path => path.endsWith('.snapshot') && partitionOf(path) === partition)
   }
 
-  /** Reads the files of all replicas. Returns what is still damaged or missing, or null. */
+  /**
+   * Reads the files of all replicas. Returns a description of what is still damaged or missing, or null if all is
+   * intact.
+   */
   findDamage(): string | null {
     const { truth, nodes, plan } = this.#world
     if (plan.damage === null) return null

@@ -59,8 +59,8 @@ export class DamageFaults {
   }
 
   /**
-   * Injects one fault on a random node. Few nodes are down at any moment, so we prefer those, and sometimes stop a node
-   * in order to damage its files while it is down.
+   * Injects one fault on a random node. A uniform choice would rarely hit a stopped node, so we prefer stopped nodes,
+   * and sometimes stop a node in order to damage its files while it is down.
    */
   #one(): void {
     const random = this.#random

@@ -3,7 +3,10 @@ import { batchPositions, isTransactional } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { LogFile } from '../checkers/logs.js'
 
-/** Whether each entry of an offset index names the position of a batch, and an offset that is not before that batch. */
+/**
+ * Returns whether an offset index is valid: each entry must point to the first byte of a batch, and the entry's offset
+ * must be at least that batch's last offset.
+ */
 export function isOffsetIndexOf({ baseOffset, batches }: LogFile, index: Buffer): boolean {
   if (index.length % 8 !== 0) return false
   const lastOffsets = new Map(batches.map(({ end, size, lastOffset }) => [end - size, lastOffset]))
@@ -14,7 +17,10 @@ export function isOffsetIndexOf({ baseOffset, batches }: LogFile, index: Buffer)
   return true
 }
 
-/** Whether each entry of a closed segment's time index describes a batch, and the last has the largest timestamp. */
+/**
+ * Returns whether a closed segment's time index is valid: each entry must have the largest timestamp of the batch at
+ * its offset, and the last entry must have the largest timestamp of the segment.
+ */
 export function isTimeIndexOf({ baseOffset, batches }: LogFile, index: Buffer): boolean {
   if (index.length % 12 !== 0) return false
   let timestamp = -1

@@ -36,9 +36,9 @@ interface DrawnDamage {
 }
 
 /**
- * Chooses the damage plan for a seed. It uses its own random number generator, so that the rest of the seed's plan is
- * the same with and without damage. Some runs without damage also run the scrubber often, to check that it raises no
- * false alarm.
+ * Chooses which damage a seed's run injects. The choice has its own random number generator, so that it does not affect
+ * the rest of the run's plan. Some runs get no damage but frequent scans by the scrubber, to check that the scrubber
+ * does not report intact files as damaged.
  */
 export function drawDamage(seed: number, nodes: number, isWanted: boolean | null): DrawnDamage {
   const random = new SeededRandom(Math.imul(seed + 43, 0x9e3779b1) >>> 0)
@@ -60,7 +60,8 @@ export function drawDamage(seed: number, nodes: number, isWanted: boolean | null
     metadataNode: 1 + random.below(nodes),
     movesClocks: random.below(2) === 0,
   }
-  // Roll segments often, so that there are closed segments to damage. Frequent retention checks expose wrong clocks.
+  // Roll segments often, so that there are closed segments to damage. Run retention often too, so that the run notices
+  // if a wrong clock makes a broker delete records too early.
   const rolling = random.below(4) > 0 ? ([['log.roll.ms', '2000']] as const) : []
   const compacting = [
     ['log.cleaner.backoff.ms', '1000'],

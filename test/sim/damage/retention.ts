@@ -20,13 +20,13 @@ export class RetentionChecker {
   check(nodeId: number, name: string): void {
     const { plan, nodes, history, logs, losses, scheduler } = this.#world
     const known = history.partitions.get(name)
-    // Skip runs without damage. In those runs, several clocks may be off by minutes, so the nodes cannot find the true
-    // time by majority.
+    // Check only runs that inject damage, where at most one clock is far off. In other runs, several clocks may be off
+    // by minutes, so the nodes cannot find the true time by comparing their clocks.
     if (plan.damage === null || plan.tiered !== null || known === undefined) return
     const node = nodes[nodeId - 1]!
     const log = node.logOf(...splitPartition(name))
-    // Ignore a log start offset that a repair may still lower, because nothing relies on it yet. We check it once it is
-    // settled, and the final checks require all replicas to be equal.
+    // Ignore the log start offset while a repair may still lower it, because nothing relies on it yet. It is checked
+    // once it can no longer be lowered. At the end of the run, other checks require all replicas to be equal.
     const start = log === undefined || log.state.integrity.mayStartEarlier ? 0 : log.logStartOffset
     const from = Math.max(this.#starts.get(name) ?? 0, known.requestedEnd)
     if (start <= from) return

@@ -19,7 +19,8 @@ export class Scars {
   /** The scars of each file, keyed by `<node> <path>`, oldest first. */
   readonly #scars = new Map<string, Scar[]>()
   /**
-   * The batch heads that faults have changed outside the checksum's range. Such a batch may still pass its CRC check.
+   * The first bytes of each batch in which a fault has changed a header field that the CRC does not cover. Such a batch
+   * may still pass its CRC check.
    */
   readonly #forgedHeads = new Set<string>()
 

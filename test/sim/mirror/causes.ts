@@ -1,4 +1,7 @@
-/** For each kind of problem, what must have happened in the model before a mirror or a promotion may report it. */
+/**
+ * For each kind of problem, what must have happened in the simulation to justify a report of it. Reports come from a
+ * running mirror, or from the command that promotes the mirror (makes its topics writable).
+ */
 import type { Problem } from '#src/tools/transfer/report.js'
 import { findMarkers } from '../backup/batches.js'
 import { type Causes, findFalseAlarm, listLogs, listSourceCauses } from '../backup/problems.js'
@@ -20,8 +23,8 @@ export function expectCauses(
 }
 
 /**
- * Returns whether the source has ever deleted this committed offset. A mirror does not delete offsets, so the group is
- * then ahead in the target.
+ * Returns whether the source has ever deleted the group's committed offset for this partition. A mirror never deletes
+ * offsets, so the target may keep an offset that is higher than the group's offset in the source.
  */
 function hasLostOffset(cluster: SourceCluster, { group = '', topic, partition }: Problem): boolean {
   return [...(cluster.groups.get(group)?.commits ?? [])].some(
@@ -65,7 +68,8 @@ function listCauses(world: MirrorWorld, source: Source, checkpointMs: number): C
     'partition-unreadable': problem => isAway() || anyLog(isTroubled)(problem),
     'partition-stopped': mayStop,
     'partition-behind': problem => mayBeBehind() || mayStop(problem) || wasLost(problem),
-    // If a promotion was interrupted, the next attempt cannot know that the source's producers had stopped.
+    // After an interrupted attempt to promote the mirror, the next attempt cannot know that the source's producers had
+    // stopped. It may therefore warn of records that were written after the mirror's last checkpoint.
     'records-after-checkpoint': () => mayBeBehind() || world.hadInterruptedPromotion,
     'records-lost-in-target': problem => wasLost(problem) || wasDeleted(problem),
     'topic-left-out': problem => mayStop(problem) || wasDeleted(problem),

@@ -77,7 +77,8 @@ export class GroupComparison {
       // An offset after the end of the log moves back, but not before a record.
       const { offset } = history[at]!
       const repeats = [...copy.rows.values()].some(row => row.offset >= found.offset && row.offset < offset)
-      // The group may repeat records if the source has deleted its offset, because the mirror then stops advancing it.
+      // The group may consume records twice only if the source has deleted its committed offset, because the mirror
+      // then stops advancing the offset in the target.
       if ((repeats && !recent.includes(null)) || found.offset > offset)
         throw new Violation(`groups continue: ${subject}, not ${offset}`)
     }

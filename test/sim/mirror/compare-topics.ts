@@ -42,7 +42,10 @@ export interface Match {
 }
 
 export class TopicComparison {
-  /** The matching source logs for each mirrored partition, by name. Partitions that may be incomplete have no entry. */
+  /**
+   * Maps the name of each mirrored partition to the versions of the source's log that contain all of its batches.
+   * Partitions that may be incomplete have no entry.
+   */
   readonly matches = new Map<string, Match[]>()
   /** The transactions of which the target shows something. */
   readonly #shown = new Set<Transaction>()
@@ -202,8 +205,8 @@ export class TopicComparison {
   }
 
   /**
-   * Checks a partition that the promotion reports as caught up: the target must have every record that a consumer of
-   * the source could read, even if the promotion also reports problems.
+   * Checks a partition that the promote command reports as caught up. The target must have every record that a consumer
+   * of the source could read, even if the command also reports problems.
    */
   #expectNoLag({ topic: name, partition }: TopicPartition, copy: Reading): void {
     const topic = this.#source.cluster.topic(name)
@@ -229,8 +232,8 @@ export class TopicComparison {
   }
 
   /**
-   * Returns whether the target lacks a record that neither compaction nor a missing source segment explains. For a
-   * missing segment, it also checks that the promotion has reported the loss.
+   * Returns whether the target lacks this record without a valid reason. Valid reasons are compaction, and a segment
+   * that is missing in the source. In the second case, the run fails unless the promote command has reported the loss.
    */
   #isLost(match: Match, row: Row): boolean {
     const { log, copy } = match
@@ -240,13 +243,14 @@ export class TopicComparison {
   }
 
   /**
-   * Checks that the promotion reports the records that the source deleted before they reached the target. Records from
-   * before the first mirrored batch are exempt.
+   * Checks that the promote command reports the records that the source deleted before they reached the target. Records
+   * that precede the first mirrored batch need no report.
    */
   #expectDeletionsReported({ log, branch }: Match): void {
     const arrivals = this.#world.arrivals.get(log.name) ?? []
     const first = arrivals.find(isCopied)
-    // Skip a log that was truncated or recreated: we cannot tell which of its versions the arrived batches belong to.
+    // Skip a source log that was truncated or recreated, because we cannot tell whether the target got a batch before
+    // or after that change.
     const hasVersions = log.branch.since(0).length > 1 || this.#source.listVersions(log.topic).length > 1
     if (first === undefined || hasVersions || this.#world.deletedAtMs.has(log.topic)) return
     if (log.topic.endsWith('-repartition') || this.#world.lostAtMs.has(log.name)) return

@@ -1,6 +1,6 @@
 /**
- * Drills test a running mirror in one specific situation. They begin when all faults have ended and the mirror has
- * written a new checkpoint.
+ * Each drill puts a running mirror into one specific situation, and checks how it reacts. A drill begins when all
+ * faults have ended and the mirror has written a new checkpoint.
  */
 import type { SeededRandom } from '../../support/random.js'
 import type { SourceLog } from '../backup/source/log.js'
@@ -10,8 +10,8 @@ import type { Source } from './source.js'
 import { LIVENESS_MS, type MirrorWorld } from './world.js'
 
 /**
- * How long after blocking a partition we read the mirror's status. The first time is before the mirror reports the
- * delay as a problem, and the second is after.
+ * The possible delays between blocking a partition and reading the mirror's status. After the short delay, the mirror
+ * is only waiting for the partition. After the long delay, it reports the partition as a problem.
  */
 const HOLD_UP_MS = [3000, 11_000]
 const NAMING_MS = 3000
@@ -31,7 +31,10 @@ export class Drills {
     this.#random = world.target.randomOf('drills')
   }
 
-  /** Decides at random whether this run has a drill. A drill is possible only if one fits the source's habits. */
+  /**
+   * Decides at random whether this run tests the mirror with a blocked partition or a constant stream of writes. That
+   * requires a source with a suitable peculiarity, such as offline partitions or an old message format.
+   */
   drawIsWanted(): boolean {
     return this.#list().length > 0 && this.#random.below(2) === 0
   }
@@ -70,7 +73,7 @@ export class Drills {
 
     const sinceMs = world.nowMs + this.#random.pick(HOLD_UP_MS)
     const isNamed = () => {
-      // The drill is void if the partition is online again, which the end of an earlier outage can cause.
+      // Skip the check if the partition is online again. The end of an earlier outage can bring it back too soon.
       if (isOffline && log.isOnline) return true
       const { reportedMs, waitsFor, problemDetails } = this.#mirrors.status!
       const named = [...waitsFor, ...problemDetails].filter(
@@ -82,13 +85,13 @@ export class Drills {
     }
     if (!(await world.waitAtMost(sinceMs - world.nowMs + NAMING_MS, isNamed)))
       throw new Violation(`what holds up a checkpoint is named: the status does not name ${log.name}`)
-    // Sometimes end the fault now. In the other runs, the partition is still blocked during the promotion.
+    // Sometimes unblock the partition now. In the other runs, it is still blocked when the mirror is promoted.
     if (this.#random.below(3) === 0) this.#source.heal()
   }
 
   /**
-   * Keeps writing transactions or messages with magic 1, so that every fetch returns some. Checks that the mirror still
-   * writes a checkpoint, despite the offset gaps and the old format.
+   * Keeps writing to the source, so that every fetch returns new records. The records are either in transactions that
+   * leave offset gaps, or in the old message format (magic 1). Checks that the mirror still writes a checkpoint.
    */
   async #stream(topic: string): Promise<void> {
     const world = this.#world

@@ -33,8 +33,8 @@ interface Choices extends Partial<Pick<MirrorPlan, 'ending' | 'mishaps'>> {
 const CALM = { nodes: 1, faults: [] }
 export const SASL_PORT = 9094
 /**
- * Broker configs for a target with ACLs. The commands and the node connect as ANONYMOUS, which is a super user. Alice
- * authenticates with SASL.
+ * Broker configs for a target with ACLs. The mirror's commands and the broker itself connect as ANONYMOUS, which is a
+ * super user. The ordinary user Alice authenticates with SASL.
  */
 const WITH_ACLS = {
   listeners: `PLAINTEXT://node1:9092,CONTROLLER://node1:9093,SASL_PLAINTEXT://node1:${SASL_PORT}`,
@@ -49,8 +49,9 @@ const WITH_ACLS = {
 const STAGED_ONE_IN = 25
 
 /**
- * An episode fixes some of the seed's random choices, so that a few seeds are enough to find a mutant. Each habit of
- * the source has an episode whose target has no faults. The episode `restore` runs restore.ts, without a mirror.
+ * Named scenarios. Each presets some of the seed's random choices, so that a few seeds are enough to find a deliberate
+ * bug. Each peculiarity of the source in `HABITS`, such as old brokers, has a scenario with a fault-free target. The
+ * scenario `restore` runs restore.ts, without a mirror.
  */
 export const EPISODES = {
   ...(Object.fromEntries(HABITS.map(habit => [habit, CALM])) as Record<Habit, typeof CALM>),
@@ -71,7 +72,10 @@ export type Episode = keyof typeof EPISODES
 export interface MirrorPlan {
   readonly mishaps: readonly (typeof MISHAPS)[number][]
   readonly habits: ReadonlySet<Habit>
-  /** Set if a trial consumer reads a mirrored topic. `groupOffsets` is the operator's value for --group-offsets. */
+  /**
+   * Set if a consumer reads a mirrored topic in the target while the mirror still runs. `groupOffsets` is the value of
+   * --group-offsets with which the operator promotes the mirror.
+   */
   readonly trial: { readonly groupOffsets: 'source' | 'target' | undefined } | null
   readonly target: Plan
   readonly ending: (typeof ENDINGS)[number]

@@ -39,14 +39,14 @@ export class Promises {
   }
 
   /**
-   * Checks that each problem and each uncertainty that the promotion reports has a cause in the model, and that the
-   * promotion reports the topics and groups that the source hides.
+   * Checks the report of the command that promotes the mirror. Each problem and uncertainty in the report must have a
+   * cause in the simulation. The report must also mention the topics and groups that the source's ACLs hide.
    */
   expectHonest(): void {
     const { cluster } = this.#source
     const { missingDetails, unprovenProducers, hasExactOffsets, checkpointMs } = this.#told
-    // With --group-offsets, a group that is ahead in the target is not reported as a problem. The model must still
-    // explain why it is ahead.
+    // With --group-offsets, it is not reported as a problem that a group's committed offset is higher in the target
+    // than in the source. We still check that something in the simulation has caused the difference.
     const ahead = this.#told.groupsAhead.map(one => ({ ...one, kind: 'group-ahead' as const, text: one.group }))
     expectCauses(this.#world, this.#source, [...missingDetails, ...ahead], checkpointMs ?? Infinity)
     if (checkpointMs === null) return
@@ -64,7 +64,8 @@ export class Promises {
   }
 
   /**
-   * Checks that the promotion has reported a record that the target lacks because the source has lost or deleted it.
+   * Checks that the promote command has reported this offset, which the target lacks because the source has lost or
+   * deleted the record.
    */
   expectReported(kind: 'records-missing' | 'records-deleted', log: SourceLog, offset: number): void {
     this.#world.count(kind === 'records-missing' ? 'check: missing record reported' : 'check: deleted record reported')
@@ -88,8 +89,8 @@ export class Promises {
   }
 
   /**
-   * Returns whether data loss in the target excuses a partition from the checks. A loss from before the promotion began
-   * is an excuse only if the promotion has reported it.
+   * Returns whether a partition is exempt from the checks because the target has lost some of its records. If the loss
+   * happened before the operator confirmed the promote command, that command must also have reported the loss.
    */
   isDamaged(one: TopicPartition): boolean {
     const world = this.#world
@@ -99,8 +100,9 @@ export class Promises {
   }
 
   /**
-   * Returns whether the target has lost this record or its marker, and the source deleted it before the mirror could
-   * copy it again. The promotion must have reported the deletion.
+   * Returns whether a record is gone from both clusters: the target lost the record or its transaction's marker, and
+   * the source deleted it before the mirror could copy it again. This counts only if the promote command has reported
+   * the deletion.
    */
   isLostOnBothSides(log: SourceLog, offset: number): boolean {
     const marker = findMarkers(log.branch.value).get(findBatch(log.branch.value, offset)!)
@@ -134,9 +136,9 @@ export class Promises {
   }
 
   /**
-   * Returns whether the target may lack values that the source has just compacted away. The mirror cannot tell the gaps
-   * left by compaction from the gaps left by transactions. So missing values are allowed if the promotion was unplanned
-   * and has reported the uncertainty.
+   * Returns whether the target is allowed to lack values that compaction has just removed from the source. This is
+   * allowed only after an unplanned failover that has warned of possibly missing values. The mirror can only warn,
+   * because an offset gap may come from either compaction or a transaction.
    */
   mayLackValues(log: SourceLog): boolean {
     const hasCause = !this.#isPlanned && log.cleanedMs >= this.timeMs

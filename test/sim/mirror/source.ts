@@ -178,7 +178,8 @@ export class Source {
   }
 
   /**
-   * Returns whether no mirror has had time to copy a topic since it was created, or since it was deleted in the target.
+   * Returns whether a topic's initial copy may be unfinished, because the topic was only recently created in the source
+   * or deleted in the target.
    */
   mayBeUnfinished(name: string): boolean {
     const { repairedMs, deletedAtMs } = this.#world

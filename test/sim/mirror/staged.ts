@@ -100,8 +100,8 @@ export class StagedMove {
   }
 
   /**
-   * Keeps producing to the source topics that have not moved yet. Each record is in a transaction, so that most records
-   * pass through the mirror's state topic.
+   * Keeps producing to the source topics that have not been migrated yet. Each record is in a transaction, so that the
+   * mirror must hold most records in its internal state topic before it appends them to the mirrored topic.
    */
   async #produce(): Promise<void> {
     const { cluster } = this.#source
@@ -163,7 +163,10 @@ export class StagedMove {
     })
   }
 
-  /** Lets a mirror follow for a while, stops the producers of its topics, and promotes it. */
+  /**
+   * Lets a mirror copy new records for a while. Then stops the producers of its topics in the source, and promotes the
+   * mirror, which makes those topics writable in the target.
+   */
   async #move(name: Stage, mirror: Command): Promise<void> {
     const world = this.#world
     const random = this.#random

@@ -1,6 +1,6 @@
 /**
- * A trial consumer tests the target before the promotion. Its group exists in both clusters but consumes only in the
- * target, so its offset there gets ahead of the source's.
+ * A trial consumer reads a mirrored topic in the target while the mirror still runs. Its group exists in both clusters
+ * but consumes only in the target, so the group's committed offset becomes higher in the target than in the source.
  */
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import type { Promotion } from '#src/tools/mirror/types.js'
@@ -22,8 +22,8 @@ export function createTrialGroup(cluster: SourceCluster): void {
 }
 
 /**
- * Commits the end offset of the mirrored partition for the trial group in the target, if the mirror has already copied
- * the group. The commit may fail, or be lost.
+ * Simulates a consumer that has read a mirrored partition to its end, by committing that end offset in the target. Does
+ * nothing until the mirror has copied the consumer's group. The commit may fail, or be lost.
  */
 export async function runTrial(world: MirrorWorld): Promise<void> {
   const command = new Command(world, 'trial', async ({ target }) => {
@@ -40,8 +40,8 @@ export async function runTrial(world: MirrorWorld): Promise<void> {
 }
 
 /**
- * Checks that the promotion lists exactly the groups that remain ahead in the target, and that it resets their offsets
- * only if the operator has asked for that.
+ * Checks that the promote command lists exactly the groups whose committed offsets are higher in the target than in the
+ * source. The command must reset these offsets only if the operator has asked for that.
  */
 export function expectGroupsAheadListed(world: MirrorWorld, told: Promotion, offsets: TargetOffsets): void {
   const choice = world.mirrorPlan.trial?.groupOffsets

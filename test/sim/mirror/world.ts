@@ -27,7 +27,10 @@ export class MirrorWorld {
   readonly mirrorPlan: MirrorPlan
   /** When the operator first said yes to a promotion. */
   confirmedMs = Infinity
-  /** Whether any command has been frozen, and whether any promotion has failed, been frozen or been killed. */
+  /**
+   * Whether the process of any command has been frozen. The next field says whether any attempt to promote the mirror
+   * has failed, been frozen or been killed.
+   */
   hadFrozenCommand = false
   hadInterruptedPromotion = false
   /** Whether the operator passes --accept-unfinished, after a promotion has asked for that. */

@@ -43,7 +43,8 @@ export const MISTAKES: readonly Mistake[] = [
 ]
 
 /**
- * This mistake runs only on request. Adding it to `MISTAKES` would change the mistakes that the regression seeds draw.
+ * This operator mistake is simulated only if it is requested by name. It is not in `MISTAKES`, because a longer list
+ * would change which mistake each regression seed picks at random.
  */
 const LONG_ABSENCE: Mistake = { name: 'long-absence', make: longAbsence }
 

@@ -59,8 +59,8 @@ export async function wrongAddresses(operator: Operator): Promise<void> {
 }
 
 /**
- * Stops one node, and then cuts the power of the others. After their restart, they must accept writes without the
- * absent node, unless it was stopped only shortly before the power failure.
+ * Stops one node, and then cuts the power of the other nodes and restarts them. If the first node stopped long before
+ * the power failure, the restarted nodes must accept writes without it.
  */
 export async function longAbsence(operator: Operator): Promise<void> {
   const { nodes, truth } = operator.world

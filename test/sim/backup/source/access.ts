@@ -5,7 +5,7 @@ const TOPICS = ['archive', 'events', 'table', 'jobs', 'scratch', 'app-changelog'
 const INTERNAL_TOPICS = ['__consumer_offsets', '__share_group_state']
 const GROUPS = ['app', 'old-readers', 'readers', 'workers', 'future-workers', 'trial', 'ottla-backup.model']
 
-/** What the source's ACLs allow the principal of backups and mirrors to describe. */
+/** The resources that the source's ACLs make visible to the principal that backups and mirrors authenticate as. */
 export interface Access {
   /** The topics and groups that the principal may describe. Null stands for a wildcard ACL. */
   readonly topics: readonly string[] | null

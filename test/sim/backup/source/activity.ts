@@ -239,7 +239,8 @@ export class Activity {
   /** A leader that loses power keeps what compaction has synced. Another replica may lack that too. */
   truncate(isElection: boolean, log = this.#pickLog(this.#random.pick(['', 'compact']))): string | null {
     const cluster = this.#cluster
-    // Do not truncate a compacted log that has no leader epochs: no reader could tell the loss from compaction.
+    // Do not truncate a compacted log that has no leader epochs, because a reader could not tell whether truncation or
+    // compaction had removed the records.
     if (log === undefined || (log.isOld && !NEVER_COMPACTED.includes(log.topic))) return null
     const shared = [...cluster.groups.values()].map(({ shares }) => shares.get(log)?.value)
     const acknowledged = shared.map(state => (state ? state.storedStart + state.completeCount + 1 : 0))

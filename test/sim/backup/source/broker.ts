@@ -1,5 +1,6 @@
 /**
- * Answers requests as a broker of the source cluster. It behaves like Apache Kafka 4, except for the source's `HABITS`.
+ * Answers requests as a broker of the source cluster. It behaves like Apache Kafka 4, unless the run makes the source
+ * slow, old, damaged or restricted by ACLs.
  */
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeAcls } from '#protocol/messages/describe-acls.js'
@@ -37,7 +38,7 @@ type FetchedPartition = RequestOf<typeof Fetch>['topics'][number]['partitions'][
 
 /** A broker, as one client sees it. */
 export class SourceBroker {
-  /** How long the last request has waited for a hanging disk. */
+  /** The extra time that the last ListOffsets request takes because a simulated disk hangs. */
   #lookupMs = 0
   /**
    * For each partition, the version of the log from which this client last fetched. A truncation starts a new version.
@@ -171,9 +172,9 @@ export class SourceBroker {
   }
 
   /**
-   * Returns whether this client's fetch must fail because the log was truncated since its previous fetch. A source
-   * without leader epochs reveals a truncation only by interrupting its clients. The model truncates instantly, so it
-   * must inject that interruption here.
+   * Returns whether this client's fetch must fail because the log was truncated since the client's previous fetch. On a
+   * real broker without leader epochs, a broken connection is the client's only sign of a truncation. A simulated
+   * truncation takes no time and breaks no connection, so we fail the next fetch instead.
    */
   #hasLostConnection({ name, branch }: SourceLog): boolean {
     if (!this.#cluster.isOld) return false
@@ -318,7 +319,10 @@ export class SourceBroker {
     return { errorCode: 0, groups }
   }
 
-  /** Returns the error code for a request about a group. As in Kafka, the ACLs are checked before the coordinator. */
+  /**
+   * Returns the error code for a request about a group. As in Kafka, the broker first checks the ACLs, and then whether
+   * it is the group's coordinator.
+   */
   #findGroupError(groupId: string): number {
     if (!this.#cluster.showsGroup(groupId)) return ErrorCode.GROUP_AUTHORIZATION_FAILED
     return this.#cluster.homeOf(groupId).leader === this.#id ? 0 : ErrorCode.NOT_COORDINATOR

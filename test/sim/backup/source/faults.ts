@@ -1,11 +1,17 @@
-/** Injects the faults that belong to the source's `HABITS`. They use their own random number generator. */
+/**
+ * Injects faults into the source cluster, such as empty responses, missing segments and damaged batches. The faults
+ * have their own random number generator.
+ */
 import type { SeededRandom } from '../../../support/random.js'
 import { isMarker, rowsFrom } from '../batches.js'
 import { BROKERS, type SourceCluster } from './cluster.js'
 import type { Habit } from './habits.js'
 import type { SourceBatch, SourceLog } from './log.js'
 
-/** The fewest offsets in a removed segment. A shorter gap could be mistaken for a transaction's start on Redpanda. */
+/**
+ * The minimum number of offsets in a segment that a fault removes. A reader could mistake a shorter gap for the gap
+ * that Redpanda leaves at the start of a transaction.
+ */
 const SEGMENT_OFFSETS_MIN = 5
 const LATE_MS_MAX = 2000
 export const NEVER_COMPACTED = ['archive', 'events', 'jobs']
@@ -49,7 +55,7 @@ interface Stall {
 }
 
 export class SourceFaults {
-  /** Whether new faults begin. */
+  /** Whether new faults may still be injected. */
   isOn = true
   /** The time at which the last period of delayed responses ends, across all brokers. */
   lateUntilMs = -Infinity
@@ -113,7 +119,7 @@ export class SourceFaults {
     return true
   }
 
-  /** Whether a lookup by timestamp that must read this offset fails. */
+  /** Returns whether ListOffsets by timestamp fails if the broker has to read this offset to answer it. */
   failsLookup(log: SourceLog, offset: number): boolean {
     return this.#findStall(log, offset)?.lookups === 'failing'
   }
@@ -234,8 +240,8 @@ export class SourceFaults {
   /**
    * Flips a bit in one of the last batches, and repairs the batch after some seconds.
    *
-   * If a wrong base offset moved the batch into a gap that compaction has left, no reader could notice the damage. So
-   * in a log that may have gaps, we flip only high bits of the offset.
+   * In a log that may have gaps, only high bits of a base offset are flipped. A flipped low bit could move the batch
+   * into a nearby gap, where no reader could notice the damage.
    */
   #damage(log: SourceLog, kind: 'raised' | 'lowered' | 'checksum'): string | null {
     const random = this.#random

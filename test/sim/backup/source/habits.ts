@@ -24,8 +24,9 @@ export function isHabit(name: string | undefined): name is Habit {
 }
 
 /**
- * Chooses the source's habits for a seed. Half of the seeds get none, because habits excuse problems that the checks
- * would otherwise find. A run of one episode gets a habit only if the episode is named after it.
+ * Chooses the ways in which the source cluster is slow, old, damaged or restricted (its habits). Half of the seeds get
+ * a healthy source, because the checks tolerate more problems with an unhealthy one and could miss a bug. If `episode`
+ * is given, the source gets only the habit with that name, or none.
  */
 export function drawHabits(seed: number, episode: string | undefined): ReadonlySet<Habit> {
   if (episode !== undefined) return new Set(isHabit(episode) ? [episode] : [])

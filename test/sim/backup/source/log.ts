@@ -53,14 +53,17 @@ export class SourceLog {
   /** The true offsets of the batches whose base offset a fault has lowered. A reader may see only a gap there. */
   readonly lowered: OffsetRange[] = []
   /**
-   * On Redpanda, a transaction leaves a gap of one offset before its first batch. This lists the gaps whose batch a
-   * truncation has since removed. To a reader, such a gap looks like a lost record.
+   * The offset gaps that remain of truncated transactions. On Redpanda, a transaction leaves a gap of one offset before
+   * its first batch. If a truncation removes that batch but not the gap, the gap looks like a lost record.
    */
   readonly #orphanedGaps: OffsetRange[] = []
-  /** The batch that has a flipped bit. The bit is in the base offset, or under the checksum if `offsetBit` is null. */
+  /**
+   * The batch that has a flipped bit. `offsetBit` is the bit's position in the base offset, or null if the bit is in
+   * the bytes that the checksum covers.
+   */
   damage: { readonly baseOffset: number; readonly offsetBit: number | null } | null = null
   wasDamaged = false
-  /** Until this time, a fault may have kept readers from the partition. */
+  /** Until this time, a fault may have prevented clients from reading the partition. */
   troubledUntilMs = -Infinity
   /** Whether the log stores messages with magic 1, the format of Kafka 0.10. */
   readonly isOld: boolean
@@ -74,8 +77,8 @@ export class SourceLog {
   /** By base offset: from when on compaction may remove the tombstones or the marker of a batch. */
   readonly #deleteHorizons = new Map<number, number>()
   /**
-   * On Redpanda, the start of a transaction uses up one offset. This set holds the transactions that have done so. It
-   * is null if the log does not model this.
+   * The transactions that have skipped one offset before their first batch, as transactions do on Redpanda. Null if
+   * this log does not simulate that behavior.
    */
   readonly #begun: Set<Transaction> | null
   readonly #world: BackupWorld

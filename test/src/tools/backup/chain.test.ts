@@ -264,8 +264,9 @@ test('the last backup of a replaced cluster stays while its successor has fewer 
 })
 
 /**
- * Builds a chain with one backup for each text. A text has the backup's sequence number, its `fullSequence`, and
- * optionally 'part' (only some topics), 'foreign' (of another cluster) or 'damaged'.
+ * Builds a chain with one backup for each text, such as '2 1 part'. The first number is the backup's sequence number.
+ * The second is the sequence number of the full backup on which it builds. An optional word follows: 'part' (the backup
+ * has only some topics), 'foreign' (it is of another cluster) or 'damaged'.
  */
 async function chainOf(texts: readonly string[], takesOver = false) {
   const store = new MemoryStore()
@@ -286,8 +287,12 @@ async function chainOf(texts: readonly string[], takesOver = false) {
 }
 
 test('a backup builds on the newest that covers it, but never across damage or another cluster', async () => {
-  // Each expected text has five fields: the sequence number, the index of the base backup, the `fullSequence`, a list
-  // with the `fullSequence` of each backup in `repairs`, and the number of notes.
+  // Each expected text describes what the next backup builds on, in five fields:
+  // - the highest sequence number so far
+  // - the index of the base backup in `texts`
+  // - the sequence number of the full backup on which the base builds
+  // - in brackets, the same number for each backup whose topics must be copied again
+  // - the number of notes
   for (const [texts, expected] of [
     [[], '0 none null [] 0'],
     [['1 1', '2 1'], '2 1 1 [] 0'],

@@ -1,4 +1,7 @@
-/** Tests the safeguards of a backup run: its lease, the mark that it leaves in the cluster, and the check of --keep. */
+/**
+ * Tests the safeguards of a backup run: its lease in the store, the record of the completed backup that it writes to
+ * the cluster, and the check for a mistyped --keep.
+ */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'

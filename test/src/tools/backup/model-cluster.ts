@@ -139,8 +139,8 @@ export class ModelCluster {
   }
 
   async #respond(api: Api, request: never): Promise<unknown> {
-    // Tell fetches that copy records from fetches that only check the log. Only the first kind sets `maxWaitMs` to a
-    // third of the timeout.
+    // Distinguish two kinds of fetches by `maxWaitMs`. A fetch that copies records sets it to a third of the timeout.
+    // Any other fetch only checks the log, and is passed to the hook as 'checking Fetch'.
     const { maxWaitMs = TIMEOUT_MS / 3 } = request as { maxWaitMs?: number }
     await this.before(maxWaitMs === TIMEOUT_MS / 3 ? api.name : 'checking Fetch')
     const response = this.handlers[api.name]?.(request)

@@ -18,7 +18,10 @@ const ALL = { topics: [], exclude: [], without: [] }
 const ONE = { partitions: [{ batches: [data(0, ['a'])] }] }
 const FIRST = (await saveBackup(new MemoryStore(), { t: ONE })).topics[0]!.partitions[0]!
 
-/** Returns a saved log of t-0 that continues `previous`, and has copied these offsets in the current run. */
+/**
+ * Returns the backup state of partition t-0. `previous` is what the previous backup saved, and `offsets` are the
+ * offsets that the current run has copied.
+ */
 function logWith(previous: SavedPartition | null, ...offsets: number[]): SavedLog {
   const log = new SavedLog({ topic: 't', partition: 0 }, previous)
   log.setSample(0, 9)
@@ -106,7 +109,7 @@ test('groups keep offsets in saved partitions, and previous ones only while a co
 
 const idOf = (letter: string) => `2-${letter.repeat(12)}`
 
-/** Stores what an interrupted backup leaves behind: data objects with one-byte chunks, and their progress receipts. */
+/** Stores what an interrupted backup leaves behind: data objects, and the receipts that describe their content. */
 async function interrupt(store: MemoryStore, letter: string, objects: number, start: object, rest: object = {}) {
   for (let at = 0; at < objects; at++) {
     const chunks = ['again', 'dropped'].map((log, position) => ({

@@ -38,8 +38,9 @@ test('empty responses for a compacted topic are a problem, and the next backup h
     await cluster.backUp(store)
     write('cd')
     log.isSilent = isSilent
-    // All records have the same timestamp, so a lookup by time cannot find the last ones. The backup knows that they
-    // exist only because Kafka 4 never compacts away the last batch.
+    // The backup must notice that the last records are withheld. A lookup by timestamp cannot reveal them, because all
+    // records have the same timestamp. So the backup relies on the rule that Kafka 4 never compacts away a log's last
+    // batch: some record must exist just before the end offset.
     cluster.isKafka4 = isSilent(3) && !isSilent(1)
     cluster.responseBytes = 1
     assert.deepEqual([brief(await cluster.backUp(store)), await saved()], [['partition-unreadable t 0'], 'ab'])

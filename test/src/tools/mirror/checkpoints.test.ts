@@ -143,7 +143,7 @@ test('the offsets of a group are gone only if its coordinator says so', async ()
   await take()
   assert.deepEqual([...new Set(asked)].sort(), ['hidden', 'readable', 'unreadable'])
 
-  // Refuse more than 100 groups, because the report names only the first 100.
+  // Make the target refuse the offsets of more than 100 groups, because the report names only the first 100 groups.
   for (let number = 0; number < 100; number++) refused.add(`g${number}`)
   for (const group of refused) if (group !== 'hidden') source.groups.set(group, at(1))
   await take()
@@ -286,8 +286,9 @@ test('the pause between checkpoints is short while batches are staged, and grows
 test('commits that come too late for the cut are listed, and stay out of the copy', async () => {
   const { source, target, state, take } = await setUp()
   await take()
-  // Write one entry after each ListOffsets request. The first request reads the start offsets, and the others sample
-  // the end offsets. The search for a cut ends with the fifth sample.
+  // After each ListOffsets request, append the next element of `writes` to the source ('+b' is a transactional record).
+  // The first request reads the start offsets, and the others read the end offsets. The mirror chooses the checkpoint's
+  // offsets after the fifth reading of the end offsets.
   const writes = ['', '+b COMMIT', '', '', '+c COMMIT']
   source.on.ListOffsets = edits(() => source.write('t', writes.shift() ?? ''))
   await take()

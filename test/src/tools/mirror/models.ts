@@ -79,7 +79,7 @@ function withHelpers(cluster: ModelCluster) {
     brokerCount: 2,
     log: logOf,
 
-    /** Appends to a partition. `words` has the notation of `write` in verifying.ts. */
+    /** Appends one batch per word to a partition. `write` in verifying.ts explains the notation. */
     write(topic: string, words: string, partition = 0): void {
       write(logOf(topic, partition), words)
     },
@@ -115,7 +115,8 @@ function modelOn(clock: JobClock): Model {
   const own = handlersOf(model)
   const plain = model.client.toAny.bind(model.client)
   const answer = async (api: Api, request: Message) => {
-    // Advance the virtual clock, because the search for a consistent cut would otherwise never reach its deadline.
+    // Advance the virtual clock. The mirror repeats this request while it waits for transactions to end, and would
+    // otherwise never reach its deadline.
     if (api.name === 'ListTransactions') await clock.pause(10)
     if (!api.name.startsWith('MirrorFetch')) return own[api.name]?.(request) ?? plain(api, request)
     const response: Message = await plain({ ...api, name: 'Fetch' }, request)
@@ -209,7 +210,7 @@ function writeCopy(
   return { errorCode: 0, leaderEpoch: 0, startOffset: log.start, endOffset: log.end, open }
 }
 
-/** A source and a target cluster in memory. The source has the topic 't', filled from the constructor's words. */
+/** A source and a target cluster in memory. The source has topic 't', whose records are passed to the constructor. */
 export class Models {
   readonly clock = modelClock()
   readonly source = modelOn(this.clock)
@@ -233,7 +234,7 @@ export class Models {
     }
   }
 
-  /** Begins a session as a mirror does, but starts none of its tasks. */
+  /** Opens the mirror's stored state in the target, as a starting mirror does, but starts no background tasks. */
   async open(syncAcls = async () => {}) {
     const { job, clock } = this
     const writer = { kind: 'mirror', epoch: ++this.#epoch, nonce: 'n', name: 'm' } as const

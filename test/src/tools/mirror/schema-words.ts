@@ -20,7 +20,7 @@ function recordOf(word: string): RegistryRecord {
 
 export const recordsOf = (words: string) => words.split(' ').filter(Boolean).map(recordOf)
 
-/** Appends to `_schemas`, which it creates if necessary. */
+/** Appends one registry record per word to the topic `_schemas`. Creates the topic if it does not exist. */
 export function writeSchemas(cluster: ModelCluster, words: string): void {
   const [log] = cluster.topics.get('_schemas')?.logs ?? cluster.create('_schemas', 1, { 'cleanup.policy': 'compact' })
   for (const { key, value } of recordsOf(words).map(encodeRecord)) log!.write([`${key}=${value}`])

@@ -4,7 +4,10 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { TombstoneChecks } from '#src/tools/mirror/tombstone-check.js'
 import { COMPACTED, edits, Models } from './models.js'
 
-/** Sets up a mirror that has copied the records `copied`, and suspects that it has missed tombstones. */
+/**
+ * Sets up a mirror that has copied the records `copied`. The mirror suspects that compaction has removed tombstones
+ * from the source before they were copied.
+ */
 async function setUp(copied: string) {
   const opened = await new Models(copied, COMPACTED).open()
   const { source, session, state, pump, logOf } = opened

@@ -238,7 +238,8 @@ describe('a mirror', { concurrency: 4 }, () => {
       const topics = { t: kind === 'a stream' ? 1 : TABLE }
       const { source, target, relay, start, promote } = await startWith(context, '', { topics })
       relay.isOld = kind === 'an old table'
-      // Each round writes three offsets. Hide the first, because Redpanda begins each transaction with a hidden offset.
+      // The loop below writes a plain record, a transactional record and a marker. Hide each plain record, to imitate
+      // the gap of one offset that Redpanda leaves before a transaction.
       relay.lacks = (_, offset) => !relay.isOld && offset % 3 === 0
       const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
       producer.recordKey = Buffer.from('k')

@@ -6,8 +6,13 @@ import { ModelCluster, type ModelLog } from '../backup/model-cluster.js'
 const PRODUCER = { producerId: 7, producerEpoch: 0 }
 
 /**
- * Appends one batch per word, with commas between the values of its records. `_` leaves a gap, a leading `+` makes the
- * record transactional, and COMMIT, ABORT and FILLER write those markers.
+ * Appends one batch per word of `words`:
+ *
+ * - `a,b`: a batch of two records, with the values a and b
+ * - `+a`: a transactional record with the value a
+ * - `COMMIT`, `ABORT`: a transaction marker
+ * - `FILLER`: a placeholder batch that only takes up an offset
+ * - `_`: no batch, but a gap of one offset
  */
 export function write(log: ModelLog, words: string): void {
   for (const type of words.split(' ').filter(Boolean)) {

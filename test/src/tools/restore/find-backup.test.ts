@@ -11,9 +11,11 @@ import { hour, memoryBackups } from './jobs.js'
  * Saves one backup for each text, oldest first. The words of a text mean:
  *
  * - a letter: a topic in the backup. With a trailing `'`, the topic has a different id.
- * - `only:A,B`: the backup's --topics
- * - `foreign`, `damaged`, `pruned`: the backup is of another cluster, is damaged, or is deleted before it is read
- * - `short`: the backup's partitions are stale and empty
+ * - `only:A,B`: the backup was made with --topics A,B
+ * - `foreign`: the backup is of another cluster
+ * - `damaged`: its manifest is damaged
+ * - `pruned`: it is deleted just before it is read
+ * - `short`: it could not read its partitions, so they are empty
  */
 async function backupsOf(texts: readonly string[]) {
   const backups = memoryBackups()

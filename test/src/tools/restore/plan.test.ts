@@ -1,6 +1,6 @@
 /**
- * Tests the planning of topic restores, including schemas and the wait for a topic deletion.
- * All tests share a broker.
+ * Tests how a topic restore is planned, including how it handles schemas and how it waits until a topic is deleted. All
+ * tests share a broker.
  */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

@@ -13,7 +13,10 @@ import { memoryBackups } from './jobs.js'
 const SIZE = data(0, ['a']).length
 const batchesAt = (...offsets: number[]) => offsets.map(offset => data(offset, ['a'], { timestamp: THEN + offset }))
 
-/** Prepares the restore of one topic, whose logs in the cluster end at `ends`. `rounds` lists the appended batches. */
+/**
+ * Prepares the restore of one topic. `ends` has the end offset of each partition in the target cluster. The returned
+ * `rounds` lists the batches that the restore appends.
+ */
 async function restoring(
   partitions: readonly PartitionToSave[],
   ends: number[],

@@ -5,11 +5,16 @@ import { buildFiller } from '#protocol/records/foreign-producers.js'
 const WORD = /^(\d+)(?:-(\d+))?(?:p(\d)(?:\/(\d))?)?([ACEF])?(?:e(-?\d))?(?:=(\w*))?$/
 
 /**
- * Builds one batch for each word, which begins with its offset. Each has one record, whose timestamp is 1.
+ * Builds one batch for each word. A word begins with the batch's base offset. By default, a batch has leader epoch 0,
+ * and one record with an empty value and timestamp 1. Examples:
  *
- *   3-5       compaction has left only the last record    3p7/1     a batch of producer 7 in its epoch 1
- *   3e2       the leader epoch is 2, and not 0            3p7C      a COMMIT marker; A is ABORT, and E an emptied one
- *   3=x       the value is x, and not empty               3F        a filler
+ * - `3-5`: a batch for offsets 3 to 5, in which compaction has left only the last record
+ * - `3e2`: a batch with leader epoch 2
+ * - `3=x`: a batch whose record has the value x
+ * - `3p7/1`: a transactional batch of producer 7, with producer epoch 1
+ * - `3p7C`, `3p7A`: a COMMIT or ABORT marker of producer 7
+ * - `3p7E`: a marker whose control record compaction has removed
+ * - `3F`: a filler, which is a placeholder batch that only takes up an offset
  */
 export function batchList(words: string): Buffer[] {
   return (words.match(/\S+/g) ?? []).map(word => {

@@ -5,7 +5,10 @@ import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
 import { withInherited } from '#src/tools/transfer/inherited-config.js'
 import { listVersionsIn, mergeSchemas, replayRecords } from '#src/tools/transfer/schema-merge.js'
 
-/** A word such as `a/1=5x>b` is version 1 of subject a, with id 5 and content x. It refers to version 1 of b. */
+/**
+ * Builds a schema registry with one schema per word. `a/1=5x>b` is version 1 of subject a, with id 5, content x, and a
+ * reference to version 1 of subject b.
+ */
 function registryOf(words: string) {
   const records = (words.match(/\S+/g) ?? []).map((word): RegistryRecord => {
     const [, subject, version, id, doc, to] = /^(.+)\/(\d)=(\d)(\w?)(?:>(\w))?$/.exec(word)!

@@ -171,7 +171,8 @@ test('a group must not continue before the saved records, unless it does so in t
   log.start = 3
   assert.equal(await wrong(manifest), '')
   assert.match(await wrong(withPartition(manifest, { startOffset: 3 })), /^Group 'app' .* offsets 1 to 2 .* lacks\.$/)
-  // If the backup has no offset for the group, nothing is reported: the group may have started after the deletion.
+  // If the backup has no offset for the group, nothing is reported, because the group may have started to consume only
+  // after offsets 1 to 2 were deleted.
   assert.equal(await wrong({ ...withPartition(manifest, { startOffset: 3 }), groups: [] }), '')
 })
 
@@ -239,7 +240,10 @@ test('writes, compaction and retention during the comparison are never called wr
 type Scene = ReturnType<typeof setUp> & { manifest: BackupManifest }
 type Change = (scene: Scene) => unknown
 
-/** Runs each case: changes a cluster with one backed-up record, or its manifest, and expects one finding or none. */
+/**
+ * For each case, backs up a cluster with one record, and then changes the cluster or the backup's manifest. The
+ * comparison of cluster and backup must report the expected finding, or nothing if none is expected.
+ */
 async function expectFindings(cases: readonly (readonly [RegExp, ...Change[]])[]) {
   for (const [expected, ...changes] of cases) {
     const parts = setUp('delete')

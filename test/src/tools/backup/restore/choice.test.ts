@@ -14,8 +14,12 @@ const hour = (number: number) => THEN + number * 3_600_000
  * Returns a store with one backup for each text, oldest first and one hour apart. The words of a text mean:
  *
  * - a single letter: a topic in the backup
- * - `only:`, `not:` and `at:`: the backup's --topics, its --exclude, and its hour
- * - `old`: the manifest has no `selection`
+ * - `only:X`: the backup was made with --topics X
+ * - `not:X`: the backup was made with --exclude X
+ * - `at:N`: the backup was made at hour N
+ * - `old`: the manifest has no `selection` field
+ * - `foreign`: the backup is of another cluster
+ * - `damaged`: its manifest is damaged
  * - `short`: the backup has reported a problem, and its partitions are empty
  */
 async function storeWith(texts: readonly string[]) {

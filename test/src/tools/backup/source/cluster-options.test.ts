@@ -115,7 +115,8 @@ test('groups get their options, and keep the previous ones if those are refused'
     assert.deepEqual([found.groups, found.said], expected)
   }
   await expect([`${BROKER} 1`, ...listed], [], previous, ['classic', 'denied=old', 'plain', 'unborn=new'], [problem])
-  // If ListConfigResources lists no broker, the backup does not trust its list of groups either.
+  // A ListConfigResources response without any broker must be incomplete, so the backup does not rely on it for the
+  // list of groups with configs.
   await expect(listed, [], previous, ['classic=new', 'denied=old', 'plain'], [problem])
   await expect([], [groupOf('denied', 'share', 1)], [], ['classic=new', 'denied', 'plain'], [problem])
   const bare = groupOf('denied', 'classic', 1)

@@ -224,7 +224,7 @@ test('a first copy that may lack tombstones is read twice, and starts anew at mo
   cluster.before = api => api === 'Fetch' && (cluster.nowMs += 24 * HOUR_MS)
   const calm = await sampled(cluster)
   await calm.copy()
-  // The fetch at 2 confirms the offset of the batch after the gap.
+  // The extra fetch at offset 2 checks that the batch after the compaction gap has a correct base offset.
   assert.deepEqual(
     [calm.fetches.join(), calm.written.length, calm.log.holes.mayLackTombstones],
     ['0,1,2,0,1,2', 2, false],

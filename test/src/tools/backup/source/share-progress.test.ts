@@ -42,8 +42,8 @@ async function start() {
 }
 
 /**
- * Like `start`, but also stores share state for group g. It has acknowledged the offsets 2 to 3 and 6 to 7 in partition
- * 0, and none in partition 1.
+ * Like `start`, but also stores the state of share group g. The group has acknowledged the offsets 2 to 3 and 6 to 7 in
+ * partition 0, and no offsets in partition 1.
  */
 async function startWithStates() {
   const started = await start()

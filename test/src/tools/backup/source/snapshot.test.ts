@@ -17,8 +17,8 @@ const consume = (cluster: ModelCluster, topic: string) =>
   cluster.groups.set('g', [{ topic, partition: 0, offset: 0, leaderEpoch: -1, metadata: '' }])
 
 /**
- * Takes a snapshot, and calls `during` before each request.
- * Its `attempt` is the number of attempts that have listed the groups so far.
+ * Takes a snapshot of the cluster, which may need several attempts, and calls `during` before each request. The
+ * argument `attempt` counts the attempts that have sent ListGroups so far.
  */
 async function take(
   cluster: ModelCluster,
@@ -45,8 +45,8 @@ test('offsets of groups are exact only if __consumer_offsets can be read, or the
     [false, (_, offsets) => Object.assign(offsets, { leader: -1 })],
     [false, cluster => (cluster.errorOf = (_, topic) => (topic === OFFSETS ? ErrorCode.UNKNOWN_SERVER_ERROR : 0))],
     [false, cluster => (cluster.errorOf = api => (api === 'ListGroups' ? ErrorCode.UNKNOWN_SERVER_ERROR : 0))],
-    // The backup must not read through a long offsets log, whether its records are committed or follow a hanging
-    // transaction.
+    // The backup must not read all of a long `__consumer_offsets` log. In the first case, all of the log's records are
+    // committed. In the second, they follow a hanging transaction.
     [true, (_, offsets) => Object.assign(offsets, { end: 600_000 })],
     [false, (_, offsets) => Object.assign(offsets, { end: 500_001 }).open.set(7, 0)],
     [false, (_, offsets) => offsets.write(['\0\x01=cut off'], { ...PRODUCER, isTransactional: true })],

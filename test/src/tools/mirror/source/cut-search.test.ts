@@ -6,8 +6,9 @@ import type { TxnPart } from '#src/tools/transfer/source/cut.js'
 import { logAt, modelSession, take } from './sources.js'
 
 /**
- * Sets up a search for a cut after the mirror has copied `words`. `ends` has the source's end offset for each sample.
- * By default, the source ends where the mirrored log ends.
+ * Sets up the search for a checkpoint's end offsets, after the mirror has copied the batches `words`. The search reads
+ * the source's end offset repeatedly, and `ends` lists the results. By default, the source ends where the mirrored log
+ * ends.
  */
 function searchAfter(words: string, ends: number[] = [], parts: Partial<TxnPart>[] = []) {
   const [world, log] = [modelSession(), logAt(0)]

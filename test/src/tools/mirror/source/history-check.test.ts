@@ -18,7 +18,10 @@ interface Case {
   change?(world: World): unknown
 }
 
-/** Checks whether the `source` log continues the `copied` log. Resolves with the verdict or with the error message. */
+/**
+ * Checks whether `source` is still the log from which the batches `copied` came. Resolves with the check's verdict, or
+ * with its error message.
+ */
 function check(copied: string, source: string, { epochs = [0, 0], stopped, change }: Case = {}): Promise<string> {
   const world = modelSession()
   const [last, now, endOffset = -1] = epochs

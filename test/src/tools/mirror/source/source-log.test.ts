@@ -51,8 +51,10 @@ test('markers may be gone only if the log may be compacted, and was read too lon
 
 test('a gap raises doubts about tombstones only if the copy may have their keys', () => {
   const table = { isCompacted: true }
-  // Commas separate the steps. A step is the batches of a fetch response, `!` (the mirror has caught up), or `>` (the
-  // log start offset moves to 5).
+  // The string in each case lists steps, separated by commas. A step is one of these:
+  // - the batches of one fetch response, each named by its offset
+  // - `!`: the mirror has caught up
+  // - `>`: the source's log start offset moves to 5
   const cases: [number, Start, string, number, number][] = [
     [0, {}, '0,2', 0, 0],
     [0, {}, '!,2', 0, 0],

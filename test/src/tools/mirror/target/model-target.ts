@@ -78,7 +78,10 @@ export class ModelTarget {
     return listBatches(Buffer.concat(this.log(topic, partition).batches.map(({ bytes }) => bytes))).join()
   }
 
-  /** Claims the state topic for a new writer, which then takes over. */
+  /**
+   * Opens the target as a new mirror process would. That process becomes the only allowed writer of the topic that
+   * holds the mirror's state.
+   */
   open(kind: CopyWriter['kind'] = 'mirror'): Promise<MirrorTarget> {
     const writer = { kind, epoch: ++this.#epoch, nonce: 'n', name: 'm' }
     this.cluster.topics.get(STATE_TOPIC)!.options[COPY_WRITER_OPTION] = formatCopyWriter(writer)

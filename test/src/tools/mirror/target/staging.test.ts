@@ -13,7 +13,10 @@ function chunkOf(target: MirrorTarget, partition: number, words: string) {
   return { copy, afterOffset: Number.parseInt(words, 10), endOffset, records: batchesOf(words) }
 }
 
-/** Stages batches in a new target. Each argument describes one partition, with commas between its chunks. */
+/**
+ * Creates a target, and stores batches in the mirror's state topic, where they wait for a checkpoint. Each argument
+ * lists the batches of one partition. Commas divide them into chunks that are stored separately.
+ */
 async function staged(...partitions: string[]) {
   const model = new ModelTarget()
   model.create('t', partitions.length)

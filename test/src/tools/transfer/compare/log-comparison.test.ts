@@ -167,7 +167,8 @@ test('a slow source is compared in full, and empty responses prove nothing', asy
   const unread = '? t-0 cannot be read: in the source, no records arrive from offset 0 on.'
   assert.equal(await verify(), unread)
 
-  // With --allow-gaps, a lookup by timestamp decides whether the unread offsets have records.
+  // With --allow-gaps, the comparison uses ListOffsets by timestamp to find out whether records exist at the offsets
+  // that it could not fetch.
   const { ListOffsets } = source.handlers
   for (const [offset, expected] of [
     [1, unread],

@@ -14,9 +14,14 @@ const SIDES = {
 const KINDS = ['extra', 'lacking', 'deleted', 'undeleted'] as const
 
 /**
- * Feeds the history of one key to a `TableDifference`. Each word has the letter of a side (see `SIDES`), an offset, and
- * an event: `=` for a value, `-` for a tombstone, `+` for a transactional value, or the name of a marker. The word `|`
- * ends a pass.
+ * Feeds the records of one key to a `TableDifference`, which compares a compacted log with its copy. A word such as
+ * `c0=` has three parts:
+ *
+ * - a letter from `SIDES`, which says in which log the record was found
+ * - the record's offset
+ * - `=` for a value, `-` for a tombstone, `+` for a transactional value, or the name of a transaction marker
+ *
+ * The word `|` ends one pass over the logs.
  */
 function follow(words: string, isCopyCompacted = true, budget = { left: 9 }, keyOf = (_: number) => 'k') {
   const table = new TableDifference(budget, isCopyCompacted)

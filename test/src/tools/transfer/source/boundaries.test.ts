@@ -1,12 +1,21 @@
-/** Shows by example which transactions `findCut` keeps. cut.test.ts shows only that it never keeps a wrong one. */
+/**
+ * Shows by example which transactions `findCut` includes in a backup. cut.test.ts checks only that it never includes a
+ * transaction that must be left out.
+ */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { findCut, type TxnPart } from '#src/tools/transfer/source/cut.js'
 
 /**
- * Parses the part of a transaction that lies in one partition. `a12C3/1@7` is in partition a, and has batches in slots
- * 1 and 2, a COMMIT marker in slot 3, producer epoch 1 and marker timestamp 7. A part without a marker is open. A slot
- * is the number of the first sample of end offsets that includes the batch.
+ * Parses a word that describes what a transaction has written to one partition. Time is measured in slots: a backup
+ * reads the end offsets repeatedly, and a batch is in slot N if reading N is the first to include it.
+ *
+ * In `a12C3/1@7`:
+ * - `a` is the partition
+ * - `12` means data batches in slots 1 and 2
+ * - `C3` is a COMMIT marker in slot 3. `A3` would be an ABORT marker. Without a marker, the transaction is open.
+ * - `/1` is the producer epoch
+ * - `@7` is the marker's timestamp
  */
 function partOf(word: string, producerId = 1, firstOffset = 0): TxnPart {
   const [, partition, slots, type, slot, epoch = 0, time = 0] = /^(\w)(\d+)(?:([AC])(\d))?(?:\/(\d))?(?:@(\d+))?$/.exec(
@@ -18,8 +27,13 @@ function partOf(word: string, producerId = 1, firstOffset = 0): TxnPart {
 }
 
 test('a cut keeps the fewest transactions that it can prove, or else guesses by the pauses between markers', () => {
-  // Each case has the transaction parts, the last slot, the slots before which the coordinator was idle, and the
-  // expected result: whether the cut is assumed or guessed, and which commits it excludes as too late.
+  // Each case has four fields:
+  // - what the producer has written, in the notation of `partOf`
+  // - the number of the last reading of the end offsets
+  // - the readings just before which the producer's coordinator was known not to be writing markers
+  // - the expected result, which lists the commits that are too late for the backup. 'guessed' means that a
+  //   transaction's end was inferred from marker timestamps. 'assumed' means that an open transaction is taken to be
+  //   uncommitted, without proof.
   const cases: [string, number, number[], string][] = [
     ['a0', 1, [], 'assumed'],
     ['a0', 1, [1], ''],

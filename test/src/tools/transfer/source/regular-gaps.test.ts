@@ -7,9 +7,9 @@ import { SavedLog } from '#src/tools/transfer/source/saved-log.js'
 const PRODUCER = { producerId: 1, producerEpoch: 0 }
 
 /**
- * Backs up a compacted log with one attempt per word. Returns whether the last attempt suspects that compaction has
- * removed a value. In a word, `_` is an offset without a batch, `t` a transactional record, `p` a plain record, and `c`
- * a COMMIT marker.
+ * Simulates attempts to back up a compacted log, and returns whether the last attempt suspects that compaction has
+ * removed a value. Each word lists the offsets that one attempt reads, one character per offset: `_` is a gap, `t` a
+ * transactional record, `p` a plain record, and `c` a COMMIT marker.
  */
 function suspectsValue(words: string): boolean {
   const log = Object.assign(new SavedLog({ topic: 'table', partition: 0 }, null), { isCompacted: true })

@@ -7,7 +7,8 @@ const SOURCE = { knownTopicId: 'id' as string | null, leaderEpoch: 3, isCompacte
 const describe = (word: string) => describeBatch(batchesOf(word), 0)
 
 test('a log continues a saved one if it has its last batch, or if compaction and leader epochs explain why not', () => {
-  // The saved log ends at offset 2 with a batch of epoch 1, and was last checked in epoch 2.
+  // In the backup, the partition ends at offset 2, and its last batch has leader epoch 1. When the backup last checked
+  // the source's log, the source's leader epoch was 2.
   const cases: [string | null, Partial<typeof SOURCE>, string, last?: string][] = [
     ['1e1', { isCompacted: false }, 'same'],
     ['1e1=other', { leaderEpoch: 2 }, 'diverged'],
