@@ -37,14 +37,16 @@ export interface IoLoad {
 }
 
 /**
- * The I/O of one log directory. The storage layer makes synchronous calls to `disk`. Except in inline mode, changes
- * are queued, but later calls already see their effect. Each folder's operations run in order, so a crash loses only
- * the folder's latest changes, as if it had happened a little earlier. Only housekeeping may lag behind the appends:
- * `replaceFileAsync`, and renames to `.deleted`. Callers must follow one rule:
+ * The I/O of one log directory. The storage layer makes synchronous calls to `disk`. In inline mode, these calls run at
+ * once on the event loop. In the other modes, changes are queued, but later calls already see their effect.
+ *
+ * The operations on each partition's folder run in order. So a crash loses only the folder's latest changes, as if the
+ * crash had happened a little earlier. The exception is housekeeping (`replaceFileAsync`, and renames to `.deleted`),
+ * which appends may overtake. Callers must follow one rule:
  *
  *   Nothing may be promised to another process, or to another directory, before `whenWritten` has resolved.
  *
- * That includes calls that are durable on return in the inline mode, such as `replaceFile` and `syncNow`.
+ * The rule also applies to `replaceFile` and `syncNow`, whose changes are durable on return only in inline mode.
  */
 export interface DirectoryIo {
   readonly mode: IoMode
@@ -60,10 +62,14 @@ export interface DirectoryIo {
   /** Called when an inline append has blocked the event loop. `device` is already 'doubtful'. */
   onBlocked: ((elapsedMs: number) => void) | null
 
-  /** Whether all operations on a folder, such as `PartitionLog.directoryPath`, have completed, except housekeeping. */
+  /**
+   * Whether all operations on a folder, such as `PartitionLog.directoryPath`, have completed. Ignores housekeeping
+   * (`replaceFileAsync`, and renames to `.deleted`).
+   */
   isWritten(folder: string): boolean
   /**
-   * Resolves when the folder's currently queued operations, except housekeeping, are done. Rejects with a disk error.
+   * Resolves when the operations that are now queued for the folder are done. Does not wait for housekeeping
+   * (`replaceFileAsync`, and renames to `.deleted`). Rejects with a disk error.
    */
   whenWritten(folder: string): Promise<void>
   /** Resolves when the currently queued operations of all folders have completed. */

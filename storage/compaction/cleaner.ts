@@ -38,13 +38,13 @@ const RETRY_MS_MAX = 3_600_000
 export interface UncleanableLog {
   readonly log: PartitionLog
   readonly reason: string
-  /** The bytes that waited for compaction at the last attempt. */
+  /** The number of bytes that were ready for compaction when it last failed. */
   readonly bytes: number
 }
 
 /**
- * A failed compaction. The log is tried again after `pauseMs`, or as soon as its config or its log start offset changes
- * or it is truncated.
+ * A failed compaction. It is retried after `pauseMs`, or earlier if the log is truncated, gets a new config or gets a
+ * new start offset.
  */
 interface Failure extends UncleanableLog {
   readonly failedAtMs: number
@@ -113,16 +113,16 @@ export class LogCleaner {
       if (index % PLANS_PER_SLICE === PLANS_PER_SLICE - 1) await pace?.(0)
       const failure = this.#failures.get(log)
       if (failure !== undefined && !isRetryDue(failure, nowMs)) continue
-      // Skip a log with damaged or possibly lost batches. Without them, compaction would misjudge keys and
-      // transactions.
+      // Skip a log that has damaged batches or may have lost some. Compaction needs all batches to find each key's
+      // latest record and each transaction's outcome.
       if (log.state.damagedSegments.length > 0 || log.state.integrity.isDoubted) continue
       const plan = await this.#plan(log, nowMs)
       if (plan === null || plan.cleanableBytes === 0) {
         this.#failures.delete(log)
         continue
       }
-      // Retry an uncleanable log even if its dirty ratio is low. Otherwise it would stay listed after the cause is
-      // gone.
+      // Retry an uncleanable log even if its dirty ratio is low. Otherwise the log would still be reported as
+      // uncleanable after its problem is gone.
       const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || plan.isOverdue || failure !== undefined
       if (isWanted && (best === null || plan.dirtyRatio > best.plan.dirtyRatio)) best = { log, plan }
     }

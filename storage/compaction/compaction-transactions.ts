@@ -15,7 +15,10 @@ interface OngoingAborted {
 export class CompactionTransactions {
   /** Called for an aborted transaction whose marker stays, because the new segment must index it. */
   onMarkerKept: (transaction: AbortedTransaction) => void = () => {}
-  /** Called for an ABORT marker that no transaction index lists. The scan has treated its batches as committed. */
+  /**
+   * Called for an ABORT marker that no transaction index lists. Without the index entry, compaction has mistaken the
+   * aborted batches for committed ones.
+   */
   onUnindexed: (offset: number) => void = () => {}
   /** Aborted transactions that the scan has not reached yet, sorted by their first offset. */
   #ahead: AbortedTransaction[] = []

@@ -94,8 +94,8 @@ export function swapSegments(state: LogState, old: readonly Segment[], added: re
   const { disk } = state.environment
   const [first, ...others] = added
   expectReplaceable(state, old, first!)
-  // Rename the first segment last. At startup, `.swap` files that follow a `.cleaned` file are ignored, so that one
-  // rename commits the whole swap.
+  // Rename the segments from `.cleaned` to `.swap`, the first segment last. A restart ignores all `.swap` files as long
+  // as the first segment is still `.cleaned`, so the last rename commits the whole swap.
   for (const segment of others) segment.changeSuffix(swapSuffix)
   if (others.length > 0) disk.syncDirectory(state.place.path)
   first!.changeSuffix(swapSuffix)

@@ -400,8 +400,8 @@ class Compaction {
       position += at
     }
 
-    // Refuse a segment that does not match its recorded digest. The compacted segment would get a new digest, which
-    // would hide a damaged base offset forever.
+    // Refuse to compact a segment whose batches no longer match the digest (checksum) that was stored for it.
+    // Compaction would store a new digest, and a damaged base offset could then never be detected.
     if (isWhole && (recorded?.digest ?? digest) !== digest) throw this.#uncleanable(segment, 0)
     return true
   }

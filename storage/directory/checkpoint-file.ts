@@ -7,11 +7,14 @@ import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } fro
 /** An offset checkpoint file. Its content is cached in memory, so that unchanged content is not rewritten. */
 export class CheckpointFile {
   /**
-   * Set only for a file in which a wrong offset could cause records to be deleted. Such a file gets a checksum, called
-   * a seal (see integrity/seal.ts). The file's content is ignored if it does not match the seal.
+   * If this is set, the file is protected by a checksum (see integrity/seal.ts), and content that does not match the
+   * checksum is ignored. Set it only for a file in which a wrong offset could cause records to be deleted.
    */
   lineage: Lineage | null = null
-  /** True if the file had no seal when it was loaded. Seals are empty files, which a cleanup job may have deleted. */
+  /**
+   * True if no checksum was found for the file when it was loaded. The checksum is stored in the name of an empty file
+   * (the seal), which a cleanup job may have deleted.
+   */
   isUnsealed = false
   readonly #disk: Disk
   readonly #path: string

@@ -37,11 +37,11 @@ export interface LogDirectoryOptions {
   readonly path: string
   /** Called once, when an I/O error takes the directory offline. */
   readonly onFailure?: (directory: LogDirectory, error: Error) => void
-  /** Called with the path of a lost or damaged file and the reason, when its content is rebuilt from the records. */
+  /** Called when a lost or damaged file is rebuilt from the log's records. `why` says what was wrong with the file. */
   readonly onRestored?: (path: string, why: string) => void
   /** A record is assumed to stay in the page cache until this many newer bytes are appended. Default: 1 GiB. */
   readonly recentBytesMax?: number
-  /** The number of bytes by which a log grows between two resume points (see ResumePoint). Default: 1 MiB. */
+  /** A log saves its state for crash recovery (a ResumePoint) whenever it has grown by this much. Default: 1 MiB. */
   readonly resumeStepBytes?: number | undefined
   /** The I/O mode and its clocks (ms). If this is omitted, or the disk has no `threads`, all I/O is inline. */
   readonly io?: {
@@ -70,8 +70,8 @@ const DEFAULT_RECENT_BYTES_MAX = 1024 * 1024 * 1024
 const CLOSING_MAX = 16
 const SHARED_CLOSING_MAX = 1000
 /**
- * A shutdown with at least this many unsynced logs syncs the whole file system instead of each log. With fewer logs
- * that does not pay, because such a sync also waits for other programs' writes.
+ * If at least this many logs are unsynced at shutdown, we sync the whole file system instead of each log. With fewer
+ * logs, separate syncs are faster, because a sync of the file system also waits for other programs' writes.
  */
 const SHARED_SYNC_LOGS_MIN = 500
 
@@ -214,9 +214,9 @@ export class LogDirectory {
   }
 
   /**
-   * Opens all logs except `__cluster_metadata`. Yields between pieces of work (a log, some MiB of recovery) so that
-   * other work can run, and returns the report. A disk error takes the directory offline. With a `lineage`, the logs
-   * keep integrity records.
+   * Opens all logs except `__cluster_metadata`, and returns a report. Yields after each log, and after every few MiB of
+   * recovery, so that other work can run. A disk error takes the directory offline. If `lineage` is given, each log
+   * keeps a list of its segments, so that lost or damaged files can be detected.
    */
   *load(
     configOf: (topic: string) => LogConfig,
@@ -366,7 +366,7 @@ export class LogDirectory {
     return this.#environment.removals
   }
 
-  /** Sets the listener that is told of each log that needs a sync for `flush.ms`. */
+  /** Sets a callback that is called for each log that must be synced because of `flush.ms`. */
   watchFlushes(onFlushDue: (log: TimedFlush) => void): void {
     this.#environment.onFlushDue = onFlushDue
   }
@@ -378,14 +378,14 @@ export class LogDirectory {
     if (!this.isClosed) this.#environment.guarded(`writing ${path}`, write)
   }
 
-  /** Sets the listener that is told when `takeSuspects` has something to return. */
+  /** Sets a callback that is called when a segment is reported as possibly damaged. See `takeSuspects`. */
   watchSuspects(onSuspect: () => void): void {
     this.#environment.onSuspect = onSuspect
   }
 
   /**
-   * Returns the segments that were reported as suspect since the last call. `isExamined` is true if the damage is
-   * already confirmed.
+   * Returns the segments that were reported as possibly damaged since the last call. `isExamined` is true if the damage
+   * is already confirmed.
    */
   takeSuspects(): { readonly log: PartitionLog; readonly baseOffset: number; readonly isExamined: boolean }[] {
     const suspects = [...this.#environment.suspects]
@@ -423,7 +423,10 @@ export class LogDirectory {
     return this.#environment.guardedAsync('writing recovery points', write)
   }
 
-  /** Saves a resume point for each busy log, so that recovery after a kill has little to check. Throws LogError. */
+  /**
+   * Saves the current state of each busy log (a ResumePoint). If the process is killed, recovery then checks only the
+   * batches that were appended later. Throws LogError.
+   */
   *checkpointResumePoints(): Generator<void, void, void> {
     if (this.#isLoaded && this.offline === null) yield* this.#resumeCheckpoint.update(this.#logs, this.#resumeStepBytes)
   }
@@ -488,8 +491,8 @@ export class LogDirectory {
   }
 
   async #closeLogs(): Promise<void> {
-    // Stop updating the resume points first. An update drops the points of closed logs, but we still need them if the
-    // process is killed during this shutdown.
+    // Stop updating the `resume-checkpoint` file before the logs are closed. An update would drop the entries of closed
+    // logs, but recovery still needs those entries if the process is killed during this shutdown.
     this.#resumeCheckpoint.close()
     const unsynced = [...this.#logs.values()].filter(({ state }) => state.isModified || state.folder.areNamesDirty)
     const sharesSyncs = unsynced.length >= SHARED_SYNC_LOGS_MIN && (await this.io.shareSyncs())
@@ -532,8 +535,8 @@ export class LogDirectory {
     const logs = name === plain ? this.#logs : this.#futures
     const log = new PartitionLog(state)
     logs.set(plain, log)
-    // The last segment was closed once, so the segments after it are lost. Close it again, so that it gets no appends
-    // and the scrubber can check it against its digest.
+    // If the last segment had already been rolled, the segments after it are lost. Roll again, so that this segment
+    // gets no appends and can still be checked against its stored digest (checksum).
     if (state.active.recorded !== null) log.roll(nowMs)
     if (isResumed) this.#resumeCheckpoint.keep(name, log, resumePoint!)
     yield

@@ -8,20 +8,20 @@ import type { ResumePoint } from '../log/resume-point.js'
 const VERSION = 1
 
 /**
- * A log gets a new resume point whenever it has grown by this many bytes (one *step*). After a kill, recovery checks
- * only what was appended since the last point.
+ * A log saves its state (a resume point) whenever it has grown by this many bytes. If the process is killed, recovery
+ * checks only the batches that were appended after the last resume point.
  */
 export const RESUME_STEP_BYTES = 1024 * 1024
 /*
- * Resume points cost more with many producers, many logs or a large checkpoint file, so we then take them less often.
- * For example, each 1,024 logs add one step to the bytes that must be appended between two updates. This keeps the cost
- * of the points small compared with the cost of the appends.
+ * Saving resume points costs more with many producers, many logs or a large checkpoint file. To keep that cost small
+ * compared with the appends, we then save them less often. For example, for every 1,024 logs, another RESUME_STEP_BYTES
+ * must be appended before the file is updated.
  */
 const PRODUCERS_OF_A_STEP = 64
 const LOGS_OF_A_STEP = 1024
 const FILE_BYTES_OF_A_STEP = 16 * 1024
 
-/** A resume point, formatted as a line of the file, and its log's counters at the time when it was taken. */
+/** A resume point, formatted as a line of the file. The two counters are the log's values when it was taken. */
 interface Taken {
   readonly line: string
   readonly bytesAppended: number
@@ -71,14 +71,16 @@ export class ResumeCheckpoint {
     return new Map(lines.map(line => [line.slice(0, line.indexOf(' ')), JSON.parse(line.slice(line.indexOf(' ')))]))
   }
 
-  /** Keeps a point from which recovery has resumed, so that it can be used again if this process is killed too. */
+  /**
+   * Keeps the resume point from which a log was just recovered, because it is needed again if this process is killed.
+   */
   keep(name: string, log: PartitionLog, point: ResumePoint): void {
     this.#taken.set(log, toTaken(name, log, point))
   }
 
   /**
-   * Rewrites the file with only the points that were passed to `keep`. `count` is the number of points that were
-   * loaded. A rejected point must not stay in the file, because later appends could make it seem valid again.
+   * Rewrites the file with only the resume points that were passed to `keep`. Recovery has rejected the other points,
+   * and later appends could make them seem valid again. `count` is the number of points that were loaded.
    */
   dropUnkept(count: number): void {
     if (count === this.#taken.size) return
@@ -86,7 +88,10 @@ export class ResumeCheckpoint {
     void this.#write()
   }
 
-  /** Takes the points that are due, and writes the file in the background. Yields after each point. Throws LogError. */
+  /**
+   * Takes a new resume point for each log that has grown enough, and writes the file in the background. Yields after
+   * each new point. Throws LogError.
+   */
   *update(logs: ReadonlyMap<string, PartitionLog>, stepBytes: number): Generator<void, void, void> {
     const environment = this.#environment
     if (this.#header === null || this.#isWriting) return
@@ -127,7 +132,7 @@ export class ResumeCheckpoint {
     const environment = this.#environment
     this.#isWriting = true
     try {
-      // Wait for the queued appends. A point that is ahead of its log would be useless after a kill.
+      // Wait for the queued appends. Recovery could not use a resume point that refers to batches not yet written.
       await environment.io.whenAllWritten()
       if (this.#isClosed || environment.failure !== null) return
       const lines = [this.#header, ...Array.from(this.#taken.values(), ({ line }) => line)]
@@ -153,7 +158,10 @@ function isCurrent(log: PartitionLog, { rewrites }: Taken): boolean {
   return !log.isClosed && log.state.rewrites === rewrites
 }
 
-/** Returns a new point if the log has grown enough. Otherwise returns `earlier`, or null if `earlier` is invalid. */
+/**
+ * Returns a new resume point if the log has grown enough. Otherwise returns the `earlier` point if it is still valid,
+ * or else null.
+ */
 function takeIfDue(name: string, log: PartitionLog, earlier: Taken | undefined, stepBytes: number): Taken | null {
   const { state } = log
   const kept = earlier !== undefined && isCurrent(log, earlier) ? earlier : null

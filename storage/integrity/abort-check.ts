@@ -11,8 +11,8 @@ export class AbortCheck {
   /** The producers that have a marker in this segment. */
   readonly #ended = new Set<number>()
   /**
-   * The offsets of the ABORT markers. The value is null if the marker aborts records of this segment. Otherwise it is
-   * the producer's id, and the aborted records, if there are any, are in an earlier segment.
+   * Has an entry for each ABORT marker, keyed by its offset. The value is null if the marker aborts records of this
+   * segment. Otherwise the value is the producer id, and any aborted records are in an earlier segment.
    */
   readonly #markers = new Map<number, number | null>()
   readonly #reading: SegmentReading

@@ -75,7 +75,8 @@ export class BatchScan {
       const problem = this.#findProblem(position, size)
       if (problem !== null) {
         this.#open ??= { position, reason: problem }
-        // If the bad batch's size is plausible, skip it whole. A search inside it could mistake a value for a batch.
+        // If the bad batch's size is plausible, skip the whole batch. A search inside it could mistake the bytes of a
+        // record's value for a batch.
         position += this.#isFollowed(position, size) ? size : 1
         continue
       }
@@ -113,7 +114,7 @@ export class BatchScan {
     await this.#range.read(this.#batch.buffer, position)
   }
 
-  /** The size of the batch at a buffered position; 0 if there is no valid header. */
+  /** The size of the batch at this file position, which must be in the buffer; 0 if there is no valid header. */
   #sizeAt(position: number): number {
     const size = completeSizeAt(this.#batch.buffer, position - this.#bufferPosition, this.#range.endPosition - position)
     return size > BATCH_BYTES_MAX ? 0 : size
@@ -145,10 +146,11 @@ export class BatchScan {
       return wrongOffset
     }
 
-    // Several batches with the same unexpected epoch are no damage: very old versions of Kafka have written such logs.
+    // An unexpected leader epoch does not count as damage if consecutive batches share it. Very old versions of Kafka
+    // wrote such logs.
     const epoch = leaderEpochAt(buffer, at)
     const wasWrong = this.#wasEpochWrong
-    // If the log knows no epoch for this batch, the batch is wrong only if its epoch is later than the next batch's.
+    // If the epoch history does not cover this batch, only check that its epoch does not exceed the next batch's.
     const nextEpoch = this.#range.epochOf(last) < 0 && hasNext ? this.#range.epochOf(nextFirst) : -1
     this.#wasEpochWrong = this.#isEpochWrong(epoch, last) || (nextEpoch >= 0 && epoch > nextEpoch)
     if (!this.#wasEpochWrong || wasWrong) return null

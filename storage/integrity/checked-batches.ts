@@ -15,8 +15,8 @@ export interface KnownOrder {
   readonly fromOffset: number
   readonly gapsBelow: number
   /**
-   * The leader epoch before `fromOffset`. No batch may have a lower epoch, except below `gapsBelow`, where old versions
-   * of Kafka may have written such batches.
+   * The leader epoch of the batch before `fromOffset`. A batch with a lower epoch counts as damaged. Batches below
+   * `gapsBelow` are exempt, because old versions of Kafka may have written them with a lower epoch.
    */
   readonly epochMin?: number
   /** Returns the exact leader epoch of an offset, or -1 if it is unknown. Absent if the log is on another broker. */
@@ -29,10 +29,12 @@ const ANY_GAPS: KnownOrder = { fromOffset: 0, gapsBelow: Infinity }
  * Checks batches that were read from a log, and returns the total size of those that can be used. It stops at a batch
  * that is incomplete or has a later epoch than `epochMax`. Throws LogError CORRUPT_MESSAGE if a batch is damaged.
  *
- * A base offset that is too high looks like a gap. Only the next batch reveals the damage, because its offsets go
- * backwards. So a batch after a gap is used only if the next batch is in `records` too; otherwise it is left for the
- * next read. The last batch of a log cannot be checked that way. Therefore any gap from `gaps.gapsBelow` on, where the
- * log should have no gaps, also counts as damage.
+ * If damage has raised a batch's base offset, the batch seems to follow a gap. Only the next batch reveals the damage,
+ * because its offsets go backwards. So a batch after a gap is left for the next read, unless the next batch is in
+ * `records` too.
+ *
+ * The last batch of a log has no next batch. To catch damage there too, we reject any gap beyond the offset
+ * `gaps.gapsBelow`, where the log is known to have no gaps.
  */
 export function checkBatches(records: Buffer, epochMax = Infinity, gaps = ANY_GAPS): number {
   let at = 0
@@ -76,7 +78,10 @@ function damaged(offset: number, problem: string): LogError {
   return new LogError('CORRUPT_MESSAGE', `the batch at offset ${offset} is damaged: ${problem}`)
 }
 
-/** Like `readRecordsUnblocked` up to the log end, but checks the batches. Use it if you act on the records' content. */
+/**
+ * Reads up to the log end like `readRecordsUnblocked`, and also checks the batches for damage. Use this function if the
+ * broker itself interprets the records.
+ */
 export function readChecked(
   log: PartitionLog,
   offset: number,
@@ -102,7 +107,10 @@ export function readChecked(
   return found instanceof Promise ? found.then(check) : check(found)
 }
 
-/** Reports the segment with `offset` and the next one as suspect, because a read may have got batches from either. */
+/**
+ * Reports two segments as possibly damaged: the one that contains `offset`, and the next one. A read from `offset` may
+ * have returned batches of either segment.
+ */
 export function suspectOffset({ state }: PartitionLog, offset: number): void {
   const index = Math.max(0, state.segmentIndexOf(offset))
   for (const segment of state.segments.slice(index, index + 2)) state.environment.suspect(segment.pathOf(logSuffix))

@@ -11,9 +11,10 @@ import { NO_DAMAGE } from './damage.js'
 import { SegmentReading } from './segment-reading.js'
 
 /**
- * Rebuilds the transaction indexes and producer snapshots from the segment `first` on, and clears damage of the kind
- * `derived`. Producer state that was built from damaged batches has spread to later snapshots, so the rebuild continues
- * until it finds a snapshot that is already right. Returns false if `first` cannot be read. Rejects with LogError.
+ * Rebuilds the transaction indexes and producer snapshots from the segment `first` on, and stops marking them as
+ * damaged. Each snapshot is built from the previous one, so an error spreads to later snapshots. The rebuild therefore
+ * continues until it finds a snapshot that is already right. Returns false if `first` cannot be read. Rejects with
+ * LogError.
  */
 export async function rebuildDerived(log: PartitionLog, first: Segment): Promise<boolean> {
   const { state } = log

@@ -9,7 +9,7 @@ import { baseOffsetAt } from '../segment/any-batch.js'
 export function digestBatch(digest: number, buffer: Uint8Array, at: number): number {
   const offset = baseOffsetAt(buffer, at)
   let hash = mix(mix(0, offset | 0), Math.floor(offset / 2 ** 32))
-  // These three words hold the leader epoch, the magic byte and the checksum, or the checksum of an old message.
+  // Bytes 12 to 23 hold the leader epoch, the magic byte and the CRC. They also cover the CRC of a v0 or v1 message.
   for (let word = 12; word < 24; word += 4) hash = mix(hash, readInt32(buffer, at + word))
   return addDigest(digest, hash)
 }

@@ -23,9 +23,9 @@ export interface DigestedRange {
 const RANGE_BYTES = 4 * 1024 * 1024
 
 /**
- * Reads a whole segment, and checks it against the integrity record. Rebuilds its offset and time indexes if they are
- * wrong, and sets `segment.damage` for anything else. Resolves with the digests of an intact segment. Rejects with
- * LogError if the log changes meanwhile.
+ * Reads a whole segment, and compares it with its stored size and digest (checksum). Rebuilds the offset and time
+ * indexes if they are wrong, and records any other problem in `segment.damage`. If the segment is intact, resolves with
+ * a digest for each of its offset ranges. Rejects with LogError if the log changes meanwhile.
  */
 export async function examineSegment(
   log: PartitionLog,
@@ -63,7 +63,7 @@ export async function examineSegment(
     return []
   }
 
-  // Add any unknown gap to the integrity record. A log that Kafka or another program wrote may have such gaps.
+  // Record any offset gap that we did not know of. A log that Kafka or another program wrote may have such gaps.
   const withGap = ranges.findLast(range => range.offsetCount < range.toOffset - range.fromOffset)
   if (withGap !== undefined && withGap.toOffset > log.state.integrity.contiguousFrom) log.noteGap(withGap.toOffset)
   if (reading.isClosed && segment.recorded?.digest == null) {
@@ -125,7 +125,10 @@ async function digestRanges(scan: BatchScan, checks: readonly (IndexCheck | Abor
   return ranges
 }
 
-/** Returns the damage that the scan has found, plus any that a comparison with the integrity record reveals. */
+/**
+ * Returns the damage that the scan has found. Also reports damage if the segment's size or digest (checksum) differs
+ * from the stored one.
+ */
 function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, logBytes: number): Damage[] {
   const { segment, size, toOffset, recorded } = reading
   const damage = [...scan.damage]
@@ -143,7 +146,7 @@ function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, lo
   return [...reading.wholeDamage('batches', `${reading.name} has other batches than were written`)]
 }
 
-/** Whether the segment's batches must reach its end offset, because nothing has ever left a gap there. */
+/** Whether the segment is known to have no offset gaps, so that its last batch must end at its end offset. */
 function mustBeFull({ state: { integrity, cleanedOffset }, segment, toOffset }: SegmentReading): boolean {
   const mayHaveGap = segment.baseOffset < Math.max(integrity.contiguousFrom, cleanedOffset)
   return integrity.isComplete && !mayHaveGap && !segment.isWide(toOffset)
@@ -182,6 +185,7 @@ async function checkDerived(
 async function isAbortedIntact(reading: SegmentReading): Promise<boolean> {
   const { segment, isClosed } = reading
   if ((await reading.lookUp(() => segment.checkAborted())) === null) return false
-  // `checkAborted` may have used a cached copy. Read the file of a closed segment too, because an upload will do so.
+  // `checkAborted` may have read the transaction index from a cache. For a closed segment, also read the file itself,
+  // because an upload to tiered storage would use the file.
   return !isClosed || !segment.hasAbortedIndex || (await reading.attempt(() => segment.aborted.readAll())) !== null
 }

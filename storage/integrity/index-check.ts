@@ -59,7 +59,7 @@ export class IndexCheck {
       isClosed ? sizes.get(suffix) !== entries.length : sizes.get(suffix) === -1
     if (offsets === null || isResized(indexSuffix, offsets)) return indexSuffix
     if (times === null || isResized(timeIndexSuffix, times)) return timeIndexSuffix
-    // The active segment may have got batches, and entries for them, since the scan began.
+    // Since the scan began, more batches may have been appended to the active segment. Ignore their index entries.
     const isLater = (entries: Buffer, at: number): boolean =>
       segment.size > size && segment.baseOffset + readInt32(entries, at) >= toOffset
     if (this.#offsetAt < offsets.length && !isLater(offsets, this.#offsetAt)) return indexSuffix

@@ -7,7 +7,7 @@ import { SegmentReading } from './segment-reading.js'
 export type IntactBatches =
   /** `batches` contains everything that the replica has from the requested offset up to `nextOffset`. */
   | { readonly kind: 'intact'; readonly batches: Buffer; readonly nextOffset: number }
-  /** The replica cannot supply any offset below `nextOffset`. */
+  /** The replica cannot supply the batches from the requested offset up to `nextOffset`. */
   | { readonly kind: 'damaged' | 'absent'; readonly nextOffset: number }
 
 /**

@@ -1,16 +1,23 @@
 /**
- * An unbroken series of processes on one node that all keep integrity records. Kafka and older versions of Ottla delete
- * and compact segments without updating those records. So a record is valid only in the lineage that wrote it.
+ * An unbroken series of runs of one node, all of which keep the logs' `integrity-checkpoint` files up to date. A run of
+ * Kafka or of an older Ottla ends the series, because it deletes and compacts segments without updating those files. So
+ * such a file is valid only in the lineage that wrote it.
  */
 export interface Lineage {
   readonly id: string
-  /** Whether this process is the first of the lineage, so that nothing is known about the logs. */
+  /** True if no earlier run has kept the `integrity-checkpoint` files up to date, so that none of them is valid. */
   readonly isNew: boolean
   /** True if the previous process was killed while its machine kept running, so that none of its writes were lost. */
   readonly wasKilled?: boolean
-  /** Two processes with the same id see each other's unsynced writes. The id is empty or absent if it is unknown. */
+  /**
+   * Identifies the operating system's page cache: two processes with the same id see each other's unsynced writes. The
+   * id is empty or absent if it is unknown.
+   */
   readonly pageCacheId?: string | undefined
-  /** Whether a producer whose last batch has this timestamp may have expired. If absent, any producer may have. */
+  /**
+   * Whether the state of a producer may have expired, given the timestamp of its last batch. If this method is absent,
+   * assume that the answer is yes.
+   */
   mayHaveExpired?(timestamp: number): boolean
   /** The current leader epoch of a partition, which no batch exceeds; Infinity if the partition is unknown. */
   leaderEpochOf(topicId: string | null, partition: number): number

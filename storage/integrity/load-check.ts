@@ -1,4 +1,7 @@
-/* Compares a log's folder with its integrity record while the log is opened. It scans no segment. */
+/*
+ * Checks at startup that a log's folder has the segments that its `integrity-checkpoint` file lists. No segment is
+ * scanned.
+ */
 
 import { logSuffix, offsetName } from '../file-names.js'
 import type { LogEnvironment } from '../log/log-environment.js'
@@ -10,8 +13,8 @@ import { wholeDamage } from './damage.js'
 import { integrityName, type RecordContent, readRecord } from './record-format.js'
 
 /**
- * Reads the integrity record in a log's folder. Removes the file and returns null if it is damaged, belongs to another
- * log, or is void because Kafka or an older Ottla has run since.
+ * Reads a log's `integrity-checkpoint` file. Removes the file and returns null if it is damaged, belongs to another
+ * log, or is outdated because Kafka or an older Ottla has run since it was written.
  */
 export function loadRecord(environment: LogEnvironment, folder: string, log: string): RecordContent | null {
   const { lineage, disk, onRestored } = environment
@@ -28,10 +31,10 @@ export function loadRecord(environment: LogEnvironment, folder: string, log: str
 }
 
 /**
- * Makes the list of segments match the integrity record. Adds an empty segment in place of each lost one, so that the
- * log keeps its start offset and no reader skips the hole. Segments that are lost at the log's end get no placeholder:
- * the replica fetches their records again, like any follower that is behind. Also removes the segments that retention
- * had deleted, but that a power failure has brought back.
+ * Makes `segments` match the list in the `integrity-checkpoint` file. Each lost segment is replaced by an empty
+ * placeholder, so that the log keeps its start offset and no reader skips the hole. Segments that are lost at the log's
+ * end get no placeholder: the replica fetches their records again, like any follower that is behind. Also removes the
+ * segments that retention had deleted, but that a power failure has brought back.
  */
 export function alignSegments(
   segments: Segment[],
@@ -48,8 +51,8 @@ export function alignSegments(
 }
 
 /**
- * Adopts the integrity record. Marks a closed segment as damaged if its size differs from the record, or if the
- * previous process did not finish its repair.
+ * Applies the content of the `integrity-checkpoint` file to the log. Marks a closed segment as damaged if its size
+ * differs from the listed size, or if the previous process did not finish repairing it.
  */
 export function applyRecord(state: LogState, content: RecordContent): void {
   state.integrity.adopt(content)
@@ -62,8 +65,8 @@ export function applyRecord(state: LogState, content: RecordContent): void {
     const [, size = segment.size, maxTimestamp = null, digest = null] = listed.get(baseOffset) ?? []
     if (listed.has(baseOffset)) segment.recorded = { size, maxTimestamp, digest }
     else state.integrity.noteChange()
-    // If the integrity record lacks a synced segment, an older copy has replaced the record's file. The same may have
-    // happened to the segment, so have the segment examined.
+    // The `integrity-checkpoint` file should list every synced segment. If it does not, somebody has replaced it with
+    // an older copy, and may have replaced this segment too. So request a check of the segment.
     if (!listed.has(baseOffset) && toOffset <= state.recoveryPoint) state.environment.suspect(segment.pathOf(logSuffix))
 
     const [, isOutdated, reason = describeSize(segment, size)] = damaged.get(baseOffset) ?? []
@@ -74,21 +77,24 @@ export function applyRecord(state: LogState, content: RecordContent): void {
 }
 
 /**
- * Removes the last segment from the integrity record, because that segment is the active one now and may get appends.
- * The record lists only closed segments. So if it lists the last segment, later segments existed and are lost.
+ * Removes the last segment from the list in the `integrity-checkpoint` file, because that segment is now the active one
+ * and may get appends. Only closed segments are listed. So if the last segment is listed, later segments existed and
+ * are lost.
  */
 export function unlistLastSegment({ integrity, active: { baseOffset } }: LogState, content: RecordContent): void {
   const isListed = (content.segments.at(-1)?.[0] ?? -1) >= baseOffset
   integrity.hasLostTail ||= isListed
   if (!isListed && content.firstOffset <= baseOffset) return
-  // The truncation below lowers `compactedBelow`, but the gaps that compaction has left remain. Keep them on record.
+  // `noteTruncation` lowers `compactedBelow`, but the offset gaps that compaction has left still exist. Raise
+  // `gapsBelow`, so that these gaps are not mistaken for damage.
   if (integrity.compactedBelow > baseOffset) integrity.gapsBelow = integrity.contiguousFrom
   integrity.noteTruncation(baseOffset, baseOffset)
 }
 
 /**
- * Empties the last segment if its file has the content of a later segment. Those batches are valid, so recovery would
- * mistake the missing offsets for a gap. `orphans` are the base offsets of indexes that had no segment.
+ * Empties the last segment if its file was overwritten with the content of a later segment. The batches in it are
+ * valid, so recovery would accept them, and would mistake the lost offsets before them for a normal gap. `orphans` are
+ * the base offsets of index files that had no `.log` file.
  */
 export function dropForeignEnd(
   state: LogState,
@@ -103,8 +109,8 @@ export function dropForeignEnd(
   const first = baseOffsetAt(header, 0)
   if (first === active.baseOffset) return
 
-  // The file holds another segment's content in any of three cases: it is larger than the integrity record says, it
-  // begins with a gap that the integrity record does not explain, or its first offset belongs to a later segment.
+  // Any of three signs shows that the file has another segment's content: it is larger than its recorded size, it
+  // begins with an unexpected offset gap, or its first offset belongs to a later segment.
   const hasGrown = listed.some(([baseOffset, size]) => baseOffset === active.baseOffset && size < active.size)
   const wasClosed = listed.length > 0 || orphans.includes(first)
   const isUnexplained =
@@ -121,8 +127,8 @@ export function dropForeignEnd(
 }
 
 /**
- * Whether the second batch contradicts the first one's header. Then only that header is damaged, and recovery can keep
- * the other batches.
+ * Whether the header of the segment's first batch does not fit the second batch. In that case only this header is
+ * damaged, and recovery can keep the other batches.
  */
 function isContradicted({ file, size }: Segment, header: Buffer): boolean {
   const position = completeSizeAt(header, 0, size)
@@ -133,9 +139,9 @@ function isContradicted({ file, size }: Segment, header: Buffer): boolean {
 }
 
 /**
- * Handles a last segment that was once closed, but whose successors are lost. Restores the segment's digest from the
- * integrity record, because only the digest can tell a damaged base offset from a gap that compaction has left. The
- * caller must then roll the log, because appends to the segment would invalidate the digest.
+ * Restores the stored digest (checksum) of the last segment, if that segment was closed and the segments after it are
+ * lost. Without the digest, we could not tell a damaged base offset from a gap that compaction has left. The caller
+ * must then roll the log, because appends to the segment would invalidate the digest.
  */
 export function recallLastSegment({ active }: LogState, content: RecordContent): void {
   const [, size, maxTimestamp = null, digest = null] =
@@ -150,13 +156,14 @@ export function describeSize({ baseOffset, size }: { baseOffset: number; size: n
 }
 
 /**
- * Starts an integrity record for a log that has none, from its current files. Call this once its end offset is known.
+ * Builds the integrity record (the list of expected segments and gaps) from the current files of a log that has no such
+ * record. Call this once the log end offset is known.
  */
 export function adoptLog(state: LogState): void {
   const { integrity, config, environment, logStartOffset } = state
   integrity.isComplete = integrity.isEnabled
-  // If Kafka or an older Ottla ran last (a new lineage), no log has an integrity record yet, so we trust the files.
-  // Otherwise this log may have lost its integrity record, and some segments too.
+  // If Kafka or an older Ottla ran last, no log has an `integrity-checkpoint` file yet, so we trust the segments that
+  // we find. Otherwise this log may have lost that file, and some segments with it.
   if (environment.lineage?.isNew === true) integrity.noteDeleted(logStartOffset)
   else if (integrity.isEnabled) {
     const { baseOffset } = state.segments[0]!

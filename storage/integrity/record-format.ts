@@ -28,8 +28,8 @@ export interface RecordContent {
   readonly gapsBelow: number
   readonly doubtedStart: number
   /**
-   * Whether the log has a `txnindex-checkpoint`. With this flag, we notice a loss even if that file and all transaction
-   * indexes disappear together.
+   * Whether the log has a `txnindex-checkpoint` file. This flag lets us notice that the transaction indexes are lost,
+   * even if that file has disappeared with them.
    */
   readonly hasAborted?: boolean
   /** The closed segments that are synced, ascending. */
@@ -43,7 +43,10 @@ export function formatRecord(content: RecordContent): Buffer {
   return Buffer.from(`${json}\n${checksumText(Buffer.from(json))}\n`)
 }
 
-/** Reads the record of a log's folder. Returns null if it is missing, and 'unusable' if it is damaged or too new. */
+/**
+ * Reads a log's `integrity-checkpoint` file. Returns null if the file is missing, and 'unusable' if it is damaged or
+ * has a newer format.
+ */
 export function readRecord(disk: Disk, folder: string): RecordContent | 'unusable' | null {
   const path = `${folder}/${integrityName}`
   if (!disk.exists(path)) return null

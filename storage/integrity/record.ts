@@ -20,37 +20,48 @@ export class IntegrityRecord {
   firstOffset = 0
   /** The records below this offset were deleted on purpose, as with DeleteRecords. */
   deletedBelow = 0
-  /** The offset after the last tombstone or marker that compaction has removed, here or on a replica that we copied. */
+  /**
+   * The offset after the last tombstone or transaction marker that compaction has removed. The removal may have
+   * happened in this log, or in another replica from which this log has copied batches.
+   */
   purgedBelow = 0
   /** Below this offset, compaction may have rewritten segments. */
   compactedBelow = 0
-  /** Below this offset, there may be gaps between batches that compaction did not cause, as in a mirrored topic. */
+  /** Below this offset, the log may have offset gaps for other reasons than compaction, as a mirrored topic does. */
   gapsBelow = 0
   /**
-   * Tells what must be checked with the other replicas, after the log has lost its integrity record and perhaps
-   * segments too. It is -1 if no check is needed, and 0 if only the gaps between segments need one. Otherwise the log's
-   * start needs a check too, and the value is the local start offset at the time when the loss was noticed.
+   * A log that has lost its `integrity-checkpoint` file may have lost segments too. This field says what must be
+   * checked against the other replicas:
+   *
+   * - if it is -1, nothing;
+   * - if it is 0, the gaps between the segments;
+   * - otherwise the gaps and the log start. The value is then the local start offset when the loss was noticed.
    */
   doubtedStart = -1
   /**
-   * True if this record is known to be complete. A missing file or entry then means that there was nothing to record.
+   * True if all of the log's gaps and compactions are known to be recorded here. A missing `integrity-checkpoint` file,
+   * or a missing entry in it, then means that there was nothing to record.
    */
   isComplete: boolean
   /** True if the checks at startup have found that the log may have lost records at its end. */
   hasLostTail = false
   readonly #log: LogState
-  /** The base offsets that the file may list. During a write, it includes those of both the old and the new content. */
+  /** The base offsets of the segments that the file may list. During a write, this is the old list plus the new one. */
   #listed: readonly number[] = []
   #stored: Buffer | null = null
   #isDirty = false
-  /** Counts the calls of `store`. A running `sync` drops its outdated write if this count changes meanwhile. */
+  /**
+   * Counts the calls of `store`. If the count changes while `sync` is writing the file, `sync` abandons its write,
+   * which would overwrite newer content.
+   */
   #stores = 0
   #syncing: Promise<void> | null = null
-  /** The segments that begin in this range are being rewritten, and are not listed. */
+  /** The segments that begin in this offset range are being rewritten, so they are left out of the file. */
   #held = NOTHING_HELD
   /**
-   * How far `noteGap` raises `gapsBelow` beyond the gap. Later gaps within this reserve need no write and sync of the
-   * file. The reserve grows with each write, so that a log with many gaps seldom waits for a sync.
+   * The number of extra offsets that `noteGap` adds to `gapsBelow`. Later gaps within this reserve are already covered,
+   * so they need no write and sync of the file. The reserve grows with each write, so that a log with many gaps seldom
+   * waits for a sync.
    */
   #gapReserve = 0
 
@@ -85,14 +96,18 @@ export class IntegrityRecord {
     return doubtedStart === this.#log.localStartOffset && doubtedStart > this.#log.highestRemoteOffset + 1
   }
 
-  /** Whether a repair may still lower the log start offset. Until that is settled, nothing may rely on this offset. */
+  /**
+   * Whether the log may have lost its first segments, and a repair may bring them back. While this is true, nothing may
+   * rely on the log start offset, because the repair would lower it.
+   */
   get mayStartEarlier(): boolean {
     return this.isStartDoubted && !this.#log.isTiered
   }
 
   /**
-   * Whether an older copy has replaced this record's file. We see that from the cleaner's checkpoint, which shows more
-   * compaction than this record does. Older copies may then have replaced the compacted segments too.
+   * Whether somebody has replaced the `integrity-checkpoint` file with an older copy. The sign is that the cleaner's
+   * checkpoint shows more compacted segments than this file does. The compacted segments may have been replaced with
+   * older copies too.
    */
   get isStale(): boolean {
     const { segments, cleanedOffset } = this.#log
@@ -125,8 +140,8 @@ export class IntegrityRecord {
   }
 
   /**
-   * Takes over the offsets that describe deletions, compaction and gaps. `other` is this record's stored content, or
-   * the record of the log from which this log is copied.
+   * Copies the offsets that describe deletions, compaction and gaps from `other`. It is either the content of this
+   * log's `integrity-checkpoint` file, or comes from another log whose batches are being copied into this one.
    */
   copyFacts(other: Pick<RecordContent, (typeof FACTS)[number] | 'doubtedStart'>): void {
     this.deletedBelow = other.deletedBelow
@@ -137,7 +152,7 @@ export class IntegrityRecord {
     this.noteChange()
   }
 
-  /** Notes that this record may have changed. The next sync of the log then rewrites the file if necessary. */
+  /** Marks the `integrity-checkpoint` file as dirty. The next sync of the log rewrites it if its content differs. */
   noteChange(): void {
     this.#isDirty = this.isEnabled
   }
@@ -174,7 +189,7 @@ export class IntegrityRecord {
     return this.isEnabled && offset > 0 && (this.#stored === null || this.#listed.some(listed => listed < offset))
   }
 
-  /** Removes the segments below `offset` from the record. Call this before deleting them. */
+  /** Removes the segments below `offset` from the `integrity-checkpoint` file. Call this before deleting them. */
   release(offset: number): void {
     this.firstOffset = Math.max(this.firstOffset, offset)
     if (this.listsBelow(offset)) this.store()
@@ -187,7 +202,10 @@ export class IntegrityRecord {
     return this.sync(() => this.#log.recoveryPoint)
   }
 
-  /** Stops listing the segments that begin in [from, to). Call this before rewriting them, and `resume` afterwards. */
+  /**
+   * Leaves the segments that begin in [from, to) out of the `integrity-checkpoint` file. Call this before you rewrite
+   * these segments, and call `resume` afterwards.
+   */
   hold(from: number, to: number): void {
     this.#held = { from, to }
     this.store()
@@ -198,7 +216,7 @@ export class IntegrityRecord {
     this.noteChange()
   }
 
-  /** Call this before truncating the segment that begins at `baseOffset` to `offset`, and removing the later ones. */
+  /** Call this before truncating the log to `offset`. `baseOffset` identifies the segment that will be cut. */
   noteTruncation(baseOffset: number, offset: number): void {
     const isListed = this.#listed.some(listed => listed >= baseOffset)
     const isAffected = isListed || Math.max(this.compactedBelow, this.firstOffset, this.deletedBelow) > offset
@@ -240,7 +258,8 @@ export class IntegrityRecord {
     const log = this.#log
     const content = this.#content(syncedEnd)
     const bytes = formatRecord(content)
-    // Stay dirty if a closed segment is not synced yet, so that a later call lists it.
+    // The file cannot list a closed segment that is not synced yet. In that case it stays dirty, so that a later write
+    // adds the segment.
     this.#isDirty = syncedEnd < log.active.baseOffset
     if (this.#stored === null ? isTrivial(content) : bytes.equals(this.#stored)) return
 

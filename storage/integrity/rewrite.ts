@@ -18,7 +18,7 @@ export class SegmentRewrite {
   readonly #old: readonly SegmentReading[]
   readonly #nowMs: number
   readonly #writers: CompactionWriter[] = []
-  /** The number of old segments for which a new segment with the same base offset has been started. */
+  /** How many of the old segments have a replacement so far: a new segment with the same base offset. */
   #begun = 0
 
   constructor(log: PartitionLog, old: readonly Segment[], nowMs: number) {
@@ -55,9 +55,10 @@ export class SegmentRewrite {
   }
 
   /**
-   * Keeps the damaged files for export (sets them aside), and puts the new segments in their place. The new segments
-   * count as damaged until `rebuildDerived` has run. `purgedBelow` is the offset below which the replicas that supplied
-   * the batches may have removed tombstones or markers.
+   * Replaces the damaged segments with the new ones, and keeps the damaged files so that an operator can export them.
+   * The new segments count as damaged until `rebuildDerived` has rebuilt their transaction indexes and producer
+   * snapshots. Below the offset `purgedBelow`, the replicas that supplied the new batches may have removed tombstones
+   * or transaction markers.
    */
   async finish(cause: SetAsideCause, purgedBelow: number): Promise<void> {
     const { state } = this.#log
@@ -108,7 +109,7 @@ export class SegmentRewrite {
     try {
       return await run()
     } catch (error) {
-      // The files of a closed log may be gone, which is no failure of the disk.
+      // If the log was closed meanwhile, its files may be gone. Do not treat that error as a disk failure.
       if (this.#log.isClosed) throw this.#log.state.closedError()
       throw environment.fail(`repairing ${place.path}`, error)
     }

@@ -19,8 +19,8 @@ export function checksumText(content: Uint8Array): string {
 }
 
 /**
- * Creates the seal for the content that `path` is about to get. Returns a function that removes the old seals. Call
- * that function once the new content is durable.
+ * Creates a seal (an empty file whose name has a checksum) for the content that `path` is about to get. Returns a
+ * function that removes the old seals. Call that function once the new content is durable.
  */
 export function addSeal(disk: Disk, lineage: Lineage | null, path: string, content: Uint8Array): () => void {
   if (lineage === null) return () => {}
@@ -33,8 +33,9 @@ export function addSeal(disk: Disk, lineage: Lineage | null, path: string, conte
 }
 
 /**
- * Checks a file against its seals. Returns true if a seal matches, or if the file is missing. Returns false if the file
- * has no seal of this lineage. Throws an Error if the file has seals, but none of them matches.
+ * Checks a file against its stored checksums (seals). Returns true if one of them matches, or if the file is missing.
+ * Throws an Error if none matches. Returns false if there is no checksum to check, or only checksums from before Kafka
+ * or an older Ottla last ran.
  */
 export function expectSealed(disk: Disk, lineage: Lineage | null, path: string): boolean {
   if (lineage === null || !disk.exists(path)) return true

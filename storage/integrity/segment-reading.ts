@@ -8,11 +8,12 @@ import { type Damage, type DamageKind, wholeDamage } from './damage.js'
 import type { RecordedSegment } from './record-format.js'
 
 /**
- * The size of the largest page (folio) in the page cache. The kernel evicts a page only if we drop all of its bytes.
+ * The size of the largest page (folio) in the page cache. The kernel evicts a page only if our request to drop cached
+ * bytes covers the whole page.
  */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024
 /**
- * Before a read, we check for this many following pages whether they are cached. The distance must exceed the kernel's
+ * How many pages ahead of each read we check whether they are in the page cache. This distance must exceed the kernel's
  * read-ahead. Otherwise we would mistake pages that our own scan has loaded for pages that consumers use.
  */
 const PROBED_PAGES = 16
@@ -32,15 +33,15 @@ export class SegmentReading {
   readonly toOffset: number
   readonly isClosed: boolean
   /**
-   * The segment's entry in the integrity record, or null if the segment was active when the reading began. An entry
-   * from a later roll would cover more batches than this reading does.
+   * The stored size and digest (checksum) of the segment, or null if the segment was active when this object was
+   * created. If the segment is rolled later, its digest may cover batches that this object does not read.
    */
   readonly recorded: RecordedSegment | null
   readonly name: string
   readonly #truncations: number
   readonly #folder: string
   readonly #pace: Pace | undefined
-  /** Whether each probed page was missing from the page cache before this scan came near it. */
+  /** By page number: true if the page was not in the page cache before this scan and its read-ahead reached it. */
   readonly #isCold = new Map<number, boolean>()
 
   constructor(state: LogState, segment: Segment, pace?: Pace) {
@@ -56,7 +57,7 @@ export class SegmentReading {
     this.#pace = pace
   }
 
-  /** Returns damage that covers all of the segment that this reading sees. */
+  /** Describes the whole segment as damaged, using the size and end offset that it had when this object was created. */
   wholeDamage(kind: DamageKind, reason: string): readonly Damage[] {
     return wholeDamage({ baseOffset: this.segment.baseOffset, size: this.size }, this.toOffset, kind, reason)
   }

@@ -46,13 +46,13 @@ export class AbortedCheckpoint {
     }
   }
 
-  /** Empties the file durably. Until `update` has written it again, each start scans the segments. */
+  /** Empties the file durably. Until `update` has written it again, each broker start scans the log's segments. */
   invalidate(): void {
     this.#log.environment.disk.replaceFile(this.#log.pathOf(abortedCheckpointName), Buffer.alloc(0))
     this.#isOutdated = true
   }
 
-  /** Writes the file if it is outdated. This reads nothing: the digests were loaded when the log was opened. */
+  /** Writes the file if it is outdated. It reads no index, because their digests (checksums) are in memory. */
   update(): void {
     if (!this.#isOutdated) return
     const { environment, segments } = this.#log

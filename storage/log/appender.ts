@@ -127,7 +127,8 @@ export class Appender {
     const old = state.active
     if (old.size === 0 && old.baseOffset === at) return
     state.environment.guarded(`rolling ${state.place.path}`, () => {
-      // Do not seal a damaged segment. Its files may be gone, and its repair replaces them anyway.
+      // Do not finish the indexes or take a producer snapshot if the segment is damaged. Its files may be gone, and its
+      // repair replaces them anyway.
       if (!old.needsRewrite) this.#seal(old, at)
       state.spliceSegments(state.segments.length, 0, newSegment(state.environment, state.place, at, nowMs))
     })

@@ -52,7 +52,7 @@ export class EpochFile {
       return
     }
     const content = formatEpochCheckpoint(this.history.epochs, this.history.startOffsets)
-    // Keep the earlier seals, because a power failure may bring the old content back.
+    // Add a checksum for the new content, but keep the old checksums: a power failure may bring the old content back.
     this.#seal(content)
     this.#log.environment.disk.writeFile(this.#log.pathOf(epochCheckpointName), content)
     this.#isSynced = false
@@ -143,9 +143,9 @@ export class EpochFile {
   }
 
   /**
-   * Whether the epoch file must have entries, because the log has remote records or batches with a leader epoch. The
-   * answer is valid during recovery too. At that time the log still ends at the recovery point, and the epochs below
-   * that point were synced.
+   * Whether the epoch file must have entries. That is the case if the log has records in remote storage, or a batch
+   * with a leader epoch. This may be called during recovery too: the log then still ends at the recovery point, and the
+   * entries for the batches below that point have been synced.
    */
   #mustHaveEpochs(): boolean {
     const { hasRemotePart, localStartOffset, logEndOffset, segments } = this.#log
@@ -185,8 +185,8 @@ export class EpochFile {
   #addEpoch(history: EpochHistory, { buffer, at }: ScannedBatch): void {
     const epoch = leaderEpochAt(buffer, at)
     const { folder, partition } = this.#log
-    // Ignore an epoch above the partition's current leader epoch, because it must be damaged. In the history, it would
-    // hide all later epochs, and keep a follower from fetching.
+    // Ignore an epoch above the partition's current leader epoch, because the batch header must be damaged. If we added
+    // that epoch to the history, it would hide all later epochs, and keep a follower from fetching.
     if (epoch <= history.latestEpoch || epoch > (this.#lineage?.leaderEpochOf(folder.topicId, partition) ?? epoch))
       return
     history.assign(epoch, Math.max(this.#log.logStartOffset, baseOffsetAt(buffer, at)))

@@ -58,8 +58,9 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     }
     if (segment.baseOffset >= recoveryPoint) continue
 
-    // Also scan a segment that is not suspect, if we must read it anyway. That keeps `producers` current. Otherwise a
-    // later segment would have to load the producer state again, which might replay the whole log.
+    // If we must read a segment anyway, replay its batches even if its transaction index seems right. That keeps
+    // `producers` current. Otherwise we would have to load the producer state again for a later segment, which might
+    // replay the whole log.
     if (isSuspect || (producers !== null && (suspectsUnlisted || unindexed.has(segment)))) {
       producers ??= state.loadProducers(segment.baseOffset)
       const found = yield* findAborted(segment, producers, isIntact ? findRemoteAborts(state, segment) : new Map())

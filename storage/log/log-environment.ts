@@ -63,9 +63,12 @@ export class LogEnvironment {
   readonly setAside: SetAsideStore
   /** Limits background syncs to two logs at a time, so that they do not slow down syncs that clients wait for. */
   readonly backgroundSyncs = new Limiter(2)
-  /** Called when the deadline by which `flush.ms` requires a log's sync is set, or may have changed. */
+  /** Called when a log gets a deadline for its next sync (`flush.ms`), or when that deadline may have changed. */
   onFlushDue: ((log: TimedFlush) => void) | null = null
-  /** The lineage of this process; null if the logs keep no integrity records. It is set before the logs are loaded. */
+  /**
+   * Tells which `integrity-checkpoint` files are valid (see Lineage); null if the logs keep no such files. It is set
+   * before the logs are loaded.
+   */
   lineage: Lineage | null = null
   /**
    * The paths of the files that may be damaged. The value is true if the file was already examined.
@@ -130,7 +133,7 @@ export class LogEnvironment {
     return (isMissing(error) || isShortRead === true) && this.isRepaired(path)
   }
 
-  /** Whether this file will be repaired if it is reported with `suspect`. */
+  /** Whether the broker can repair this file. `suspect` ignores reports of damage in any other file. */
   isRepaired(path: string): boolean {
     return this.lineage !== null && SEGMENT_FILE.test(path)
   }

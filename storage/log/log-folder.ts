@@ -8,7 +8,10 @@ import type { LogState } from './log-state.js'
  */
 export class LogFolder {
   readonly #log: LogState
-  /** The topic id in `partition.metadata`; null if the file is missing. Once set, it changes only if it was damaged. */
+  /**
+   * The topic id in `partition.metadata`; null if the file is missing. Once set, the id changes only if the file turns
+   * out to be damaged.
+   */
   #topicId: string | null
   #isTopicIdSynced = true
   /** How many times files were created, renamed or removed. `#nameChangesSynced` never exceeds it. */

@@ -50,8 +50,8 @@ export interface LoadLogOptions {
    */
   readonly resumePoint?: ResumePoint | undefined
   /**
-   * True if `logStartOffset` comes from a checkpoint without a checksum (seal), and so may be damaged. In that case, we
-   * raise the log's start only as far as the integrity record confirms.
+   * True if `logStartOffset` comes from a checkpoint file without a checksum, and so may be wrong. In that case, we
+   * raise the log's start only over offsets that the `integrity-checkpoint` file lists as deleted.
    */
   readonly isStartUnsealed?: boolean
   readonly nowMs: number
@@ -141,10 +141,10 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   if (record === null) adoptLog(state)
   else recallLastSegment(state, record)
 
-  // Apply the integrity record's deletions too, in case the checkpoint of the log start offsets is damaged.
+  // In case the checkpointed log start offset is damaged, also apply the deletions noted in `integrity-checkpoint`.
   const { deletedBelow } = state.integrity
   if (deletedBelow > state.logStartOffset && deletedBelow <= state.logEndOffset) moveStart(state, deletedBelow)
-  // A new log has no recovery point yet. If its only segment is lost, the remaining index files still reveal that.
+  // A new log has no recovery point to compare with, but index files without a segment also show a loss.
   const isShort = state.logEndOffset < options.recoveryPoint || (hadIndexes && content.segments.size === 0)
   state.integrity.hasLostTail ||= state.integrity.isEnabled && isShort
   if (state.integrity.hasLostTail && recovery?.truncated == null) {
@@ -255,7 +255,8 @@ function removeLeftovers(options: LoadLogOptions, place: LogPlace, content: Fold
   const { environment } = options
   const { disk } = environment
 
-  // A `.swap` file is complete unless it follows a `.cleaned` file. Remove all other leftovers.
+  // Keep a `.swap` file only if no `.cleaned` file has the same or a lower base offset: otherwise its compaction did
+  // not finish. Remove all other leftover files.
   const cleaned = content.leftovers.filter(name => name.endsWith(cleanedSuffix))
   const firstCleaned = Math.min(...cleaned.map(offsetOfName), Infinity)
   const swaps = content.leftovers.filter(name => name.endsWith(swapSuffix) && offsetOfName(name) < firstCleaned)
@@ -297,13 +298,14 @@ function removeLeftovers(options: LoadLogOptions, place: LogPlace, content: Fold
 }
 
 /**
- * Removes a file in the background, because appends would wait for a removal in the folder's write queue. The file
- * first gets the suffix `.deleted`, so that the removal cannot hit a new file that compaction writes under its name.
+ * Removes a file in the background, because a removal in the folder's write queue would delay appends. The file first
+ * gets the suffix `.deleted`. Otherwise the delayed removal could delete a new file of the same name that compaction
+ * has written meanwhile.
  */
 function removeLater({ environment, path: folder, nowMs }: LoadLogOptions, name: string): void {
   const path = `${folder}/${name}`
   const deleted = name.endsWith(deletedSuffix) ? path : path + deletedSuffix
-  // Remove a temporary file at once. It is small, so a rename would be no faster.
+  // Remove a temporary file at once. It is small, so removing it takes no longer than renaming it.
   if (name.endsWith('.tmp')) environment.disk.remove(path)
   else {
     if (deleted !== path) environment.disk.rename(path, deleted)

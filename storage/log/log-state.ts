@@ -59,7 +59,7 @@ export class LogState {
   highestRemoteOffset = -1
   /** The bytes that this process has appended. */
   bytesAppended = 0
-  /** Counts the truncations and repairs that have changed the state derived from the batches, such as the producers. */
+  /** Counts the truncations and repairs that have changed derived state, such as the producer state. */
   rewrites = 0
   /** Whether the cleaner is rewriting segments of this log. */
   isCompacting = false
@@ -201,8 +201,8 @@ export class LogState {
    */
   get hasOwnStart(): boolean {
     const { logStartOffset, segments, folder, integrity } = this
-    // Write no entry if the log may have lost its first segments. At the next start, the entry would delete the records
-    // that a repair has brought back.
+    // Do not checkpoint the start offset if the log may have lost its first segments. A repair may bring them back, and
+    // after a restart the checkpointed offset would delete them again.
     const mayReappear = logStartOffset > 0 && folder.areNamesDirty && !integrity.isStartDoubted
     return this.#wasTiered || logStartOffset > segments[0]!.baseOffset || mayReappear
   }

@@ -307,7 +307,10 @@ export class PartitionLog {
     return this.#syncer.syncRest()
   }
 
-  /** Describes the end of the log, for a fast start after a kill. Returns null if it cannot. Throws LogError. */
+  /**
+   * Returns the state at the log's end, from which recovery can continue if the process is killed. Returns null if that
+   * is not possible now, for example because the log is damaged. Throws LogError.
+   */
   takeResumePoint(): ResumePoint | null {
     const { state } = this
     if (this.#appender.bytes > 0) return null
@@ -397,8 +400,9 @@ export class PartitionLog {
    * Raises the log start offset (for DeleteRecords, or to follow the leader). Returns whether it moved. Throws
    * OFFSET_OUT_OF_RANGE above the log end offset. The caller checks the high watermark.
    *
-   * The records below `deletedBelow` were deleted on purpose. The records from there up to `offset` may be missing on
-   * the leader by accident. Unless they have expired, retention keeps them on disk for export (sets them aside).
+   * The records below `deletedBelow` were deleted on purpose. The leader may have lost the records from there up to
+   * `offset` by accident. So retention keeps a copy of those records for an operator to export, unless they have
+   * expired.
    */
   advanceStart(offset: number, deletedBelow = offset): boolean {
     if (offset > this.state.logEndOffset) throw outOfRange(this.state, offset)
@@ -410,8 +414,8 @@ export class PartitionLog {
 
   /**
    * Applies retention and returns the deleted segments. Their files are removed after `file.delete.delay.ms`.
-   * `expiryMs` is the current time for time-based retention. It is -Infinity while the wall clock is unconfirmed, so
-   * that nothing expires by time.
+   * `expiryMs` is the current time for time-based retention. While the broker is not sure that its wall clock is right,
+   * it passes -Infinity, so that nothing expires by time.
    */
   deleteOldSegments(nowMs: number, highWatermark: number, expiryMs = nowMs): readonly DeletedSegment[] {
     this.#appender.write()
@@ -442,8 +446,8 @@ export class PartitionLog {
   }
 
   /**
-   * Lowers the log start offset, and marks the offsets from `baseOffset` to the first segment as lost, so that a repair
-   * fetches them. Throws LogError.
+   * Lowers the log start offset of a log that has lost its first segments. The offsets from `baseOffset` up to the
+   * first remaining segment are marked as lost, so that a repair fetches them from another replica. Throws LogError.
    */
   restoreStart(baseOffset: number, logStartOffset: number, nowMs: number): void {
     const { state } = this
@@ -463,12 +467,15 @@ export class PartitionLog {
     })
   }
 
-  /** Writes the integrity record, so that it is durable before any later change of the log. Throws LogError. */
+  /** Writes and syncs the `integrity-checkpoint` file before any later change of the log. Throws LogError. */
   storeIntegrity(): void {
     this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.store())
   }
 
-  /** Writes the integrity record in the background, without the segments below `firstOffset`. Rejects with LogError. */
+  /**
+   * Writes the `integrity-checkpoint` file in the background. The segments below `firstOffset` are left out of its
+   * list. Rejects with LogError.
+   */
   recordIntegrity(firstOffset = 0): Promise<void> {
     const { environment, integrity, place } = this.state
     return environment.guardedAsync(`writing ${place.path}`, () => integrity.releaseAsync(firstOffset))

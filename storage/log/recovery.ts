@@ -70,7 +70,8 @@ export class LogRecovery {
   #scannedSegments = 0
   #scannedBytes = 0
   /**
-   * The entries of the current segment's transaction index that depend on remote records, saved before its truncation.
+   * The entries of the current segment's transaction index that refer to offsets in remote storage. They are saved here
+   * before recovery truncates the index, because the local batches are not enough to rebuild them.
    */
   #remoteAborts: RemoteAborts = new Map()
   #bytesUntilYield = YIELD_BYTES
@@ -105,8 +106,8 @@ export class LogRecovery {
       segment.markUnsynced()
       const gap = index > first ? this.#gapBefore(segment) : null
       if (gap === null && index > first) previousEnd = state.logEndOffset
-      // After a damaged segment, the producer state is incomplete, so drop it and write no snapshots from it. The later
-      // repair stops at the first correct snapshot, and might never reach a wrong one that follows.
+      // After a damaged segment, the producer state is incomplete. Drop it, so that recovery writes no wrong snapshots.
+      // The repair of the segment might not fix them, because it stops at the first snapshot that is right.
       if ((state.segments[index - 1]?.damage.length ?? 0) > 0) this.#producers = null
       if (gap === null && this.#skipsKnownDamage(segment)) continue
       const isResumed = index === first && resume !== null
@@ -152,7 +153,7 @@ export class LogRecovery {
   }
 
   /**
-   * Handles a bad batch in the synced part of the log, which a crash cannot have torn, by marking it for repair.
+   * Marks a bad batch for repair if it is in the synced part of the log, where a crash cannot have caused the damage.
    * Returns the position of the next intact batch, or null if the log must be truncated here instead.
    */
   #skipSynced(segment: Segment, { position, reason }: Damage): number | null {
@@ -164,8 +165,8 @@ export class LogRecovery {
       state.environment.lineage?.wasKilled === true ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
     if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
     const offsetMax = Math.min(syncedEnd, nextBase - 1)
-    // The next intact batch could have a damaged base offset, which no checksum covers. So limit how far that offset
-    // may jump: to `offsetMax` if it is known, and otherwise by the number of records that fit into the skipped bytes.
+    // The next intact batch could have a damaged base offset, which no checksum covers. So accept that offset only up
+    // to `offsetMax`. If `offsetMax` is unknown, estimate a limit from how many records fit into the skipped bytes.
     const explained = Math.max(state.logEndOffset, state.integrity.gapsEnd, state.checkpointedRecoveryPoint)
     const intact = this.#findIntact(segment, position, skipped =>
       offsetMax < Infinity ? offsetMax : explained + skipped * OFFSETS_PER_BYTE_MAX,
@@ -181,8 +182,8 @@ export class LogRecovery {
   }
 
   /**
-   * Advances the log end offset past damaged batches. Takes the leader epochs that begin among them from the epoch
-   * file.
+   * Advances the log end offset past damaged batches. If a leader epoch begins in the skipped range, copies its entry
+   * from the epoch file, because the batches cannot be read.
    */
   #skipTo(offset: number): void {
     const state = this.#state
@@ -223,18 +224,19 @@ export class LogRecovery {
   #mayBeCompacted(segment: Segment): boolean {
     const state = this.#state
     if (segment === state.active) return false
-    // Without an integrity record, we cannot tell how far an interrupted compaction got, so any segment may have gaps.
+    // Without an `integrity-checkpoint` file, we cannot tell how far an interrupted compaction got. Any segment may
+    // then have gaps.
     const isUnknown = state.config.cleanupPolicy.compact && !state.integrity.isComplete
     return isUnknown || state.endOffsetOf(segment) <= Math.max(state.cleanedOffset, state.integrity.compactedBelow)
   }
 
   /**
-   * Removes an empty last segment if the crash has left a gap before it. Otherwise the log would end at an offset that
-   * no follower can reach. `previousEnd` is the end offset of the segment before the gap.
+   * Removes an empty last segment if the crash has left an offset gap before it. Otherwise the log would end at an
+   * offset that no follower can reach. `previousEnd` is the end offset of the segment before the gap.
    *
-   * Such a gap arises if the crash has lost the batch for which the segment was rolled. It also arises if a compacted
-   * log has lost its last batches. Compaction cannot explain that gap, because the cleaner never removes the last
-   * batches.
+   * There are two causes of such a gap. The log may have been rolled for a batch with a much higher offset, and the
+   * crash has lost that batch. Or a compacted log has lost its last batches. Compaction itself is never the cause,
+   * because it does not remove a log's last batches.
    */
   #undoJump(previousEnd: number): void {
     const state = this.#state
@@ -247,7 +249,7 @@ export class LogRecovery {
     this.#cut(state.segments.length - 2, { position: previous.size, reason: 'the next segment is empty' })
   }
 
-  /** Returns the position of the first batch to check, and cuts the indexes and the log end offset back to it. */
+  /** Returns the position of the first batch to check. Cuts the indexes and the log end offset back to that batch. */
   #startIn(segment: Segment, isFirst: boolean): number {
     const position = isFirst && segment.size > 0 ? this.#trustedPosition(segment) : this.#resetIndexes(segment)
     // Keep the log end offset at or above the segment's base offset, even if the header at `position` is corrupt.
@@ -379,9 +381,9 @@ export class LogRecovery {
   }
 
   /**
-   * Checks a batch's base offset and leader epoch, which its checksum does not cover. If the offset or the epoch jumps
-   * ahead, the next batch must confirm the jump. The log's last batch is checked against the integrity record and the
-   * cluster metadata instead. Returns what is wrong, or null.
+   * Checks a batch's base offset and leader epoch, which its checksum does not cover. If either value jumps ahead, the
+   * next batch must be consistent with the new value. For the log's last batch, we compare the values with the log's
+   * known gaps and the partition's current leader epoch instead. Returns what is wrong, or null.
    */
   #doubtHeader(segment: Segment, at: number, nextPosition: number): string | null {
     const { integrity, environment, folder, partition, epochs, logEndOffset, checkpointedRecoveryPoint } = this.#state
@@ -392,7 +394,8 @@ export class LogRecovery {
     const hasNext = completeSizeAt(next, 0, segment.size - nextPosition) > 0 && magic(next, 0) === CURRENT_MAGIC
     const nextEpoch = hasNext ? leaderEpochAt(next, 0) : -1
     const epochMax = environment.lineage?.leaderEpochOf(folder.topicId, partition) ?? Infinity
-    // The epoch of a batch below the recovery point must be in the epoch file, which is synced before that point moves.
+    // If a batch is below the recovery point, the epoch file must list its epoch. The file is always synced before the
+    // recovery point advances.
     const isListed = last >= checkpointedRecoveryPoint || this.#knownEpochs.some(([known]) => known >= epoch)
     const isUnheardOf = epoch > epochMax || (!isListed && !integrity.isForeign && this.#knownEpochs.length > 0)
     const isEpochWrong = hasNext ? nextEpoch < epoch && nextEpoch >= epochs.latestEpoch : isUnheardOf
@@ -401,7 +404,7 @@ export class LogRecovery {
     if (first === logEndOffset) return null
 
     const nextFirst = hasNext ? baseOffsetAt(next, 0) : Infinity
-    // The last batch of a closed segment is confirmed if it ends at the next segment's base offset.
+    // The last batch of a closed segment has the right offsets if it ends at the next segment's base offset.
     const isConfirmed = segment !== this.#state.active && last + 1 === this.#state.endOffsetOf(segment)
     const isExplained =
       integrity.isForeign || first <= integrity.contiguousFrom || isConfirmed || this.#mayBeCompacted(segment)
@@ -485,7 +488,8 @@ export class LogRecovery {
     const isSearched =
       size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
     const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint
-    // The controller assumes that a killed broker has lost no records. So report any loss, even a torn last write.
+    // If only the broker's process was killed, the controller assumes that no records were lost. So we must report any
+    // loss, even that of a partly written last batch.
     state.integrity.hasLostTail ||= state.integrity.isEnabled && state.environment.lineage!.wasKilled === true
     if (!wasSynced && isSearched && this.#isEnd(index, position)) return
     state.integrity.hasLostTail = state.integrity.isEnabled

@@ -6,9 +6,9 @@ import type { AbortedTransaction } from './log-types.js'
 export type RemoteAborts = ReadonlyMap<number, AbortedTransaction>
 
 /**
- * Returns the entries of a segment's transaction index that depend on remote records, by the offset of their marker. A
- * rebuild of the index must keep these entries. The local batches do not show that a transaction began in a remote
- * segment, and the producer snapshot that does show it may be damaged.
+ * Returns the entries of a segment's transaction index whose first offset or last stable offset is in remote storage,
+ * keyed by the offset of their ABORT marker. A rebuild of the index must keep these entries, because it cannot
+ * recompute them: the local batches do not show those offsets, and the producer snapshot may be damaged.
  */
 export function findRemoteAborts(state: LogState, segment: Segment): RemoteAborts {
   const entries: AbortedTransaction[] = []

@@ -25,7 +25,7 @@ export interface ResumePoint {
   readonly segments: readonly SegmentEnd[]
   /** Where the last batch begins in the last of these segments. */
   readonly lastPosition: number
-  /** The greatest timestamp of that segment, and its offset. */
+  /** The greatest timestamp in the last of `segments`, and the offset that has this timestamp. */
   readonly maxTimestamp: readonly [timestamp: number, offset: number]
   readonly epochs: readonly EpochEntry[]
   readonly producers: DumpedProducers
@@ -34,8 +34,9 @@ export interface ResumePoint {
 const NO_ABORTS: AbortedDigest = { count: 0, checksum: 0 }
 
 /**
- * Describes the end of a log that has no staged batches, and writes its pending index entries. Reads nothing. Returns
- * null if the log is damaged, or has had no append since it was opened, rolled or truncated.
+ * Returns the state at the log's end, from which recovery can continue if the process is killed. Call this only when no
+ * batch is still buffered for an append. Writes the pending index entries, but reads no file. Returns null if the log
+ * is damaged, or has had no append since it was opened, rolled or truncated.
  */
 export function takeResumePoint(state: LogState, recent: RecentBatches): ResumePoint | null {
   const { active, logEndOffset } = state
@@ -81,7 +82,7 @@ export function fitsResumePoint(state: LogState, point: ResumePoint, recoveryPoi
   if (segment.baseOffset !== baseOffset || segment.size < size) return false
   if (segment.hasAbortedIndex ? !segment.aborted.verify(aborted) : aborted.count > 0) return false
 
-  // Checking the last batch is enough: if it has the same offset and leader epoch, all earlier batches are equal too.
+  // Checking the last batch is enough. If its offset and leader epoch are unchanged, so are all earlier batches.
   const header = segment.file.read(point.lastPosition, HEADER_BYTES_MAX)
   const batchBytes = size - point.lastPosition
   if (completeSizeAt(header, 0, batchBytes) !== batchBytes) return false

@@ -20,8 +20,8 @@ export interface RetentionPlan {
   /** Whether an uploaded segment cannot be deleted until `repairSnapshots` has run and the log is synced. */
   needsSync: boolean
   /**
-   * The segments below the log start offset that have not expired and were not deleted on purpose. Retention keeps
-   * their files for export (sets them aside).
+   * The segments below the log start offset that have not expired and were not deleted on purpose. The leader may have
+   * lost them by accident, so retention keeps their files for an operator to export.
    */
   doubted: Segment[]
 }

@@ -138,7 +138,7 @@ async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promi
   const { segment } = source
   const read = async (): Promise<IndexFiles> => {
     const hasAborted = await source.lookUp(() => {
-      // Load these values now. As a side effect, `maxTimestamp` compares the last index entries with the batches.
+      // Load these values now. Loading `maxTimestamp` also checks the last index entries against the batches.
       void [segment.maxTimestamp, segment.offsetIndex.count, segment.timeIndex.count]
       return segment.hasAbortedIndex && segment.aborted.size + segment.aborted.digest.count > 0
     })

@@ -163,8 +163,8 @@ export class Syncer {
       this.#unflushedSinceMs = Infinity
       return
     }
-    // Restart the `flush.ms` interval at the first record that the sync has missed. Otherwise a busy log, which is
-    // never fully synced, would always be overdue.
+    // Measure `flush.ms` from the first record that was appended after this sync began. A busy log always has some
+    // unsynced records, so it would otherwise always be overdue.
     if (isWhole && this.#appendedAfterSyncMs !== Infinity) this.#unflushedSinceMs = this.#appendedAfterSyncMs
     this.#onUnflushed()
   }

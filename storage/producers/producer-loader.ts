@@ -158,7 +158,7 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
   }
   const isRight = !log.integrity.isEnabled || cursor.isDamaged || agrees(log, state, known, firstOffset)
   if (isRight) state.adoptBatches(known)
-  // The mismatch may come from a damaged batch header instead of the snapshot, so have the segment examined.
+  // A damaged batch header could also cause the mismatch, so request a check of the segment.
   else log.environment.suspect(segment.pathOf(logSuffix))
   return isRight
 }

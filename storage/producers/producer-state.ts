@@ -17,7 +17,10 @@ interface DecidedTransaction {
   readonly markerOffset: number
 }
 
-/** A whole ProducerState as JSON values. Unlike a snapshot, it has all recent batches and the ended transactions. */
+/**
+ * A whole ProducerState as JSON values. Unlike a producer snapshot, it includes all recent batches of each producer,
+ * and the transactions that have ended.
+ */
 export interface DumpedProducers {
   readonly entries: readonly (readonly number[])[]
   readonly decided: readonly (readonly [firstOffset: number, markerOffset: number])[]

@@ -8,7 +8,8 @@ import type { FolderLane, QueuedOperation } from './write-queue.js'
 
 const SEGMENT_FILE = /\d{20}\.(log|index|timeindex|txnindex)$/
 /**
- * Matches deleted files, the temporary files of `replaceFileAsync`, and seals. Appends need not wait for these files.
+ * Matches the files whose operations need not delay appends: deleted files, the temporary files of `replaceFileAsync`,
+ * and `.crc` checksum files.
  */
 const HOUSEKEEPING_FILE = /\.(deleted|async\.tmp|crc)$/
 
@@ -52,7 +53,7 @@ export class FileState {
   #append: (QueuedOperation & { readonly pieces: Piece[] }) | null = null
   /** The number of queued operations on this file. */
   #changes = 0
-  /** Whether this file's last queued operation was housekeeping. See `WriteQueue.addAside`. */
+  /** Whether this file's last queued operation was one that appends may overtake. See `WriteQueue.addAside`. */
   #wasAside = false
   #isInlineReserved = false
 
@@ -227,8 +228,8 @@ export class FileState {
 
   #writeTo(file: File, pieces: readonly Piece[], writer: GroupWriter | null): Promise<void> {
     const { threads, now, isFast } = this.#context
-    // Another program may have shortened a segment or an index, or replaced an index with a longer one. Restore the
-    // expected size and continue. The repair later finds the hole or the wrong entries.
+    // Another program may have shortened a segment or an index, or replaced an index with a longer one. Resize the file
+    // to the expected size and continue. A later check finds the missing bytes or wrong entries, and repairs them.
     const isRepairable =
       file.size < pieces[0]!.position || (file.size > pieces[0]!.position && file.path.endsWith('index'))
     if (isRepairable && SEGMENT_FILE.test(file.path)) {
@@ -298,7 +299,7 @@ export class FileState {
   /** Queues a rename within the folder. `replaced` is an existing file with the new name, which is overwritten. */
   rename(to: string, replaced: FileState | undefined): void {
     const { name } = this.stored
-    // Tolerate a missing file that is being deleted: an operator may have removed it.
+    // When we rename a file to `.deleted`, it is no error if the file is missing: an operator may have removed it.
     const mayBeMissing = to.endsWith(deletedSuffix)
     const rename = async (): Promise<void> => {
       replaced?.stored.name.lose()
@@ -341,7 +342,8 @@ export class FileState {
   #add(operation: QueuedOperation, bytes: number, name = this.name): void {
     const { queue } = this.#context
     const isAside = HOUSEKEEPING_FILE.test(name)
-    // Appends normally overtake queued housekeeping. But wait here, because the housekeeping is for this same file.
+    // Appends may normally overtake queued cleanup, such as a rename to `.deleted`. But this operation must wait,
+    // because the queued cleanup concerns the same file.
     if (this.#wasAside && !isAside) queue.after(this.#lane, this.#lane)
     if (isAside) queue.addAside(this.#lane, operation, bytes)
     else queue.add(this.#lane, operation, bytes)

@@ -12,7 +12,10 @@ export interface QueueContext {
   readonly queue: WriteQueue
   readonly cache: ReadCache
   readonly buffers: BufferSource | null
-  /** Lets logs share syncs of the file system. It is null until the directory shuts down with many unsynced logs. */
+  /**
+   * Replaces the syncs of single logs with one sync of the file system. It is set only during a shutdown with many
+   * unsynced logs.
+   */
   readonly sharedSync: SharedSync | null
   /** Monotonic time, ms. */
   readonly now: () => number
@@ -20,7 +23,7 @@ export interface QueueContext {
   readonly wallTime: () => number
   /** Whether reads must throw ColdRead instead of blocking on the disk. */
   readonly mustNotWait: boolean
-  /** Whether the event loop may read bytes that are in the page cache directly. Otherwise threads do all reads. */
+  /** Whether the event loop may itself read bytes that are in the page cache. If not, threads do all reads. */
   readonly usesPageCache: boolean
   /** Whether the device is currently fast enough for appends to run on the event loop. */
   readonly isFast: boolean

@@ -65,7 +65,8 @@ export class QueuedDisk implements Disk {
       return file.read(0, file.size)
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error
-      // If another program has deleted or cut the file, forget its name, so that the next attempt sees it as missing.
+      // If another program has deleted or shortened the file, remove it from our view of the folder, so that the next
+      // attempt to read it finds it missing.
       const state = this.#file(path)
       const forget = (failure: unknown): void => {
         if (!isMissing(failure) && !(failure as { isShortRead?: boolean }).isShortRead) throw failure

@@ -107,9 +107,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   }
 
   /**
-   * Stops the event loop from reading cached pages if the file system is remote. On NFS and FUSE, even mmap, read and
-   * sendfile of cached pages may contact the server. A stalled server would then block the event loop, which the mode
-   * 'queued' must prevent.
+   * If the file system is remote, moves all reads off the event loop, even reads of cached pages. On NFS and FUSE,
+   * mmap, read and sendfile may contact the server even for cached pages. A stalled server would then block the event
+   * loop, which the I/O mode 'queued' must prevent.
    */
   async #checkFileSystem(): Promise<void> {
     // Ignore an error, because the next read or write reports it.

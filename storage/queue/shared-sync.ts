@@ -1,13 +1,14 @@
 import { type Deferred, deferred } from '../control-flow.js'
 
 /**
- * Replaces many syncs of files and folders by a few syncs of their whole file system. Each caller waits for a sync that
- * begins after its call, so a log still syncs its contents, names and epochs in that order. If a shared sync fails, all
- * callers sync their own files instead, which shows whether the error concerns our files or another program's.
+ * Replaces many syncs of files and folders with a few syncs of their whole file system. Each caller waits for a sync
+ * that begins after its call. This preserves the order of a log's syncs: first its segments, then its folder, then its
+ * epoch file. If a shared sync fails, the error may concern another program's files. Each caller then syncs its own
+ * files to find out.
  */
 export class SharedSync {
   readonly #syncAll: () => Promise<boolean>
-  /** The callers of the next sync; null if there are none. */
+  /** The result of the next sync, which has not begun yet; null if nobody waits for one. */
   #next: Deferred<boolean> | null = null
   #isRunning = false
   #hasFailed = false

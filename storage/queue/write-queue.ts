@@ -35,8 +35,8 @@ export class FolderLane {
   /** The most recent barrier that this lane had to wait for. */
   barrier: Promise<void> | null = null
   /**
-   * A second lane for the folder's housekeeping, which its appends may overtake. It is null until it is first needed.
-   * See `WriteQueue.addAside`.
+   * A second queue for the folder's cleanup, such as renames of expired segments. Appends may overtake the operations
+   * in it. It is null until it is first needed. See `WriteQueue.addAside`.
    */
   aside: FolderLane | null = null
 
@@ -154,13 +154,13 @@ export class WriteQueue {
     barrier.then(pass, pass)
   }
 
-  /** Resolves when all operations currently in the lane have completed, including its housekeeping. */
+  /** Resolves when all operations now queued for the folder are done, including those added with `addAside`. */
   whenWritten(lane: FolderLane): Promise<unknown> {
     const appended = this.whenAppended(lane)
     return lane.aside?.first == null ? appended : handled(Promise.all([appended, this.whenAppended(lane.aside)]))
   }
 
-  /** Like `whenWritten`, but without the housekeeping. */
+  /** Like `whenWritten`, but does not wait for the operations that were added with `addAside`. */
   whenAppended(lane: FolderLane): Promise<void> {
     if (this.failure !== null) return handled(Promise.reject(this.failure))
     return lane.last === null ? done : (lane.last.ended ??= newOutcome()).promise

@@ -29,15 +29,15 @@ const EMPTY: AbortedDigest = { count: 0, checksum: 0 }
  * ```
  */
 export class AbortedIndex {
-  /** The digest of all entries. For a file that existed before, `verify` computes it. */
+  /** The count and checksum of all entries. If the file already existed when it was opened, `verify` sets this. */
   digest = EMPTY
   readonly #home: IndexOwner
   readonly #baseOffset: number
   #file: File | null = null
   #isDirty = false
   /**
-   * The digest's checksum at the end of each chunk, so that a read can detect a changed chunk. It is null until the
-   * digest is known.
+   * For each chunk of the file, the checksum of all entries up to the chunk's end. Reads use these checksums to detect
+   * that a chunk has changed. It is null until they have been computed.
    */
   #checksums: number[] | null = null
 
@@ -48,7 +48,8 @@ export class AbortedIndex {
 
   append(transaction: AbortedTransaction): void {
     const entry = encodeEntry(transaction)
-    // Start a new digest only if we have none. If somebody has emptied the file, the old digest must reveal that.
+    // Start the checksums from zero only if none are known yet. If another program has emptied the file, we need the
+    // old checksums to detect that.
     if (this.#checksums === null && this.#open().size === 0) this.#restart()
     this.#open().appendFrom(entry, 0, ENTRY_BYTES)
     this.#count(entry, 0)
@@ -113,7 +114,7 @@ export class AbortedIndex {
     this.#home.disk.replaceFile(this.#home.pathOf(txnIndexSuffix), Buffer.concat(entries))
   }
 
-  /** Computes the digest anew, from buffers that each begin with an entry. */
+  /** Recomputes the digest (count and checksum) from `entries`. Each buffer holds one index entry at its start. */
   #restart(entries: readonly Buffer[] = []): void {
     this.digest = EMPTY
     this.#checksums = []
@@ -127,7 +128,7 @@ export class AbortedIndex {
     this.#checksums[chunk] = this.digest.checksum
   }
 
-  /** Throws DamageError unless the chunk has the entries that were written or verified. */
+  /** Throws DamageError if this chunk of the file has changed since we wrote or verified it. */
   #expectUnchanged(chunk: Buffer, number: number, bytes: number): void {
     if (this.#checksums === null) return
     let checksum = this.#checksums[number - 1] ?? 0

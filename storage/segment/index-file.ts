@@ -36,7 +36,7 @@ export class IndexFile {
   readonly #pageEntries: number
   #file: File | null = null
   #owner = 0
-  /** One more than the highest page number that was loaded for `#owner`. */
+  /** One more than the highest page number that this file has loaded into the cache under its key `#owner`. */
   #pageCount = 0
   #stored = -1
   #pending: Buffer = noBytes

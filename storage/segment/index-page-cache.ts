@@ -25,7 +25,7 @@ export class IndexPageCache {
     return (this.#nextOwner += 1)
   }
 
-  /** Frees the pages 0 to `pageCount - 1` of an owner id that is no longer used. */
+  /** Frees the cached pages 0 to `pageCount - 1` of an index file. `owner` is the file's old cache key. */
   release(owner: number, pageCount: number): void {
     this.#lastKey = -1
     for (let page = 0; page < pageCount; page++) this.#pages.delete(owner * PAGES_PER_OWNER + page)

@@ -82,7 +82,10 @@ export class Segment implements IndexOwner {
   damage = NO_DAMAGE
   /** Whether another program has removed the log file. */
   isLost = false
-  /** This segment's entry in the integrity record, which may not be written yet. Null while the segment can change. */
+  /**
+   * The size, max timestamp and digest (checksum) that the `integrity-checkpoint` file has, or will get, for this
+   * segment. Null while the segment can change.
+   */
   recorded: RecordedSegment | null = null
   readonly #environment: LogEnvironment
   readonly #place: LogPlace
@@ -102,7 +105,7 @@ export class Segment implements IndexOwner {
   #maxTimestamp = Number.NaN
   #maxTimestampOffset = -1
   #firstTimestamp = Number.NaN
-  /** Whether the ends of the indexes were written by this process, or have been compared with the batches. */
+  /** Whether the last index entries can be trusted: this process wrote them, or has checked them against the log. */
   #areEndsChecked: boolean
   /** Whether this process has written all entries of the offset index. */
   #isIndexOwn: boolean
@@ -166,12 +169,15 @@ export class Segment implements IndexOwner {
     this.createFiles()
   }
 
-  /** Whether the log file is damaged, and not only what is derived from it. */
+  /** Whether the `.log` file itself is damaged. False if only the transaction index or the producer state is wrong. */
   get needsRewrite(): boolean {
     return this.damage.length > 0 && this.damage[0]!.kind !== 'derived'
   }
 
-  /** Returns `recorded`, and sets it if necessary. Call this only for a closed segment. Never reads. */
+  /**
+   * Returns this segment's entry for the `integrity-checkpoint` file. If there is no entry yet, creates one from the
+   * values in memory, without reading the disk. Call this only for a closed segment.
+   */
   record(): RecordedSegment {
     const isKnown = this.damage.length === 0 && !Number.isNaN(this.#maxTimestamp)
     return (this.recorded ??= { size: this.size, maxTimestamp: isKnown ? this.#maxTimestamp : null, digest: null })
@@ -267,8 +273,8 @@ export class Segment implements IndexOwner {
 
   /**
    * Finds the first batch whose last offset is at least `offset`, and stores it in `into`. Returns false if there is
-   * none. Throws DamageError if it finds new damage, and LogError if it reaches known damage. A batch after a gap
-   * counts as damaged if it reaches `endOffset`.
+   * none. Throws DamageError if it finds new damage, and LogError if it reaches known damage. `endOffset` is where the
+   * segment's offsets end. A batch that follows a gap and extends beyond that end counts as damaged.
    */
   find(offset: number, into: FoundBatch, endOffset = Infinity): boolean {
     const damage = this.damage.length === 0 ? undefined : this.damage.find(({ toOffset }) => toOffset > offset)
@@ -291,7 +297,7 @@ export class Segment implements IndexOwner {
     return false
   }
 
-  /** Returns a cursor for finding `offset` in a damaged segment. It covers only the intact batches before `next`. */
+  /** Returns a cursor for finding `offset` in a damaged segment. The cursor stops before the damaged part `next`. */
   #cursorBefore(next: Damage | undefined, offset: number): HeaderCursor {
     const start = this.damage.findLast(({ toOffset }) => toOffset <= offset)?.endPosition ?? 0
     const end = next?.position ?? this.size
@@ -311,7 +317,10 @@ export class Segment implements IndexOwner {
     return next
   }
 
-  /** Returns a cursor at or before the batch that contains `offset`. Rebuilds the indexes if their entry is wrong. */
+  /**
+   * Returns a cursor at or before the batch that contains `offset`. If the offset index points at a wrong position,
+   * rebuilds the indexes first.
+   */
   #cursorNear(offset: number): HeaderCursor {
     const cursor = this.#cursorByIndex(offset)
     if (cursor !== null) return cursor
@@ -325,7 +334,7 @@ export class Segment implements IndexOwner {
     return slot < 0 ? this.#cursorAt(0) : this.#cursorAtEntry(slot)
   }
 
-  /** Returns a cursor at the batch of an entry of the offset index; null if there is no such batch. */
+  /** Returns a cursor at the batch to which the offset index entry `slot` points; null if the entry is wrong. */
   #cursorAtEntry(slot: number): HeaderCursor | null {
     const indexedOffset = this.offsetIndex.offsetAt(slot)
     const position = this.offsetIndex.positionAt(slot)
@@ -335,7 +344,10 @@ export class Segment implements IndexOwner {
     return cursor
   }
 
-  /** Returns a position from which to scan for `offset`. It is 0 if the index is wrong there. Changes no index. */
+  /**
+   * Returns a position from which to scan for `offset`. If the index entry is wrong, returns 0 and does not repair the
+   * index.
+   */
   positionBefore(offset: number): number {
     return this.#isIndexOwn ? this.offsetIndex.lookup(offset) : (this.#cursorByIndex(offset)?.position ?? 0)
   }
@@ -382,8 +394,8 @@ export class Segment implements IndexOwner {
   }
 
   /**
-   * Compares the last entries of the sealed indexes with the last batches, and returns the suffix of an index that is
-   * wrong. A time index that has lost its end would make retention delete the segment too early.
+   * Compares the last index entries of a closed segment with its last batches. Returns the file suffix of an index that
+   * is wrong, or null. A time index that has lost its last entries would make retention delete the segment too early.
    */
   #findWrongEnd(): string | null {
     const { count, lastTimestamp } = this.timeIndex
@@ -396,7 +408,10 @@ export class Segment implements IndexOwner {
     return count === 0 || this.#isTimeEntryRight(count - 1) ? null : timeIndexSuffix
   }
 
-  /** Rebuilds both indexes, because the one with this suffix is wrong. Throws ColdRead if it must not block. */
+  /**
+   * Rebuilds the offset index and the time index. `suffix` names the index that was found to be wrong. If the caller
+   * must not block, throws ColdRead instead.
+   */
   #repairIndexes(suffix: string): void {
     const path = this.pathOf(suffix)
     if (this.#environment.io.mustNotWait) {

@@ -41,8 +41,8 @@ export function setAllAside(state: LogState, cause: SetAsideCause, startOffset =
 }
 
 /**
- * Keeps closed segments for export (sets them aside) before they are deleted or replaced. The last of the segments ends
- * at or before `endOffset`.
+ * Keeps a copy of closed segments that are about to be deleted or replaced, so that an operator can export them. The
+ * last of the segments ends at or before `endOffset`.
  */
 export function setSegmentsAside(
   state: LogState,

@@ -85,7 +85,7 @@ function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: st
     try {
       if (!isLinked) yield* copyFile(calls, from, to, copy?.position ?? 0)
     } catch (error) {
-      // Another program has deleted the segment, so there is nothing to keep. That is no failure of the disk.
+      // If another program has deleted the segment, there is nothing to keep. Do not treat that as a disk failure.
       if (isMissing(error) && !(yield* done(calls.list(folder))).includes(name)) continue
       throw error
     }

@@ -38,7 +38,7 @@ function lacksFolderSync(error: unknown): boolean {
 
 class NodeDisk implements Disk {
   readonly #table: FileTable
-  /** The descriptors of the native locks, by the folder of their file. */
+  /** The file descriptors that hold the operating system's file locks, keyed by the locked directory. */
   readonly #locks = new Map<string, number | undefined>()
 
   constructor(openFilesMax: number) {

@@ -40,8 +40,8 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   static async openAsync(table: FileTable, path: string, flags: number): Promise<NodeFile> {
-    // Try to create the file exclusively first. A new file is known to be empty, which saves the `fstat` in a thread.
-    // Ignore any error here: the normal open below reports it if it matters.
+    // First try to create the file with O_EXCL. If that succeeds, the file is empty, so we need no `fstat` for its
+    // size. Ignore any error here: if it matters, the normal open below fails too.
     const mayBeNew = (flags & fs.constants.O_CREAT) !== 0
     const created = mayBeNew ? await openOffLoop(path, flags | fs.constants.O_EXCL).catch(() => null) : null
     if (created !== null) return new NodeFile(table, path, flags, created, 0)

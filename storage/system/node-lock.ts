@@ -18,7 +18,7 @@ export interface FileLocks {
 }
 
 export interface NodeLock extends Lock {
-  /** The descriptor that holds a native lock. */
+  /** The file descriptor that holds the lock, if it is a file lock of the operating system. */
   readonly descriptor?: number
 }
 
