@@ -5,6 +5,7 @@ import { Failure, Status, usage } from '../kafka-client/failure.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { printable } from '../runtime/text.js'
 import { remoteRegistry } from '../serde/registry/remote-registry.js'
+import { CLUSTER_NAME_LENGTH_MAX, parseClusterName } from '../services/console/cluster-name.js'
 import { CLIENT, startConsole } from '../services/console/server.js'
 import { type ConsoleIdentity, User } from '../services/console/user.js'
 import { isLoopback, parseAddress } from '../services/http/address.js'
@@ -20,6 +21,7 @@ export interface ConsoleFlags {
   readonly commandConfig?: string
   readonly mskIam?: string
   readonly readOnly?: boolean
+  readonly clusterName?: string
 }
 
 /** Runs until a signal stops it. Resolves with the exit status. */
@@ -47,6 +49,10 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   const target = await resolveTarget(named, withoutVariablesIfNamed(named, process.env), CLIENT.timeoutMs)
   const { properties, settings: given, commandConfig, profile } = target
   const settings = properties.has('client.id') ? given : { ...given, ...CLIENT }
+  const clusterName = parseClusterName(
+    flags.clusterName ?? profile?.slice(0, CLUSTER_NAME_LENGTH_MAX),
+    '--cluster-name',
+  )
   const remote = await target.registry()
   const access = { settings, registry: remote && remoteRegistry(remote, signal) }
   const identity: ConsoleIdentity = {
@@ -63,7 +69,7 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   const token = chosen ?? (needsToken ? randomBytes(18).toString('base64url') : null)
   const { logger } = await createLogger('warn', undefined)
   const options = { login: { identity, token }, tls: null, hasRegistry: remote !== null, nodeId: null, isReadOnly }
-  const server = await startConsole({ ...address, ...options, logger })
+  const server = await startConsole({ ...address, ...options, clusterName, logger })
   const stopped = new Promise(resolve => onSignals(['SIGINT', 'SIGTERM', 'SIGHUP'], resolve))
   const about = profile === null ? '' : ` for profile ${profile}`
   say(`console on ${server.url}${about}${token === chosen ? '' : `\nlog in with the token ${token}`}`)

@@ -257,6 +257,7 @@ function addConsole(program: Command): void {
     .option('--command-config <file>', "client configs for TLS and SASL, as for Kafka's tools")
     .option('--msk-iam <region>', 'authenticate to Amazon MSK with IAM in this region; auto detects the region')
     .option('--read-only', 'refuse all changes')
+    .option('--cluster-name <name>', "the cluster name to show on every page; default: the profile's name")
     .action(async (address: string | undefined, flags: ConsoleFlags) => {
       const { runConsole } = await import('./console.js')
       process.exitCode = await runConsole(address, flags)

@@ -14,6 +14,7 @@ const SESSION = {
   hasRegistry: true,
   nodeId: 1,
   isReadOnly: false,
+  clusterName: 'prod',
 } as const
 
 export const screen = new FakeNode('main')

@@ -1,4 +1,6 @@
+import type { ClusterInfo } from '#src/services/console/api/cluster/types.js'
 import { SESSION_PATH } from '../ui/api.js'
+import { ClusterContext } from '../ui/cluster.js'
 import { ErrorNotice, Page, useData } from '../ui/index.js'
 import { Toasts } from '../ui/notice.js'
 import { usePath } from '../ui/router.js'
@@ -8,7 +10,7 @@ import { AreaView, areaAt } from './areas.js'
 import { Login } from './login.js'
 import { Sidebar } from './sidebar.js'
 
-/** Each login and logout discards all components, so that no data of the previous user remains. */
+/** Signing in or out discards all components, so that no data of the previous user remains. */
 export function App() {
   const { key, hasExpired } = useStore(credentials)
   return <Frame key={`${key} ${hasExpired}`} hasExpired={hasExpired} />
@@ -16,7 +18,6 @@ export function App() {
 
 function Frame({ hasExpired }: { hasExpired: boolean }) {
   const { data: session, error, reload } = useData<SessionInfo>(SESSION_PATH)
-  const area = areaAt(usePath())
   if (session === undefined) {
     if (error === undefined) return <p class="splash">Ottla</p>
     return (
@@ -29,17 +30,24 @@ function Frame({ hasExpired }: { hasExpired: boolean }) {
   }
   return (
     <SessionContext.Provider value={session}>
-      {session.login === 'none' || session.isLoggedIn ? (
-        <div class="frame">
-          <Sidebar current={area} />
-          <main>
-            <AreaView key={area.path} area={area} />
-            <Toasts />
-          </main>
-        </div>
-      ) : (
-        <Login hasExpired={hasExpired} />
-      )}
+      {session.login === 'none' || session.isLoggedIn ? <SignedIn /> : <Login hasExpired={hasExpired} />}
     </SessionContext.Provider>
+  )
+}
+
+function SignedIn() {
+  const area = areaAt(usePath())
+  // Poll, because an upgrade changes the version, and a failover can put another cluster behind the same address.
+  const { data: cluster } = useData<ClusterInfo>('/api/cluster', { pollMs: 15_000 })
+  return (
+    <ClusterContext.Provider value={cluster}>
+      <div class="frame">
+        <Sidebar current={area} />
+        <main>
+          <AreaView key={area.path} area={area} />
+          <Toasts />
+        </main>
+      </div>
+    </ClusterContext.Provider>
   )
 }

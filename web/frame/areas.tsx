@@ -16,6 +16,12 @@ export const AREAS: readonly Area[] = [
   { path: '/topics', title: 'Topics', icon: 'topics', load: () => import('../views/topics/index.js') },
   { path: '/messages', title: 'Messages', icon: 'messages', load: () => import('../views/messages/index.js') },
   { path: '/groups', title: 'Groups', icon: 'groups', load: () => import('../views/groups/index.js') },
+  {
+    path: '/transactions',
+    title: 'Transactions',
+    icon: 'transactions',
+    load: () => import('../views/transactions/index.js'),
+  },
   { path: '/schemas', title: 'Schemas', icon: 'schemas', load: () => import('../views/schemas/index.js') },
   { path: '/configs', title: 'Configs', icon: 'configs', load: () => import('../views/configs/index.js') },
   { path: '/access', title: 'Access', icon: 'access', load: () => import('../views/access/index.js') },

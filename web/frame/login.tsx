@@ -3,9 +3,10 @@ import { SESSION_PATH } from '../ui/api.js'
 import { api, Card, Form, Notice, Page, TextField, useSession } from '../ui/index.js'
 import { setKey } from '../ui/session.js'
 
-/** The login form. It leaves the URL unchanged, so a shared link opens after the login. */
+/** The sign-in form. It leaves the URL unchanged, so a shared link opens once the user has signed in. */
 export function Login({ hasExpired }: { hasExpired: boolean }) {
-  const usesToken = useSession().login === 'token'
+  const { login, clusterName } = useSession()
+  const usesToken = login === 'token'
   const [username, setUsername] = useState('')
   const [secret, setSecret] = useState('')
   useLayoutEffect(() => document.querySelector('input')?.focus(), [])
@@ -16,10 +17,15 @@ export function Login({ hasExpired }: { hasExpired: boolean }) {
   return (
     <main class="entrance">
       <span class="brand">Ottla</span>
-      <Page title="Log in" description={usesToken ? 'This console needs a token.' : 'Use your Kafka account.'}>
-        {hasExpired && <Notice>Your session has ended. Log in again to continue.</Notice>}
+      <Page title="Sign in" description={usesToken ? 'This console needs a token.' : 'Use your Kafka credentials.'}>
+        {clusterName !== null && (
+          <p>
+            Cluster <strong>{clusterName}</strong>
+          </p>
+        )}
+        {hasExpired && <Notice>Your session has ended. Sign in again to continue.</Notice>}
         <Card>
-          <Form submitLabel="Log in" onSubmit={logIn}>
+          <Form submitLabel="Sign in" onSubmit={logIn}>
             {!usesToken && (
               <TextField label="User name" autocomplete="username" required value={username} onChange={setUsername} />
             )}

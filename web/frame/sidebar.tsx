@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import { SESSION_PATH } from '../ui/api.js'
+import { useCluster } from '../ui/cluster.js'
 import { api, Badge, Button, Icon, useSession } from '../ui/index.js'
 import { focusHeading } from '../ui/layout.js'
 import { setKey } from '../ui/session.js'
@@ -7,7 +8,7 @@ import { useStore } from '../ui/store.js'
 import { switchTheme, theme } from '../ui/theme.js'
 import { AREAS, type Area } from './areas.js'
 
-/** Logs out without waiting for the server. If the request fails, the server's session expires by its timeout. */
+/** Signs out without waiting for the server. If the request fails, the server's session expires by its timeout. */
 function logOut(): void {
   api('DELETE', SESSION_PATH).catch(() => {})
   setKey(null)
@@ -25,7 +26,11 @@ export function Sidebar({ current }: { current: Area }) {
       </button>
       <div class="sidebar-head">
         <span class="brand">Ottla</span>
-        {nodeId !== null && <span class="hint">node {nodeId}</span>}
+        {nodeId !== null && (
+          <span class="hint" title="The broker that serves this console">
+            Broker {nodeId}
+          </span>
+        )}
         <Button
           kind="quiet"
           icon={isOpen ? 'close' : 'menu'}
@@ -34,6 +39,7 @@ export function Sidebar({ current }: { current: Area }) {
           onClick={() => setOpen(!isOpen)}
         />
       </div>
+      <Cluster />
       <nav aria-label="Main">
         {AREAS.map(area => (
           <a
@@ -49,16 +55,29 @@ export function Sidebar({ current }: { current: Area }) {
       </nav>
       <div class="sidebar-foot">
         {isReadOnly && <Badge tone="info">Read-only</Badge>}
-        {user && <span class="hint">Logged in as {user}</span>}
+        {user && <span class="hint">Signed in as {user}</span>}
         <Button kind="quiet" icon="theme" onClick={switchTheme}>
           {isDark ? 'Light theme' : 'Dark theme'}
         </Button>
         {login !== 'none' && (
           <Button kind="quiet" icon="logout" onClick={logOut}>
-            Log out
+            Sign out
           </Button>
         )}
       </div>
     </header>
+  )
+}
+
+function Cluster() {
+  const { name, id, version } = useCluster()
+  return (
+    <section class="cluster" aria-label="Cluster">
+      {name !== null && <strong>{name}</strong>}
+      <span class={id === null ? undefined : 'mono'} title="Cluster id">
+        {id ?? 'Cluster id unknown'}
+      </span>
+      <span>{version ?? 'Version unknown'}</span>
+    </section>
   )
 }

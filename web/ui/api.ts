@@ -22,7 +22,7 @@ export async function api<T = unknown>(method: Method, path: string, body?: unkn
   if (method !== 'GET') headers.set('content-type', 'application/json')
   const unreachable = (): never => {
     signal?.throwIfAborted()
-    throw new RequestError(0, 'Cannot reach the server of the console.')
+    throw new RequestError(0, "Cannot reach the console's server.")
   }
   const response = await fetch(path, { method, headers, body: JSON.stringify(body), signal }).catch(unreachable)
   const text = await response.text().catch(unreachable)

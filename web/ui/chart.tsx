@@ -17,17 +17,21 @@ interface ChartProps {
   /** The lines to draw, at most three. */
   series: readonly Series[]
   format?(value: number): string
+  /** The y axis reaches at least this value. Lower it for values that are usually fractions. */
+  axisTop?: number
+  /** A sentence below the chart, such as what its values cover. */
+  note?: string
 }
 
 /** A line chart over time. Its caption shows the values under the pointer, or else the latest values. */
-export function Chart({ label, times, series, format = formatNumber }: ChartProps) {
+export function Chart({ label, times, series, format = formatNumber, axisTop = 4, note }: ChartProps) {
   const box = useRef<HTMLDivElement>(null)
   const [plot, setPlot] = useState<Plot | 'failed' | null>(null)
   const [pointed, setPointed] = useState<number | null>(null)
   const colors = useStore(theme)
   useEffect(() => {
     const gone = new AbortController()
-    const options = { lines: series.length, format, onPoint: setPointed, signal: gone.signal }
+    const options = { lines: series.length, format, axisTop, onPoint: setPointed, signal: gone.signal }
     import('./plot.js').then(
       ({ createPlot }) => box.current !== null && !gone.signal.aborted && setPlot(createPlot(box.current, options)),
       () => setPlot('failed'),
@@ -51,6 +55,7 @@ export function Chart({ label, times, series, format = formatNumber }: ChartProp
         {plot === 'failed' && <span>Reload the page to see the chart.</span>}
       </figcaption>
       <div class="plot" ref={box} role="img" aria-label={label} />
+      {note && <p class="hint">{note}</p>}
     </figure>
   )
 }

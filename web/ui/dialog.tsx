@@ -1,6 +1,7 @@
 import type { VNode } from 'preact'
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { messageOf } from './api.js'
+import { useCluster } from './cluster.js'
 import { refreshAll } from './data.js'
 import { Button, type ButtonProps, Form, type FormProps } from './form.js'
 import { restoreFocus } from './layout.js'
@@ -14,11 +15,13 @@ interface DialogProps extends Partial<FormProps> {
 
 /**
  * A modal dialog, open for as long as it is rendered. With `onSubmit` it is a form: after success it reloads the data
- * of the page and closes. It stays open if `onSubmit` throws or returns false.
+ * of the page and closes. It stays open if `onSubmit` throws or returns false. Every form names the cluster, so that
+ * nobody changes the wrong one.
  */
 export function Dialog({ title, onClose, isWide, onSubmit, submitLabel = 'Save', actions, ...form }: DialogProps) {
   const element = useRef<HTMLDialogElement>(null)
-  const titleId = useId()
+  const [titleId, clusterId] = [useId(), useId()]
+  const cluster = useCluster()
   useLayoutEffect(() => {
     const opener = document.activeElement
     element.current!.showModal()
@@ -43,8 +46,19 @@ export function Dialog({ title, onClose, isWide, onSubmit, submitLabel = 'Save',
     </>
   )
   return (
-    <dialog ref={element} class={isWide ? 'wide' : undefined} aria-labelledby={titleId} onClose={onClose}>
+    <dialog
+      ref={element}
+      class={isWide ? 'wide' : undefined}
+      aria-labelledby={titleId}
+      aria-describedby={onSubmit && clusterId}
+      onClose={onClose}
+    >
       <h2 id={titleId}>{title}</h2>
+      {onSubmit && (
+        <p id={clusterId} class={form.isDestructive ? 'dialog-cluster destructive' : 'dialog-cluster'}>
+          Cluster <strong>{cluster.name ?? cluster.id ?? 'not identified yet'}</strong>
+        </p>
+      )}
       {onSubmit ? (
         <Form {...form} submitLabel={submitLabel} onSubmit={submit} actions={buttons} />
       ) : (

@@ -5,6 +5,7 @@ const PATHS = {
   topics: 'M12 4 3 8l9 4 9-4zM3 12l9 4 9-4M3 16l9 4 9-4',
   messages: 'M3 6h18v13H3zM3 7l9 7 9-7',
   groups: 'M9 5a3 3 0 1 0 0 6 3 3 0 0 0 0-6M3 20c0-7 12-7 12 0M16 5c4 1 4 5 0 6M18 15q3 1 3 5',
+  transactions: 'M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4',
   schemas: 'M9 4C3 4 9 12 3 12c6 0 0 8 6 8M15 4c6 0 0 8 6 8-6 0 0 8-6 8',
   configs: 'M4 7h16M4 17h16M9 4v6M15 14v6',
   access: 'M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3',

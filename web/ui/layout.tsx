@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
+import { useCluster } from './cluster.js'
 import { Icon } from './icon.js'
 import { visible } from './invisible.js'
 
@@ -23,8 +24,13 @@ let isFirstPage = true
 
 /** The root of a view. A new title counts as a new page: it scrolls to the top and takes the focus. */
 export function Page({ title, description, back, tabs, actions, children }: PageProps) {
+  const { name, id, version } = useCluster()
+  // The cluster's name comes first, because a browser shows only the beginning of a tab's title.
+  const tabTitle = [name, title, id, version ?? 'Ottla'].filter(Boolean).join(' · ')
   useLayoutEffect(() => {
-    document.title = `${visible(title)} · Ottla`
+    document.title = visible(tabTitle)
+  }, [tabTitle])
+  useLayoutEffect(() => {
     if (!isFirstPage && !document.activeElement?.matches('input, select, textarea')) {
       scrollTo(0, 0)
       focusHeading()

@@ -11,13 +11,15 @@ export interface Plot {
 
 interface PlotOptions {
   readonly lines: number
+  /** The y axis reaches at least this value. */
+  readonly axisTop: number
   /** Aborting this signal destroys the plot. */
   readonly signal: AbortSignal
   format(value: number): string
   onPoint(index: number | null): void
 }
 
-export function createPlot(box: HTMLElement, { lines, signal, format, onPoint }: PlotOptions): Plot {
+export function createPlot(box: HTMLElement, { lines, axisTop, signal, format, onPoint }: PlotOptions): Plot {
   // A canvas cannot use CSS variables, so resolve each color through the element's computed style.
   const color = (name: string) => {
     box.style.color = `var(--${name})`
@@ -33,7 +35,7 @@ export function createPlot(box: HTMLElement, { lines, signal, format, onPoint }:
     cursor: { y: false, drag: { x: false, y: false } },
     scales: {
       x: { range: ({ data: [times] }) => spanOf(times) },
-      y: { range: (_plot, _min, max) => [0, Math.max(4, max * 1.15)] },
+      y: { range: (_plot, _min, max) => [0, Math.max(axisTop, max * 1.15)] },
     },
     axes: [
       {
@@ -52,7 +54,12 @@ export function createPlot(box: HTMLElement, { lines, signal, format, onPoint }:
     ],
     series: [
       {},
-      ...strokes.map(stroke => ({ stroke, width: 2, fill: stroke.replace(')', ', 0.08)'), points: { show: false } })),
+      ...strokes.map(stroke => ({
+        stroke,
+        width: 2,
+        fill: stroke.replace(')', ', 0.08)'),
+        points: { show: false, filter: findIsolated, size: 5, fill: stroke },
+      })),
     ],
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
   }
@@ -73,4 +80,10 @@ export function createPlot(box: HTMLElement, { lines, signal, format, onPoint }:
 function spanOf(times: ArrayLike<number>): [number, number] {
   const last = times[times.length - 1] ?? Date.now()
   return [Math.min(times[0] ?? last, last - SPAN_MS_MIN), last]
+}
+
+/** Finds the values that have a gap on both sides. They need a dot, because no line reaches them. */
+function findIsolated({ data }: uPlot, line: number): number[] {
+  const isKnown = (at: number) => typeof data[line]![at] === 'number'
+  return Array.from(data[0], (_, at) => at).filter(at => isKnown(at) && !isKnown(at - 1) && !isKnown(at + 1))
 }

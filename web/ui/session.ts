@@ -10,6 +10,7 @@ export interface SessionInfo {
   /** The id of the node that serves the console. Null for the standalone `ottla console`. */
   readonly nodeId: number | null
   readonly isReadOnly: boolean
+  readonly clusterName: string | null
 }
 
 /** The session key. It is kept in localStorage, because browsers would send a cookie to every port of the host. */

@@ -44,5 +44,10 @@ export const consoleOptions = {
     'The secret with which people sign in to the console of a node without SASL. Not in Kafka.',
     OWN,
   ),
+  'console.cluster.name': string(
+    null,
+    'The cluster name that the console shows on every page, also before sign-in. At most 64 characters. Not in Kafka.',
+    OWN,
+  ),
   'console.read.only': boolean(false, 'The console refuses all changes. Not in Kafka.', OWN),
 }

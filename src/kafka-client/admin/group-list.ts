@@ -1,12 +1,8 @@
 /** Lists all groups of a cluster and their lag, with a few requests to each broker. */
 import { ErrorCode, errorName } from '#protocol/errors.js'
-import { ConsumerGroupDescribe } from '#protocol/messages/consumer-group-describe.js'
-import { DescribeGroups } from '#protocol/messages/describe-groups.js'
 import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
-import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
-import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches, groupBy, sortedBy } from '../../base/lists.js'
 import type { ApiOutcome } from '../failure.js'
@@ -79,24 +75,6 @@ export async function readOffsetMetadata(survey: Survey, { group, coordinator }:
   const found = response?.groups[0] ?? response
   if (found === null || !isComplete(survey, [found])) return []
   return found.topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata))
-}
-
-/** Counts each group's members. Omits a group if its coordinator does not describe it. */
-export async function memberCounts(survey: Survey, groups: readonly ListedGroup[]): Promise<Map<string, number>> {
-  const describe = ({ type, coordinator }: ListedGroup, groupIds: readonly string[]) => {
-    const request = { groupIds, includeAuthorizedOperations: false }
-    if (type === 'consumer') return survey.ask(coordinator, ConsumerGroupDescribe, request)
-    if (type === 'share') return survey.ask(coordinator, ShareGroupDescribe, request)
-    if (type === 'streams') return survey.ask(coordinator, StreamsGroupDescribe, request)
-    return survey.ask(coordinator, DescribeGroups, { groups: groupIds })
-  }
-  const active = groups.filter(({ state }) => state !== 'Empty')
-  const counts = await inBatches(active, async (first, names) => {
-    const described = [...((await describe(first, names))?.groups ?? [])]
-    return described.filter(one => isComplete(survey, [one])).map(one => [one.groupId, one.members.length] as const)
-  })
-  for (const { group, state } of groups) if (state === 'Empty') counts.set(group, 0)
-  return counts
 }
 
 /** Calls `read` for batches of groups that have the same type and coordinator, and merges the results. */

@@ -6,7 +6,18 @@ import { HttpError } from '../../base/http.js'
 import type { HttpRequest, HttpResponse, Route } from '../http/route.js'
 
 /** The paths that serve index.html. They must match AREAS in web/frame/areas.tsx. */
-const PAGE_PATHS = ['/', '/topics', '/messages', '/groups', '/schemas', '/configs', '/access', '/nodes', '/timeline']
+const PAGE_PATHS = [
+  '/',
+  '/topics',
+  '/messages',
+  '/groups',
+  '/transactions',
+  '/schemas',
+  '/configs',
+  '/access',
+  '/nodes',
+  '/timeline',
+]
 const PAGE = 'index.html'
 
 const CONTENT_TYPES: Readonly<Record<string, string>> = {

@@ -5,12 +5,12 @@ import type { HttpRequest, HttpResponse } from '../http/route.js'
 import type { ConsoleRoute } from './route.js'
 import type { User } from './user.js'
 
-/** Producing a record is not an administrative change. */
+/** Requests to this path are not audited, because producing a record is not an administrative change. */
 const PRODUCE_PATH = '/api/messages'
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** How the requests under each path name their object. No other field is logged, because it may be a password. */
+/** The request fields that name the changed resource, by path. Other fields are not logged: they may be passwords. */
 const OBJECTS: readonly (readonly [pathPrefix: string, namesOf: (fields: Fields) => Fields])[] = [
   ['/api/topic', ({ topic }) => ({ topic })],
   ['/api/subject', ({ subject }) => ({ subject })],
@@ -25,8 +25,8 @@ const OBJECTS: readonly (readonly [pathPrefix: string, namesOf: (fields: Fields)
 ]
 
 /**
- * Logs a request that may change the cluster, when its response is ready. The change itself gets its own line, but
- * brokers see it come from the console's host. Only this line has the address of the browser.
+ * Writes an audit log line for a console request that may change the cluster, once the response is ready. The broker
+ * also logs the change, but with the console's address. Only the line written here has the browser's address.
  */
 export async function auditConsoleRequest(
   log: Pick<AuditLog, 'write'> | undefined,
@@ -53,9 +53,10 @@ export async function auditConsoleRequest(
 async function objectOf({ method, path }: ConsoleRoute, request: HttpRequest, user: User | null): Promise<string> {
   const [, namesOf] = OBJECTS.find(([prefix]) => path.startsWith(prefix)) ?? []
   if (namesOf === undefined) return 'cluster'
-  // Look only where the route does, so that a client cannot have another object logged than the one it changes.
+  // Read the resource's name from the same place as the route: the query or the body. Otherwise a client could change
+  // one resource and have a different one logged.
   const isInQuery = method === 'DELETE' || path.startsWith('/api/subject')
-  // Do not spend memory on the body of a client that has not logged in.
+  // To save memory, do not read the request body unless the client has signed in.
   const readBody = () => (user === null ? null : request.json().catch(() => null))
   const fields = isInQuery ? Object.fromEntries(request.query) : Object(await readBody())
   const names = Object.entries(namesOf(fields)).filter(

@@ -87,7 +87,7 @@ function readSessionKey(request: HttpRequest): string {
 
 async function readCredentials(request: HttpRequest): Promise<Credentials> {
   if (!(Number(request.header('content-length')) <= LOGIN_BYTES_MAX)) {
-    throw new HttpError(413, `a login needs a Content-Length of at most ${LOGIN_BYTES_MAX} bytes`)
+    throw new HttpError(413, `a sign-in request needs a Content-Length of at most ${LOGIN_BYTES_MAX} bytes`)
   }
   const { username, password, token } = ((await request.json()) ?? {}) as Record<string, unknown>
   if (typeof token === 'string') return { token: token.trim() }

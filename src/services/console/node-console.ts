@@ -1,4 +1,4 @@
-/** Starts the console that runs inside a node, with the logins and TLS settings of one of its listeners. */
+/** Starts the console that runs inside a node, with the authentication and TLS settings of one of its listeners. */
 
 import type { Broker } from '../../broker/create-broker.js'
 import type { ClientSettings } from '../../kafka-client/connections.js'
@@ -14,6 +14,7 @@ import { type HttpLogin, servingNode } from '../http/logins.js'
 import type { HttpServer } from '../http/server.js'
 import { listenAs, type ServiceParts } from '../http/service.js'
 import type { RegistryServer } from '../registry/server.js'
+import { parseClusterName } from './cluster-name.js'
 import { History } from './history/history.js'
 import type { PersonalLogin } from './logins.js'
 import { CLIENT, startConsole } from './server.js'
@@ -23,6 +24,7 @@ import type { ConsoleIdentity } from './user.js'
 export async function startNodeConsole(parts: ServiceParts, registry: RegistryServer | null): Promise<HttpServer> {
   const { config, listener, logins, logger } = parts
   const token = config.get('console.token') || null
+  const clusterName = parseClusterName(config.get('console.cluster.name'), 'console.cluster.name')
   const network = createNodeNetwork({ keepAlive: false })
   const history = new History({ broker: parts.broker, clock: createNodeClock(), logger })
   const identityOf = (login: HttpLogin | null, clientAddress: string): ConsoleIdentity => {
@@ -60,6 +62,7 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
       tls: listener.tls,
       hasRegistry: registry !== null,
       nodeId: config.node.nodeId,
+      clusterName,
       isReadOnly: config.get('console.read.only'),
       audit: () => parts.broker()?.parts?.audit,
       logger,
@@ -74,16 +77,19 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
 }
 
 function expectProtection(host: string, { name, hasSasl, tls }: LoginListener, token: string | null): void {
-  if (hasSasl && token !== null) throw new Error(`people log in as users of the listener ${name}: remove console.token`)
+  if (hasSasl && token !== null)
+    throw new Error(`people sign in as users of the listener ${name}: remove console.token`)
   if (hasSasl) return
   if (tls?.clientAuth === 'required') {
     throw new Error(
-      `the listener ${name} knows users only by certificates, whose keys the console does not have: add a SASL ` +
+      `the listener ${name} authenticates only with mTLS, and the console does not have the users' keys: add a SASL ` +
         'listener, set http.login.listener.name, or run `ottla console` with --command-config',
     )
   }
   if (token === null && !isLoopback(host)) {
-    throw new Error('a console that other machines can reach needs a login: set console.token, or add a SASL listener')
+    throw new Error(
+      'a console that other machines can reach needs authentication: set console.token, or add a SASL listener',
+    )
   }
 }
 

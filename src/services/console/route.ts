@@ -42,8 +42,8 @@ export interface ConsoleContext {
   readonly registry: RegistryAccess | null
   /** The node that serves the console; null for `ottla console`. Using it bypasses the user's permissions. */
   readonly node: Broker | null
-  /** The node's rates and lags; absent for `ottla console`. They are not filtered by the user's permissions. */
-  readonly history?: Pick<History, 'snapshots'>
+  /** The node's measurements; absent for `ottla console`. They are not filtered by the user's permissions. */
+  readonly history?: Pick<History, 'snapshots' | 'traffic' | 'lagsOf'>
   /** Aborted when this context is discarded, as after a logout or a node restart. */
   readonly signal: AbortSignal
 }

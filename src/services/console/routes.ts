@@ -1,5 +1,6 @@
 import type { Logger } from '../../runtime/ports.js'
 import { accessRoutes } from './api/access/routes.js'
+import { clusterRoutes } from './api/cluster/routes.js'
 import { configRoutes } from './api/configs/routes.js'
 import { groupRoutes } from './api/groups/routes.js'
 import { healthRoutes } from './api/health/routes.js'
@@ -9,12 +10,15 @@ import { runRoutes } from './api/nodes/run-routes.js'
 import { schemaRoutes } from './api/schemas/routes.js'
 import { timelineRoutes } from './api/timeline/routes.js'
 import { topicRoutes } from './api/topics/routes.js'
+import { trafficRoutes } from './api/traffic/routes.js'
+import { transactionRoutes } from './api/transactions/routes.js'
 import type { ConsoleRoute, TicketRoute } from './route.js'
 
 /** The routes of all views. `closed` is aborted when the console closes. */
 export function consoleRoutes(closed: AbortSignal, logger: Logger): (ConsoleRoute | TicketRoute)[] {
   return [
     ...accessRoutes(),
+    ...clusterRoutes(),
     ...configRoutes(),
     ...groupRoutes(),
     ...healthRoutes(),
@@ -24,5 +28,7 @@ export function consoleRoutes(closed: AbortSignal, logger: Logger): (ConsoleRout
     ...schemaRoutes(),
     ...timelineRoutes(),
     ...topicRoutes(),
+    ...trafficRoutes(),
+    ...transactionRoutes(),
   ]
 }

@@ -25,8 +25,10 @@ export interface ConsoleOptions extends HttpAddress {
   readonly hasRegistry: boolean
   /** The id of the node that serves the console. Null for the standalone `ottla console`. */
   readonly nodeId: number | null
+  /** The name under which the page shows the cluster. It is public, because the sign-in form shows it. */
+  readonly clusterName?: string | null
   readonly isReadOnly: boolean
-  /** Returns the audit log of the node, if it runs. The standalone `ottla console` has none. */
+  /** Returns the node's audit log, or undefined while the node is down. `ottla console` has no audit log. */
   readonly audit?: () => Pick<AuditLog, 'write'> | undefined
   readonly logger: Logger
 }
@@ -58,12 +60,13 @@ export async function startConsole(options: ConsoleOptions): Promise<HttpServer>
   }
 }
 
-function sessionRoutes(logins: ConsoleLogins, { hasRegistry, nodeId, isReadOnly }: ConsoleOptions): Route[] {
+function sessionRoutes(logins: ConsoleLogins, options: ConsoleOptions): Route[] {
+  const { hasRegistry, nodeId, isReadOnly, clusterName = null } = options
   const path = '/api/session'
   const describe: Route['handle'] = async request => {
     const found = await logins.userOf(request)
     const user = found?.identity.name ?? null
-    return json({ login: logins.kind, isLoggedIn: found !== null, user, hasRegistry, nodeId, isReadOnly })
+    return json({ login: logins.kind, isLoggedIn: found !== null, user, hasRegistry, nodeId, isReadOnly, clusterName })
   }
   const logOut: Route['handle'] = request => {
     logins.logOut(request)
@@ -87,7 +90,7 @@ function forUsers(route: ConsoleRoute, logins: ConsoleLogins, { isReadOnly, audi
     } catch (error) {
       // The token may have expired, or the password may have changed, during the request.
       if ((await logins.userOf(request)) === null) throw notLoggedIn()
-      if (context.signal.aborted) throw new HttpError(503, 'The node has restarted.')
+      if (context.signal.aborted) throw new HttpError(503, 'The broker has restarted.')
       throw error instanceof Failure ? new HttpError(statusOf(error), error.message) : error
     }
   }
@@ -100,7 +103,7 @@ function forUsers(route: ConsoleRoute, logins: ConsoleLogins, { isReadOnly, audi
 }
 
 function notLoggedIn(): HttpError {
-  return new HttpError(401, 'Log in first.', { 'www-authenticate': 'Bearer' })
+  return new HttpError(401, 'Sign in first.', { 'www-authenticate': 'Bearer' })
 }
 
 function statusOf({ status, code }: Failure): number {

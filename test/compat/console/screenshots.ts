@@ -44,7 +44,12 @@ async function save(tab: Tab, name: string): Promise<void> {
 async function photographCluster({ check, defer }: ConsoleSuite): Promise<void> {
   const layout = { partitions: 8, replicationFactor: 3 }
   const topics = { orders: layout, payments: layout, shipments: layout }
-  const kafka = await startCluster({ brokers: 3, console: true, topics })
+  const kafka = await startCluster({
+    brokers: 3,
+    console: true,
+    topics,
+    options: { 'console.cluster.name': 'shop-prod' },
+  })
   defer(() => kafka.close())
   for (let second = 0; second < TRAFFIC_SECONDS; second++) {
     for (const [at, topic] of Object.keys(topics).entries()) {
@@ -65,12 +70,21 @@ async function photographCluster({ check, defer }: ConsoleSuite): Promise<void> 
     await tab.open('/', kafka.consoleUrl!)
     await tab.see('Recommended actions')
     await save(tab, 'health')
+    await tab.open('/groups?group=billing')
+    await tab.see('age of the oldest unread message')
+    await tab.seeStat(/^Lag in time\d/)
+    await save(tab, 'group')
+    await tab.open('/nodes?node=1')
+    await tab.useTheme('dark')
+    await tab.see('Mean produce latency')
+    await save(tab, 'broker')
+    await tab.useTheme('light')
     await tab.open('/nodes', kafka.consoleUrl!)
     await tab.click('Balance')
     await tab.see(/The plan changes/)
     await save(tab, 'balance')
   }
-  await check('health and balance', photograph, LAPTOP)
+  await check('health, group, broker and balance', photograph, LAPTOP)
 }
 
 export async function checks(suite: ConsoleSuite): Promise<void> {
@@ -93,7 +107,7 @@ export async function checks(suite: ConsoleSuite): Promise<void> {
   }
   for (const [name, path, text, theme, screen] of [
     ['messages', FAILED, '50 matches', 'light', LAPTOP],
-    ['topics', '/topics', 'shipments', 'light', {}],
+    ['topics', '/topics', '7 d', 'light', {}],
     ['schemas', '/schemas?subject=orders-value&compare=1', 'lines added', 'dark', {}],
   ] as const) {
     const photograph = async (tab: Tab) => {

@@ -82,8 +82,8 @@ export class Tab {
 
   async logIn(username: string, password: string): Promise<void> {
     await this.fill({ 'User name': username, Password: password })
-    await this.click('Log in')
-    await this.see(`Logged in as ${username}`)
+    await this.click('Sign in')
+    await this.see(`Signed in as ${username}`)
   }
 
   /** Clicks the button or link with exactly this name: in the dialog if one is open, otherwise in the view. */
@@ -111,6 +111,11 @@ export class Tab {
   /** Waits until the text is visible. */
   async see(text: string | RegExp): Promise<void> {
     await this.page.getByText(text).filter({ visible: true }).first().waitFor()
+  }
+
+  /** Waits for a figure whose label, value and hint together match the pattern. */
+  async seeStat(text: RegExp): Promise<void> {
+    await this.page.locator('.stat').filter({ hasText: text }).waitFor()
   }
 
   /** The text of each cell in the body of a table, now. */
@@ -148,7 +153,8 @@ export class Tab {
       await page.evaluate(`${readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')};0`)
     }
     const inspect = async (variant: string, options: object) => {
-      if (this.#pictures !== undefined) await page.screenshot({ path: join(this.#pictures, `${name}-${variant}.png`) })
+      if (this.#pictures !== undefined)
+        await page.screenshot({ path: join(this.#pictures, `${name}-${variant}.png`), fullPage: true })
       const findings = await page.evaluate<string[]>(axeWith(options))
       assert.equal(findings.length, 0, `axe, ${name}, ${variant}:\n${findings.join('\n\n')}`)
       assert.deepEqual(await page.evaluate(SIDEWAYS), [], `${name}, ${variant}: the page scrolls sideways`)

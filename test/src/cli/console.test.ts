@@ -44,6 +44,7 @@ test('mistakes end the command with a message', async () => {
   }
   assert.match(outcomeOf(), /^3 ottla: cannot connect/)
   assert.match(outcomeOf('--listen', 'here'), /^2 ottla: --listen 'here': allowed is a port/)
+  assert.match(outcomeOf('--cluster-name', 'x'.repeat(65)), /^2 ottla: --cluster-name: the name may have at most 64/)
   assert.match(outcomeOf('--registry', 'ftp://localhost'), /^2 ottla: --registry: allowed is a URL/)
   assert.match(outcomeOf('--registry', 'http://a:b@localhost'), /^2 ottla: --registry: put credentials into/)
 })

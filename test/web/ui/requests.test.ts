@@ -31,7 +31,7 @@ test('a single read is retried after temporary errors, and not after a permanent
   }
   assert.deepEqual(await fireTimers(), [])
   assert.deepEqual(seen, [
-    '0 Cannot reach the server of the console.',
+    "0 Cannot reach the console's server.",
     '502 Unexpected response with status 502.',
     '429 Unexpected response with status 429.',
     '501 No.',

@@ -91,7 +91,7 @@ test('the health page withdraws its verdict when the cluster cannot be reached',
   await fireTimers()
   await takeRequest().disconnect()
   await takeRequest().disconnect()
-  assert.equal(screen.text, 'Health No connection Cannot reach the server of the console. Try again')
+  assert.equal(screen.text, "Health No connection Cannot reach the console's server. Try again")
 })
 
 test('a stopped run continues with its own limits, and shows a new plan if the old one is refused', async () => {
@@ -131,7 +131,7 @@ test('the buttons of a disk apply only to that disk', async () => {
   ]
   await show(BrokerPage, { id: '1' })
   await takeRequest('GET /api/nodes/brokers').respond({ brokers: [{ broker: 1, state: 'up', disks }], gaps: [] })
-  see('disk offline')
+  see('log directory offline')
   await click('Uncordon /b of broker 1')
   assert.deepEqual(await submitted(), { broker: 1, directory: '/b' })
   await click('Drain /a of broker 1')
@@ -182,7 +182,7 @@ test('a compatibility level is set for the registry, or removed from a subject',
 test('a topic with only uncommitted messages cannot be emptied', async () => {
   await show(EmptyDialog, { detail: { id: 'id', topic: { name: 't' } } as TopicDetail, onClose })
   await takeRequest().respond({ deleted: 0, kept: 2 })
-  see('no messages that can be deleted', 'Open transactions keep 2 messages')
+  see('no messages that can be deleted', 'Open transactions prevent the deletion of 2 messages')
   assert.equal(screen.all('form').length, 0)
 })
 

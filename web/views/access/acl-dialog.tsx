@@ -55,7 +55,7 @@ export function AclDialog({ row, onClose }: EditorProps<AclRow>) {
         <div class="fields">
           <TextField
             label="Resource name"
-            hint={acl.pattern === 'literal' ? 'A single * matches all' : 'Without * at the end'}
+            hint={acl.pattern === 'literal' ? 'A single * matches all names' : 'Do not add * at the end'}
             {...field('name')}
           />
           <Select label="Match as" options={PATTERNS} {...field('pattern')} />
@@ -63,7 +63,8 @@ export function AclDialog({ row, onClose }: EditorProps<AclRow>) {
       )}
       <Choices label="Operations" options={offered} value={operations} onChange={setChosen} />
       <p class="hint">
-        Deny wins over allow. Once a resource has an ACL, everybody but super users needs one to use it, you too.
+        Deny wins over allow. Once a resource has an ACL, only super users and principals with an allow ACL can use it.
+        This also applies to you.
       </p>
     </Dialog>
   )

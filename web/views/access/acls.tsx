@@ -49,7 +49,7 @@ function NoAuthorizer() {
   return (
     <Card title="This cluster has no authorizer">
       <p>
-        Every client that can connect may do everything. To use ACLs, set these options on all nodes and restart them:
+        Every client that can connect may do everything. To use ACLs, set these configs on all nodes and restart them:
       </p>
       <pre>
         {'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:admin'}

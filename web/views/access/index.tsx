@@ -12,7 +12,7 @@ const TABS = [
 export function View() {
   const tab = useTab(TABS)
   return (
-    <Page title="Access" description="Who may log in, what they may do, and how fast.">
+    <Page title="Access" description="SCRAM credentials, ACLs and client quotas.">
       <Tabs label="Access" tabs={TABS} current={tab} />
       {tab === 'users' && <Users />}
       {tab === 'acls' && <Acls />}

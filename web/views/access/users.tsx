@@ -23,10 +23,10 @@ const USERS: Kind<ScramUser> = {
       isOptional: true,
     },
   ],
-  emptyHint: 'The cluster stores only SCRAM users. Those of PLAIN, OAuth and certificates are not listed.',
+  emptyHint: 'The cluster stores only SCRAM users. Users who authenticate with PLAIN, OAuth or mTLS are not listed.',
   Editor: UserDialog,
   nameOf: row => row.user,
-  warningOf: () => 'This user can no longer log in with SCRAM. Their open connections, ACLs and quotas stay.',
+  warningOf: () => 'This user can no longer authenticate with SCRAM. Their open connections, ACLs and quotas stay.',
   remove: ({ user }) => api('POST', '/api/access/users/delete', { user }),
 }
 

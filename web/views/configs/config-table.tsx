@@ -35,7 +35,7 @@ export function ConfigTable(resource: { type: ConfigType; name: string }) {
       <Checkbox label="Hide built-in values" value={show === 'set'} onChange={isOn => setShow(isOn ? 'set' : 'all')} />
       {(type === 'broker' || type === 'cluster') && (
         <Button writes icon="plus" onClick={() => setAction({ edit: null })}>
-          Add option
+          Add config
         </Button>
       )}
     </>
@@ -46,13 +46,13 @@ export function ConfigTable(resource: { type: ConfigType; name: string }) {
         <>
           <Gaps gaps={gaps} />
           <Table
-            label="Options"
-            filterLabel="Filter options"
+            label="Configs"
+            filterLabel="Filter configs"
             toolbar={toolbar}
             columns={columnsOf(type, setAction)}
             rowKey={row => row.name}
             rows={options.filter(row => show !== 'set' || row.source !== 'default').sort((a, b) => rank(a) - rank(b))}
-            empty={<Empty title="All options have their built-in values" />}
+            empty={<Empty title="All configs have their default values" />}
           />
           {described && (
             <Dialog title={described.name} onClose={() => select('')}>
@@ -112,7 +112,7 @@ function columnsOf(type: ConfigType, start: (action: Action) => void): Column<Co
       </div>
     )
   return [
-    { title: 'Option', value: row => row.name, cell: nameCell },
+    { title: 'Config', value: row => row.name, cell: nameCell },
     { title: 'Value', value: row => row.value, cell: valueCell },
     {
       title: 'Source',

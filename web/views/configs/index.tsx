@@ -28,7 +28,7 @@ export function View() {
   const name = params.get('name') ?? ''
   if (type === 'cluster' || name === '') {
     return (
-      <Page title="Configs" description="Each option with its value, and where that value comes from.">
+      <Page title="Configs" description="Broker, topic and group configs, with the source of each value.">
         <Tabs label="Kind of configs" tabs={TABS} current={type} />
         {type === 'cluster' ? <ConfigTable type={type} name="" /> : <Resources type={type} label={label} />}
       </Page>

@@ -70,7 +70,7 @@ export function EditDialog({ resource, option, onClose }: Props<ConfigOption | n
   const isSecret = option?.sensitive ?? /password|secret|jaas|\.key$/i.test(name)
   const field = { label: 'Value', value, onChange: setValue }
   return (
-    <Dialog title={option?.name ?? 'Add option'} {...form} onClose={onClose}>
+    <Dialog title={option?.name ?? 'Add config'} {...form} onClose={onClose}>
       {option ? (
         <OptionFacts option={option} />
       ) : (
@@ -103,7 +103,7 @@ export function ResetDialog({ resource, option, onClose }: Props<ConfigOption>) 
       <OptionFacts option={option} />
       <p>
         This removes the current value. Then the{' '}
-        {option.overridden.length > 0 ? 'first value that it overrides' : 'built-in value'} applies.
+        {option.overridden.length > 0 ? 'next value in order of precedence' : 'default value'} applies.
       </p>
       {question}
     </Dialog>

@@ -3,6 +3,8 @@ import {
   Badge,
   type Column,
   Empty,
+  formatCount,
+  formatNumber,
   Gaps,
   Loaded,
   links,
@@ -38,8 +40,22 @@ const COLUMNS: readonly Column<GroupRow>[] = [
     isOptional: true,
   },
   { title: 'Members', value: row => row.members, isNumeric: true, isOptional: true },
-  { title: 'Lag', value: row => row.lag, isNumeric: true },
+  { title: 'Lag', value: row => row.lag, cell: row => <Lag {...row} />, isNumeric: true },
 ]
+
+function Lag({ lag, uncommitted }: GroupRow) {
+  if (uncommitted === undefined || uncommitted.messages === 0) return <>{formatNumber(lag)}</>
+  const { messages, partitions } = uncommitted
+  return (
+    <>
+      {formatNumber(lag)}
+      <div class="hint warning uncommitted">
+        {messages === null ? 'plus the messages' : `plus up to ${formatNumber(messages)}`} in{' '}
+        {formatCount(partitions, 'partition')} without a committed offset
+      </div>
+    </>
+  )
+}
 
 export function GroupState({ state }: { state: string }) {
   return <Badge tone={TONES[state] ?? 'warning'}>{state || 'Unknown'}</Badge>

@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks'
-import type { GroupDetail, GroupMember, GroupPartition } from '#src/services/console/api/groups/types.js'
+import type { GroupDetail, GroupMember, GroupPartition, TimeLag } from '#src/services/console/api/groups/types.js'
 import {
   api,
   Button,
@@ -26,6 +26,7 @@ import {
 import { ConfigTable } from '../configs/config-table.js'
 import { partitionName, shortList } from '../shared/lists.js'
 import { GroupState, NO_NAME } from './group-list.js'
+import { formatAge, LagChart, LagStats, UncommittedNotice } from './lag.js'
 import { linkToNext } from './next-message.js'
 import { MembersNotice, ResetDialog } from './reset-dialog.js'
 
@@ -49,6 +50,8 @@ const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
 
 export function GroupPage({ name }: { name: string }) {
   const detail = useData<GroupDetail>(url('/api/groups/detail', { group: name }), { pollMs: 2000 })
+  const hasLag = detail.data !== undefined && detail.data.lag !== 0
+  const timeLag = useData<TimeLag>(hasLag ? url('/api/groups/time-lag', { group: name }) : null, { pollMs: 5000 })
   const tab = useTab(TABS)
   const [dialog, setDialog] = useState<'reset' | 'delete' | null>(null)
   const close = () => setDialog(null)
@@ -80,13 +83,15 @@ export function GroupPage({ name }: { name: string }) {
           <>
             <Gaps gaps={group.gaps} />
             <Stats>
-              <Stat label="Lag" value={formatNumber(group.lag)} />
+              <LagStats group={group} timeLag={timeLag} />
               <Stat label="Members" value={formatNumber(group.members.length)} />
               <Stat label="Topics" value={formatNumber(new Set(group.partitions.map(({ topic }) => topic)).size)} />
               <Stat label="Partitions" value={formatNumber(group.partitions.length)} />
             </Stats>
+            {group.uncommitted && <UncommittedNotice {...group.uncommitted} />}
+            <LagChart history={group.history} />
             <Tabs label="Group" tabs={TABS} current={tab} />
-            {tab === 'partitions' && <Partitions group={group} />}
+            {tab === 'partitions' && <Partitions group={group} timeLag={timeLag.data} />}
             {tab === 'members' && (
               <Table
                 label="Members"
@@ -108,7 +113,9 @@ export function GroupPage({ name }: { name: string }) {
   )
 }
 
-function Partitions({ group }: { group: GroupDetail }) {
+function Partitions({ group, timeLag }: { group: GroupDetail; timeLag: TimeLag | undefined }) {
+  const ages = useMemo(() => new Map(timeLag?.partitions.map(one => [partitionName(one), one.ms])), [timeLag])
+  const ageOf = (row: GroupPartition) => (row.lag === 0 ? 0 : (ages.get(partitionName(row)) ?? null))
   const clients = useMemo(() => clientsByPartition(group.members), [group])
   const lagMax = group.partitions.reduce((max, { lag }) => Math.max(max, lag ?? 0), 1)
   const columns: Column<GroupPartition>[] = [
@@ -126,13 +133,20 @@ function Partitions({ group }: { group: GroupDetail }) {
       isOptional: true,
     },
     {
-      title: group.type === 'share' ? 'Start offset' : 'Offset',
+      title: group.type === 'share' ? 'Start offset' : 'Committed offset',
       value: row => row.offset,
       cell: row => <Offset group={group.group} {...row} />,
       isNumeric: true,
     },
-    { title: 'End', value: row => row.end, isNumeric: true, isOptional: true },
-    { title: 'Lag', value: row => row.lag, isNumeric: true },
+    { title: 'End offset', value: row => row.end, isNumeric: true, isOptional: true },
+    {
+      title: 'Lag',
+      value: row => row.lag ?? row.uncommitted,
+      cell: ({ lag, uncommitted }) =>
+        uncommitted ? <span class="warning">up to {formatNumber(uncommitted)}</span> : formatNumber(lag),
+      isNumeric: true,
+    },
+    { title: 'Lag in time', value: ageOf, cell: row => formatAge(ageOf(row)), isNumeric: true, isOptional: true },
     {
       title: 'Relative lag',
       cell: row => row.lag !== null && <Progress label={`Lag of ${partitionName(row)}`} value={row.lag} max={lagMax} />,
@@ -146,7 +160,7 @@ function Partitions({ group }: { group: GroupDetail }) {
       rows={group.partitions}
       rowKey={partitionName}
       columns={columns}
-      empty={<Empty title="No partitions">The group has no offsets and no assigned partitions.</Empty>}
+      empty={<Empty title="No partitions">The group has no committed offsets and no assigned partitions.</Empty>}
     />
   )
 }
@@ -190,8 +204,8 @@ function DeleteDialog({ group, onClose }: { group: GroupDetail; onClose(): void 
     >
       <MembersNotice group={group} />
       <p>
-        This deletes <strong>{group.group}</strong> with all its offsets. Consumers that join it later may skip or
-        repeat messages.
+        This deletes <strong>{group.group}</strong> with all its committed offsets. Consumers that join it later may
+        skip or repeat messages.
       </p>
     </Dialog>
   )

@@ -15,7 +15,7 @@ export function View() {
   return (
     <Page
       title={topic ? `Groups of ${topic}` : 'Groups'}
-      description="Who reads what, and how far behind they are."
+      description="Consumer groups, the topics that they read, and their consumer lag."
       back={topic ? { label: 'All groups', href: '/groups' } : undefined}
     >
       <GroupList topic={topic} />

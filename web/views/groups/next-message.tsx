@@ -7,7 +7,7 @@ import { NO_NAME } from './group-list.js'
 const SKIPPED: Readonly<Record<Skipped, string>> = {
   deleted: 'deleted messages',
   compacted: 'messages that compaction removed',
-  marker: 'markers of transactions',
+  marker: 'transaction markers',
   aborted: 'aborted messages',
 }
 
@@ -49,9 +49,9 @@ function Explanation({ found, link, ...waiting }: Waiting & { found: NextMessage
   const { outcome, offset, skipped } = found
   const isLost = skipped.includes('deleted')
   const titles = {
-    found: 'The message at which the group waits was deleted',
+    found: 'The message at the committed offset was deleted',
     held: 'An open transaction holds the next message back',
-    end: 'No message waits for the group',
+    end: 'The group has no unread message',
     unfinished: 'No message was found yet',
   }
   const action =
@@ -62,8 +62,8 @@ function Explanation({ found, link, ...waiting }: Waiting & { found: NextMessage
     )
   const sentences = [
     skipped.length > 0 && skippedText(waiting.offset, found),
-    isLost && 'Where its consumers continue depends on their auto.offset.reset.',
-    outcome === 'held' && 'Consumers of committed messages wait until the transaction ends.',
+    isLost && 'The consumers continue where their auto.offset.reset says.',
+    outcome === 'held' && 'Consumers with isolation.level=read_committed wait until the transaction ends.',
     outcome === 'end' && `The partition ends at offset ${formatNumber(offset)}.`,
   ]
   return (

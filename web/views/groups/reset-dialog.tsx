@@ -32,7 +32,12 @@ const VALUE_FIELDS = {
   earliest: null,
   latest: null,
   time: { label: 'Time', type: 'datetime-local', step: 1, hint: 'In the time zone of this browser.' },
-  offset: { label: 'Offset', type: 'number', min: 0, hint: 'A partition without this offset gets its closest one.' },
+  offset: {
+    label: 'Offset',
+    type: 'number',
+    min: 0,
+    hint: 'If a partition does not have this offset, the closest one is used.',
+  },
   shift: { label: 'Shift by', type: 'number', hint: 'Negative to read messages again, positive to skip them.' },
 } as const
 
@@ -80,7 +85,7 @@ export function ResetDialog({ group, onClose }: Props) {
       <div class="fields">
         <TextField
           label="Topic"
-          placeholder="All of the group"
+          placeholder="All topics"
           suggestions={[...new Set(group.partitions.map(one => one.topic))]}
           value={topic}
           onChange={setTopic}
@@ -117,7 +122,7 @@ function Preview({ group, plan, onBack, onClose }: Props & { plan: ResetPlan; on
         {moved(-1) > 0 && ` It repeats up to ${formatCount(moved(-1), 'message')}.`}
         {moved(1) > 0 && ` It skips up to ${formatCount(moved(1), 'message')}.`}
         {added.length > 0 &&
-          ` In ${formatCount(added.length, 'partition')} without an offset, it starts with a lag of ${formatNumber(addedLag)}.`}
+          ` In ${formatCount(added.length, 'partition')} without a committed offset, it starts with a lag of ${formatNumber(addedLag)}.`}
       </p>
       <Table
         label="New offsets"

@@ -65,9 +65,13 @@ function Activity(overview: Overview) {
             columns={[TOPIC, SIZE, RATE]}
             rowKey={(row: TopicRow) => row.name}
             empty={
-              <Empty title="No topics">
-                Create one under <a href="/topics">Topics</a>.
-              </Empty>
+              overview.topics > 0 ? (
+                <Empty title="No topic with messages found" />
+              ) : (
+                <Empty title="No topics">
+                  Create one under <a href="/topics">Topics</a>.
+                </Empty>
+              )
             }
           />
         </Card>
@@ -78,7 +82,7 @@ function Activity(overview: Overview) {
             rows={overview.slowestGroups}
             columns={GROUP_COLUMNS}
             rowKey={row => row.group}
-            empty={<Empty title="No lag found" />}
+            empty={<Empty title="No lag found">Lag covers only partitions with a committed offset.</Empty>}
           />
         </Card>
       </div>

@@ -28,7 +28,7 @@ const COLUMNS: readonly Column<RecordedMirror>[] = [
     title: 'Messages behind',
     isNumeric: true,
     isOptional: true,
-    // Nobody knows what the source has got since a mirror stopped.
+    // The lag of a stopped mirror is unknown, because the source may have received more records.
     value: ({ state, mark }) => (state === 'not running' ? null : (mark?.lagRecords ?? null)),
   },
   {

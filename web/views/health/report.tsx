@@ -17,6 +17,7 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
   },
   { label: 'Show largest topics', href: '/topics?sort=-size&internal=true', ids: ['disk-full'] },
   { label: 'Show topics', href: '/topics', ids: ['min-isr', 'store-failing', 'upload-behind', 'local-retention'] },
+  { label: 'Show transactions', href: '/transactions', ids: ['hanging-transaction'] },
   { label: 'Show configs', href: '/configs', ids: ['broker-options', 'replication-factor'] },
   {
     label: 'Show nodes',

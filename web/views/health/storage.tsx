@@ -11,7 +11,7 @@ import {
   Stats,
   Table,
 } from '../../ui/index.js'
-import { TierFailure, TierStats } from '../topics/tiers.js'
+import { TierFailure, TierStats, useMayTier } from '../topics/tiers.js'
 
 const COLUMNS: readonly Column<RecordedBackup>[] = [
   { title: 'Backup', hasNames: true, value: row => row.name },
@@ -29,11 +29,14 @@ const COLUMNS: readonly Column<RecordedBackup>[] = [
 ]
 
 export function TieredStorage({ tiers }: Overview) {
+  const mayTier = useMayTier()
   return (
     <Card title="Tiered storage">
       {tiers === null ? (
         <Empty title="No topic is tiered">
-          If the brokers have an object store, turn it on in the page of a topic.
+          {mayTier
+            ? "You can turn on tiered storage on a topic's page."
+            : 'Tiered storage needs brokers with an object store.'}
         </Empty>
       ) : (
         <div class="stack">

@@ -65,8 +65,8 @@ function ExportDialog({ topic, request, onClose }: ExportProps & { onClose(): vo
   return (
     <Dialog title="Export messages" submitLabel="Download" onSubmit={start} onClose={onClose}>
       <p>
-        The file has all messages {search.search || search.filter ? 'that match' : 'of this view'}, on all pages. It has
-        one partition after the other, oldest first.
+        The file has all messages {search.search || search.filter ? 'that match' : 'of this view'}, on all pages. It
+        lists the messages partition by partition, oldest first.
       </p>
       <Select<Choice> label="File format" options={options} value={choice} onChange={setChoice} hint={HINTS[choice]} />
     </Dialog>
@@ -114,7 +114,7 @@ function summaryOf({ state, written, bytes, scanned, total }: ExportProgress): s
 
 function Remarks({ error, undecided, problem, deleted, heldBack }: ExportProgress) {
   const warnings = [
-    undecided && `The filter could not tell for ${formatCount(undecided.count, 'message')}: ${undecided.reason}`,
+    undecided && `The filter could not evaluate ${formatCount(undecided.count, 'message')}: ${undecided.reason}`,
     problem && `Some messages could not be decoded. ${problem}`,
     deleted > 0 && `${formatCount(deleted, 'offset')} had been deleted when the export reached them.`,
     heldBack > 0 && `An open transaction hides ${formatCount(heldBack, 'offset')}.`,

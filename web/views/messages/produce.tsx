@@ -146,7 +146,10 @@ function EditFirst({ isPossible, ...props }: { isPossible: boolean; value: boole
 
 function PartitionField({ hasKey, ...props }: { hasKey: boolean; value: string; onChange(value: string): void }) {
   const placeholder = "By the key, as Kafka's Java client does"
-  const hint = hasKey && props.value !== '' && 'A key keeps its order only in one partition. Empty means by the key.'
+  const hint =
+    hasKey &&
+    props.value !== '' &&
+    'Messages with the same key stay in order only within one partition. Leave this empty to partition by key.'
   return <TextField hint={hint} type="number" label="Partition" min={0} placeholder={placeholder} {...props} />
 }
 

@@ -17,6 +17,7 @@ import {
   Stats,
   Table,
 } from '../../ui/index.js'
+import { BrokerCharts } from '../shared/traffic.js'
 import { BrokerState, sizeOf, useBrokers } from './brokers.js'
 import { DrainButtons } from './drain-buttons.js'
 import { RunCard } from './run-card.js'
@@ -106,10 +107,11 @@ function Details({ row, gaps }: { row: BrokerRow; gaps: readonly string[] }) {
         <Stat label="Out of sync" value={formatNumber(row.outOfSync)} tone={row.outOfSync > 0 ? 'bad' : undefined} />
         <Stat label="Size" value={formatBytes(sizeOf(row))} />
       </Stats>
+      {row.state === 'up' && <BrokerCharts broker={row.broker} />}
       {row.disks && (
-        <Card title="Disks">
+        <Card title="Log directories">
           <Table
-            label="Disks"
+            label="Log directories"
             rows={row.disks}
             rowKey={disk => disk.directory}
             columns={row.disks.length > 1 ? [...COLUMNS, actions] : COLUMNS}

@@ -29,9 +29,9 @@ function freeOf({ disks }: BrokerRow): number | null {
 }
 
 export function BrokerState({ of: { state, disks } }: { of: BrokerRow }) {
-  if (disks?.some(disk => disk.state !== 'online')) return <Badge tone="warning">disk offline</Badge>
+  if (disks?.some(disk => disk.state !== 'online')) return <Badge tone="warning">log directory offline</Badge>
   if (disks?.some(disk => disk.isCordoned)) {
-    return <Badge tone="warning">{disks.every(disk => disk.isCordoned) ? 'cordoned' : 'disk cordoned'}</Badge>
+    return <Badge tone="warning">{disks.every(disk => disk.isCordoned) ? 'cordoned' : 'log directory cordoned'}</Badge>
   }
   return <Badge tone={state === 'up' ? 'good' : 'bad'}>{state}</Badge>
 }
@@ -96,8 +96,8 @@ function Election({ count }: { count: number }) {
     >
       <p class="muted">
         {count > 0
-          ? `In ${partitions}, the first replica is in sync but does not lead. This is usual after a restart.`
-          : 'The first replica of each partition leads it, wherever that replica is in sync.'}
+          ? `In ${partitions}, the preferred leader is in the ISR but does not lead. This is usual after a restart.`
+          : 'Every preferred leader that is in the ISR leads its partition.'}
       </p>
       {isOpen && (
         <Dialog title="Elect preferred leaders" submitLabel="Elect" onSubmit={elect} onClose={() => setOpen(false)}>

@@ -32,7 +32,7 @@ function BrokerChoice({ onChoose, onClose }: { onChoose(broker: number): void; o
         {({ brokers }) => (
           <Select
             label="Broker"
-            hint="The page of a broker drains single disks, and uncordons it afterwards."
+            hint="Drain a broker before you decommission it. To drain one log directory, open the broker's page."
             options={[
               { value: '', label: 'Choose…' },
               ...brokers.map(({ broker }) => ({ value: `${broker}`, label: `Broker ${broker}` })),

@@ -20,7 +20,7 @@ export function View() {
   return (
     <Page
       title="Nodes"
-      description="Brokers, controllers, and the partitions that move between brokers."
+      description="Brokers, KRaft controllers and partition reassignments."
       actions={
         <>
           <TaskButton task={{ kind: 'balance' }}>Balance</TaskButton>

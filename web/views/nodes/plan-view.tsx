@@ -37,7 +37,9 @@ export function PlanView({ of: preview }: { of: TaskPreview }) {
         </Notice>
       ))}
       {shortfalls.length > 0 && <Notice>{shortfalls.join(' ')}</Notice>}
-      {takesOver && <Notice>This takes over from an earlier run, which stops if it is still in progress.</Notice>}
+      {takesOver && (
+        <Notice>This run replaces an earlier run. If the earlier run is still in progress, it stops.</Notice>
+      )}
       {movingCount > 0 && <Notice>The run first waits for {formatCount(movingCount, 'move')} in progress.</Notice>}
       {moveCount === 0 && movingCount === 0 && obstacles.length + shortfalls.length === 0 && (
         <Notice tone="good">No partition needs to move.</Notice>
@@ -55,7 +57,7 @@ export function PlanView({ of: preview }: { of: TaskPreview }) {
           <summary>
             The plan changes {formatCount(moveCount, 'partition')} and copies {formatBytes(copiedBytes)}.
           </summary>
-          {moves.length < moveCount && <p class="hint">The list has the first {formatNumber(moves.length)}.</p>}
+          {moves.length < moveCount && <p class="hint">The list shows the first {formatNumber(moves.length)} moves.</p>}
           <Table label="Moves" prefix="moves" pageSize={8} rows={moves} rowKey={partitionName} columns={MOVE_COLUMNS} />
         </details>
       )}

@@ -18,7 +18,7 @@ const SILENT_AFTER_MS = 5000
 const isActive = ({ sinceFetchMs }: QuorumNode) => sinceFetchMs !== null && sinceFetchMs < SILENT_AFTER_MS
 
 const COLUMNS: readonly Column<QuorumNode>[] = [
-  { title: 'Node', value: row => row.node },
+  { title: 'Id', value: row => row.node },
   { title: 'Role', value: row => row.role },
   {
     title: 'State',
@@ -44,7 +44,7 @@ export function QuorumView() {
         return (
           <>
             <Stats>
-              <Stat label="Active controller" value={`Node ${leader}`} />
+              <Stat label="Active controller" value={leader} />
               <Stat
                 label="Active voters"
                 value={`${active} of ${voters.length}`}

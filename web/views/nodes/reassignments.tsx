@@ -105,7 +105,7 @@ function CancelDialog({ moves, onClose }: { moves: readonly MoveRow[]; onClose()
       <p>
         <strong>{shortList(moves.map(partitionName), 10)}</strong>
       </p>
-      <p>The old replicas stay. The new replicas are deleted with what they have copied.</p>
+      <p>The old replicas stay. The new replicas are deleted, with the data that they have copied so far.</p>
     </Dialog>
   )
 }

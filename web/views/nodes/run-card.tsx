@@ -45,8 +45,8 @@ export function RunCard() {
   if (hasOtherRun) {
     return (
       <Notice tone="warning" title="A run is not finished">
-        The cluster has the throttles of a run that was interrupted, or that runs in a command or in another console. To
-        continue an interrupted run, press Balance or Drain again.
+        A balance or drain has left replication throttles on the cluster. It was interrupted, or it is still running in
+        a command or in another console. To continue an interrupted run, press Balance or Drain again.
         <div class="row run-actions">
           <CancelButton />
         </div>
@@ -110,8 +110,8 @@ function CancelButton() {
   const dialog = (close: () => void) => (
     <Dialog title="Cancel the run" submitLabel="Stop moving" isDestructive onSubmit={cancel} onClose={close}>
       <p>
-        This cancels all moves in progress, and removes the throttles of the run. Partitions that have arrived stay
-        where they are. A cordoned broker stays cordoned.
+        This cancels all moves in progress, and removes the throttles of the run. Finished moves are not undone. A
+        cordoned broker stays cordoned.
       </p>
     </Dialog>
   )

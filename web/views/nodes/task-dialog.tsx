@@ -7,7 +7,7 @@ import { PlanView } from './plan-view.js'
 const MIB = 1024 ** 2
 const KINDS = [
   { value: 'balance', label: 'Replicas, leaders and bytes' },
-  { value: 'leaders', label: 'Only leaders, which copies nothing' },
+  { value: 'leaders', label: 'Only leaders (copies no data)' },
 ] as const
 
 export function placeName({ broker, directory }: { broker: number; directory?: string | undefined }): string {
@@ -97,14 +97,12 @@ function PaceFields({
 }) {
   const throttle = throttleOf(texts)
   const estimate =
-    throttle && busiestBytes
-      ? ` The copies take about ${formatDuration(1000 * Math.ceil(busiestBytes / throttle))}.`
-      : ''
+    throttle && busiestBytes ? ` Copying takes about ${formatDuration(1000 * Math.ceil(busiestBytes / throttle))}.` : ''
   return (
     <div class="fields">
       <TextField
         label="Throttle in MiB/s"
-        hint={`For each broker; empty for none.${estimate}`}
+        hint={`The limit for each broker. Leave it empty for no throttle.${estimate}`}
         type="number"
         min={0.001}
         step="any"
@@ -114,7 +112,7 @@ function PaceFields({
       />
       <TextField
         label="Parallel moves"
-        hint="The most partitions that copy at a time."
+        hint="How many partitions may move at the same time."
         type="number"
         required
         min={1}

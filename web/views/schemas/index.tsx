@@ -44,7 +44,8 @@ export function View() {
       <Page title="Schemas">
         <Card>
           <Empty title="No schema registry">
-            Start the node with <code>--registry</code>, or <code>ottla console</code> with <code>--registry URL</code>.
+            Start the broker with <code>--registry</code>, or <code>ottla console</code> with{' '}
+            <code>--registry URL</code>.
           </Empty>
         </Card>
       </Page>

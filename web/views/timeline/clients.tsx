@@ -37,7 +37,7 @@ export function Clients() {
       <Loaded of={list}>
         {({ nodeId, clients }) => (
           <>
-            <Card title={`Connected to node ${nodeId}`}>
+            <Card title={`Connected to broker ${nodeId}`}>
               <Table
                 label="Clients"
                 rows={clients}
@@ -52,7 +52,7 @@ export function Clients() {
               <Form submitLabel="Watch" onSubmit={() => navigate(links.timeline(typed))}>
                 <TextField
                   label="Client id"
-                  hint="Watch a client before it connects to see its first requests and its login."
+                  hint="Watch a client before it connects to see its first requests and its authentication."
                   value={typed}
                   onChange={setTyped}
                   required

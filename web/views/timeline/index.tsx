@@ -8,9 +8,9 @@ export function View() {
     return clientId === null ? <Clients /> : <Requests key={clientId} clientId={clientId} />
   return (
     <Page title="Timeline">
-      <Notice title="The timeline needs the console of a node">
+      <Notice title="The timeline needs the console of a broker">
         This console is a Kafka client, and the protocol does not show one client the requests of another. Start an
-        Ottla node with <code>ottla start --console</code> and open its console.
+        Ottla broker with <code>ottla start --console</code> and open its console.
       </Notice>
     </Page>
   )

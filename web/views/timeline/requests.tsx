@@ -121,7 +121,7 @@ export function Requests({ clientId }: { clientId: string }) {
     <Page
       title={clientId.trim() || NO_CLIENT_ID}
       back={{ label: 'Clients', href: '/timeline' }}
-      description={live.data && `Requests to node ${live.data.nodeId}, recorded while this page is visible.`}
+      description={live.data && `Requests to broker ${live.data.nodeId}, recorded while this page is visible.`}
       actions={pause}
     >
       <Loaded of={live}>{timeline => <Recording timeline={paused ?? timeline} />}</Loaded>
@@ -137,7 +137,7 @@ function Recording({ timeline: { client, entries, requests, skipped, since } }: 
     entries.length > 0 ? (
       <Empty title="No such requests" />
     ) : (
-      <Empty title="Waiting for requests">Requests to other nodes appear in the consoles of those nodes.</Empty>
+      <Empty title="Waiting for requests">Requests to other brokers appear in the consoles of those brokers.</Empty>
     )
   return (
     <>
@@ -157,7 +157,7 @@ function Recording({ timeline: { client, entries, requests, skipped, since } }: 
       </Stats>
       {skipped > 0 && (
         <Notice title="This is a sample">
-          The client is very busy. To stay fast, the node records only some of its requests.
+          The client is very busy. To stay fast, the broker records only some of its requests.
         </Notice>
       )}
       {entries.length > 0 && (

@@ -63,9 +63,9 @@ export const GROUP_COLUMNS: readonly Column<TopicGroup>[] = [
 export function ActivityCharts({ history }: { history: readonly HistoryPoint[] }) {
   const times = history.map(({ time }) => time)
   const rate = { label: 'Messages written', values: history.map(point => point.rate) }
-  const lag = { label: 'Highest lag of a group in a topic', values: history.map(point => point.lag) }
+  const lag = { label: 'Max consumer lag', values: history.map(point => point.lag) }
   return (
-    <div class="columns">
+    <div class="charts">
       <Card>
         <Chart label="Rate over time" times={times} series={[rate]} format={formatRate} />
       </Card>

@@ -48,10 +48,10 @@ export function CreateDialog({ onClose }: { onClose(): void }) {
       />
       <div class="fields">
         <TextField label="Partitions" {...count} value={partitions} onChange={setPartitions} />
-        <TextField label="Replicas" {...count} value={replicas} onChange={setReplicas} />
+        <TextField label="Replication factor" {...count} value={replicas} onChange={setReplicas} />
       </div>
       <TextArea
-        label="Configs"
+        label="Topic configs"
         rows={3}
         hint="Optional. One on each line, such as cleanup.policy=compact."
         value={configs}
@@ -80,7 +80,8 @@ export function PartitionsDialog({ detail: { id, topic }, onClose }: ChangeProps
         onChange={setTotal}
       />
       <Notice tone="warning">
-        New messages of a key may go to another partition than its old ones. Partitions cannot be removed.
+        New messages may go to a different partition than older messages with the same key. Partitions cannot be
+        removed.
       </Notice>
     </Dialog>
   )
@@ -135,8 +136,8 @@ function KeptNotice({ kept }: EmptyingPreview) {
   if (kept === 0) return null
   return (
     <Notice tone="warning">
-      Open transactions keep {formatCount(kept, 'message')}, from the first message of each transaction on. Empty the
-      topic again when they have ended.
+      Open transactions prevent the deletion of {formatCount(kept, 'message')}. Empty the topic again after the
+      transactions have ended.
     </Notice>
   )
 }
@@ -159,7 +160,8 @@ export function DeleteDialog({ detail: { id, topic, groups }, onClose }: ChangeP
     >
       <p>
         This deletes <strong>{topic.name}</strong> with {messages}
-        {groups.length > 0 && ` and the offsets of ${formatCount(groups.length, 'group')}`}. It cannot be undone.
+        {groups.length > 0 && ` and the committed offsets of ${formatCount(groups.length, 'group')}`}. It cannot be
+        undone.
       </p>
       <TextField label="Type the name to confirm" value={typed} onChange={setTyped} />
     </Dialog>

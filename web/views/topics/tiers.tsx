@@ -1,5 +1,6 @@
 /** The columns, figures and notices about tiered storage. */
 import { useState } from 'preact/hooks'
+import type { TieringSupport } from '#src/services/console/api/cluster/types.js'
 import type { PartitionRow, TierTotals, TopicChange, TopicDetail } from '#src/services/console/api/topics/types.js'
 import {
   api,
@@ -11,6 +12,7 @@ import {
   notify,
   Stat,
   TextField,
+  useData,
 } from '../../ui/index.js'
 
 export const REMOTE: Column<{ tiers?: TierTotals }> = {
@@ -25,6 +27,12 @@ export const TIER_OFFSETS: readonly Column<PartitionRow>[] = [
   { title: 'Local from', isNumeric: true, isOptional: true, value: row => row.tiers?.localStart ?? null },
   { title: 'Uploaded to', isNumeric: true, isOptional: true, value: row => row.tiers?.uploadedEnd ?? null },
 ]
+
+/** Whether to offer tiered storage. If the user may not read the broker configs, offer it and let the broker decide. */
+export function useMayTier(): boolean {
+  const { data } = useData<TieringSupport>('/api/cluster/tiering')
+  return data !== undefined && data.hasObjectStore !== false
+}
 
 export function TierStats({ remoteBytes, localBytes, waitingBytes, waitingMs }: TierTotals) {
   return (
@@ -58,8 +66,8 @@ export function TierDialog({ detail: { id, topic }, onClose }: { detail: TopicDe
   return (
     <Dialog title="Turn on tiering" submitLabel="Turn on" onSubmit={tier} onClose={onClose}>
       <p>
-        Closed segments of <strong>{topic.name}</strong> move to the object store of the brokers, and consumers read
-        them as before. The retention of the topic stays as it is, and covers both tiers.
+        Closed segments of <strong>{topic.name}</strong> move to the object store, and consumers read them as before.
+        The topic's retention stays the same, and applies to local and remote data together.
       </p>
       <TextField
         label="Local retention"
@@ -68,7 +76,9 @@ export function TierDialog({ detail: { id, topic }, onClose }: { detail: TopicDe
         value={localRetention}
         onChange={setLocalRetention}
       />
-      <Notice tone="warning">Turning it off again deletes the messages that only the object store has.</Notice>
+      <Notice tone="warning">
+        Turning tiered storage off again deletes the messages that are only in the object store.
+      </Notice>
     </Dialog>
   )
 }

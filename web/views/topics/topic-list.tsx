@@ -16,6 +16,7 @@ import {
 } from '../../ui/index.js'
 import { HEALTH, LAG, RATE, SIZE, TOPIC } from './activity.js'
 import { CreateDialog } from './dialogs.js'
+import { useRetentionColumns } from './settings.js'
 import { REMOTE } from './tiers.js'
 
 const COLUMNS: readonly Column<TopicRow>[] = [
@@ -32,6 +33,7 @@ const COLUMNS: readonly Column<TopicRow>[] = [
 
 export function TopicListPage() {
   const list = useData<TopicList>('/api/topics', { pollMs: 3000 })
+  const retention = useRetentionColumns()
   const [isCreating, setCreating] = useState(false)
   const params = useParams()
   const isChosen = (name: string) => params.get(name) === 'true'
@@ -62,13 +64,16 @@ export function TopicListPage() {
       <Loaded of={list}>
         {({ gaps }) => (
           <>
-            <Gaps gaps={gaps} />
+            <Gaps gaps={[...gaps, ...retention.gaps]} />
             <Table
               label="Topics"
               filterLabel="Filter topics"
               sort="topic"
               rows={rows}
-              columns={COLUMNS.filter(column => column !== REMOTE || rows.some(({ tiers }) => tiers))}
+              columns={[
+                ...COLUMNS.filter(column => column !== REMOTE || rows.some(({ tiers }) => tiers)),
+                ...retention.columns,
+              ]}
               rowKey={row => row.name}
               empty={empty}
               toolbar={[toggle('internal', 'Show internal'), toggle('unhealthy', 'Only unhealthy')]}

@@ -20,11 +20,12 @@ import {
   url,
   useData,
 } from '../../ui/index.js'
+import { TopicCharts } from '../shared/traffic.js'
 import { ActivityCharts, GROUP_COLUMNS, HEALTH, HealthBadge, SIZE } from './activity.js'
 import { CopyNotice } from './copy.js'
 import { DeleteDialog, EmptyDialog, PartitionsDialog } from './dialogs.js'
 import { Settings } from './settings.js'
-import { REMOTE, TIER_OFFSETS, TierDialog, TierFailure, TierStats } from './tiers.js'
+import { REMOTE, TIER_OFFSETS, TierDialog, TierFailure, TierStats, useMayTier } from './tiers.js'
 
 export function TopicPage({ name }: { name: string }) {
   const detail = useData<TopicDetail>(url('/api/topic', { topic: name }), { pollMs: 2000 })
@@ -32,6 +33,7 @@ export function TopicPage({ name }: { name: string }) {
   const [dialog, setDialog] = useState<ComponentChildren>(null)
   const close = () => setDialog(null)
   const { data } = detail
+  const mayTier = useMayTier()
   const actions = data && !data.topic.isInternal && (
     <>
       {!data.topic.copy && (
@@ -39,7 +41,7 @@ export function TopicPage({ name }: { name: string }) {
           Add partitions
         </Button>
       )}
-      {!data.topic.tiers && (
+      {!data.topic.tiers && mayTier && (
         <Button writes onClick={() => setDialog(<TierDialog detail={data} onClose={close} />)}>
           Turn on tiering
         </Button>
@@ -77,7 +79,7 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
         <Stat label="Messages" value={formatNumber(topic.messages)} />
         {!topic.tiers && <Stat label="Size" value={formatBytes(topic.bytes)} />}
         <Stat label="Partitions" value={formatNumber(topic.partitions)} />
-        <Stat label="Replicas" value={topic.replicas} />
+        <Stat label="Replication factor" value={topic.replicas} />
         <Stat label="Health" value={<HealthBadge health={topic.health} />} />
       </Stats>
       {topic.tiers && (
@@ -87,6 +89,7 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
       )}
       <Settings topic={topic.name} />
       <ActivityCharts history={history} />
+      <TopicCharts topic={topic.name} />
       <Card title="Partitions">
         <Table
           label="Partitions"
@@ -104,7 +107,7 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
           rows={groups}
           columns={GROUP_COLUMNS}
           rowKey={row => row.group}
-          empty={<Empty title="No group has offsets in this topic" />}
+          empty={<Empty title="No group has committed offsets in this topic" />}
         />
       </Card>
       <p class="hint">
@@ -130,11 +133,11 @@ function columnsOf(topic: string, isTiered: boolean): Column<PartitionRow>[] {
       title: 'Leader',
       isOptional: true,
       value: row => row.leader,
-      cell: ({ leader }) => (leader === null ? NONE : <a href={links.node(leader)}>Node {leader}</a>),
+      cell: ({ leader }) => (leader === null ? NONE : <a href={links.node(leader)}>Broker {leader}</a>),
     },
     { title: 'Replicas', isOptional: true, cell: row => row.replicas.join(', ') },
     {
-      title: 'In sync',
+      title: 'ISR',
       isOptional: true,
       cell: row => row.replicas.filter(id => row.isr.includes(id)).join(', ') || NONE,
     },

@@ -1,4 +1,6 @@
+import { now } from '../../../runtime/node/real-time.js'
 import type { Millis } from '../../../runtime/ports.js'
+import type { ConsoleContext, ConsoleRoute } from '../route.js'
 
 const FRESH_MS_MIN: Millis = 500
 const FRESH_MS_MAX: Millis = 10_000
@@ -36,5 +38,14 @@ export class SharedReading<T> {
   /** Drops the cached result. The next `get` reads again, even if an older read is still in progress. */
   expire(): void {
     this.#latest = null
+  }
+}
+
+/** Turns an expensive read into a route handler. All open pages of one user share its result. */
+export function sharedByPages(read: (context: ConsoleContext) => Promise<unknown>): ConsoleRoute['handle'] {
+  const readings = new WeakMap<ConsoleContext, SharedReading<unknown>>()
+  return (_request, context) => {
+    if (!readings.has(context)) readings.set(context, new SharedReading(() => read(context), now))
+    return readings.get(context)!.get()
   }
 }

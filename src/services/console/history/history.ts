@@ -3,8 +3,10 @@ import { entryOf, sum } from '../../../base/lists.js'
 import { Pace } from '../../../base/pace.js'
 import type { Broker } from '../../../broker/create-broker.js'
 import type { Clock, Logger, Millis, Timer } from '../../../runtime/ports.js'
+import type { LagPoint } from '../api/groups/types.js'
 import { Measurement } from './measure.js'
-import { type ActivitySnapshot, HISTORY_MS } from './snapshot.js'
+import { type ActivitySnapshot, HISTORY_MS, lagOfGroup } from './snapshot.js'
+import { TrafficHistory } from './traffic.js'
 
 /** The pauses between measurements. They start short, so that a new node soon has data for its charts. */
 const PAUSES = doubling(1000, 10_000)
@@ -13,6 +15,13 @@ const PAUSE_MS_MAX: Millis = 40_000
 const PAUSE_FACTOR = 100
 /** The limit on stored rate and lag values, at about 30 bytes each. Above it, the oldest measurements are dropped. */
 const ENTRIES_MAX = 300_000
+
+interface KnownGroup {
+  /** All measurements share this one string, to save memory. */
+  readonly name: string
+  /** The time of the first measurement in which the group had a committed offset. */
+  readonly since: Millis
+}
 
 export interface HistoryOptions {
   /** Returns the current broker instance, which changes when the node restarts. */
@@ -23,8 +32,8 @@ export interface HistoryOptions {
 }
 
 /**
- * Measures message rates and consumer lags in the background, and keeps those of the last minutes. It covers all topics
- * and groups. The routes filter the result by the permissions of each user.
+ * Measures message rates, consumer lags and the local broker's traffic in the background, and keeps the last ten
+ * minutes. It covers all topics and groups. The routes filter the result by the permissions of each user.
  */
 export class History {
   readonly #options: HistoryOptions
@@ -36,8 +45,9 @@ export class History {
   #snapshots: readonly ActivitySnapshot[] = []
   /** The previous measurement: its time, and the sum of the end offsets by topic id. */
   #last: { readonly at: Millis; readonly totals: ReadonlyMap<string, number> } | null = null
-  /** Interns group names, so that all measurements share one string for each group. */
-  #groups = new Map<string, string>()
+  /** The groups that have committed offsets, by name. */
+  #groups = new Map<string, KnownGroup>()
+  #traffic = new TrafficHistory()
 
   constructor(options: HistoryOptions) {
     this.#options = options
@@ -46,6 +56,19 @@ export class History {
   /** The stored measurements, oldest first. */
   get snapshots(): readonly ActivitySnapshot[] {
     return this.#node === this.#options.broker() ? this.#snapshots : []
+  }
+
+  /** The traffic of the local broker. Null if the node has restarted since the last measurement. */
+  get traffic(): Pick<TrafficHistory, 'ofBroker' | 'ofTopic'> | null {
+    return this.#node === this.#options.broker() ? this.#traffic : null
+  }
+
+  /** Returns a group's total lag in these topics, for each measurement since the group's first commit. */
+  lagsOf(group: string, topicIds: ReadonlySet<string>): LagPoint[] {
+    const since = this.#groups.get(group)?.since ?? Infinity
+    return this.snapshots
+      .filter(({ time }) => time >= since)
+      .map(snapshot => ({ time: snapshot.time, lag: lagOfGroup(snapshot, group, topicIds) }))
   }
 
   /** Measures from now on, until `close`. */
@@ -67,6 +90,7 @@ export class History {
     const pace = new Pace(node.parts!.ports.clock, this.#end.signal)
     const measurement = new Measurement(node, pace)
     const [at, time] = [clock.now(), clock.wallTime()]
+    await this.#traffic.measure(node.parts!, at, time, pace)
     const ends = await measurement.ends()
     const last = this.#last
     const totals = new Map<string, number>()
@@ -85,14 +109,19 @@ export class History {
     this.#last = { at, totals }
     if (last === null) return
     const lags = { groups: [] as string[], topicIds: [] as string[], values: [] as number[] }
-    const groups = new Map<string, string>()
+    const groups = new Map<string, KnownGroup>()
     const hasAllGroups = await measurement.lags(ends, (group, topicId, lag) => {
       const topic = node.parts!.image().topics.byId(topicId)
+      const { name } = entryOf(groups, group, () => this.#groups.get(group) ?? { name: group, since: time })
       if (lag === 0 || topic === undefined) return
-      lags.groups.push(entryOf(groups, group, () => this.#groups.get(group) ?? group))
+      lags.groups.push(name)
       lags.topicIds.push(topic.id)
       lags.values.push(lag)
     })
+    // If a coordinator did not respond, its groups still exist. Remember them for as long as the history has their lag.
+    if (!hasAllGroups && this.#snapshots.some(snapshot => snapshot.hasAllGroups)) {
+      for (const [name, known] of this.#groups) groups.set(name, known)
+    }
     this.#groups = groups
     this.#add({ time, rates, lags, hasAllGroups })
   }
@@ -100,6 +129,8 @@ export class History {
   #begin(node: Broker | null): void {
     this.#node = node
     this.#snapshots = []
+    this.#groups = new Map()
+    this.#traffic = new TrafficHistory()
     this.#last = null
     this.#rounds = 0
   }

@@ -48,6 +48,20 @@ export function summarizeVisible(
   return { time, rate: isRateKnown ? roundedRate(rate) : null, lag: isLagKnown || lag > 0 ? lag : null }
 }
 
+/** The total lag of one group in these topics. Null if it is unknown. */
+export function lagOfGroup(
+  { lags, hasAllGroups }: ActivitySnapshot,
+  group: string,
+  topicIds: ReadonlySet<string>,
+): number | null {
+  let lag = 0
+  for (let at = lags.groups.indexOf(group); at >= 0; at = lags.groups.indexOf(group, at + 1)) {
+    if (topicIds.has(lags.topicIds[at]!)) lag += lags.values[at]!
+  }
+  // A group without entries has no lag, unless its coordinator did not respond.
+  return Number.isNaN(lag) || (lag === 0 && !hasAllGroups) ? null : lag
+}
+
 /** Returns a function that looks up the measured rate of a topic by its id. */
 export function ratesAt({ rates }: ActivitySnapshot): (topicId: string) => number | null {
   const byTopic = new Map(rates.topicIds.map((topicId, at) => [topicId, rates.values[at]!]))

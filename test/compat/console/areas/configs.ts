@@ -29,7 +29,7 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
       await tab.fill({ Value: value })
       await tab.submit('Save')
       await expectOwn(type, name, option, value)
-      await tab.seeRows('Options', [
+      await tab.seeRows('Configs', [
         [new RegExp(`^${option}.{10}`), new RegExp(`^${value}.*overrides`), new RegExp(type)],
       ])
       await tab.click(`Reset ${option}`)
@@ -63,7 +63,7 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
     const option = 'listener.name.other.ssl.key.password'
     await tab.open('/configs?type=broker')
     await tab.click('Broker 1')
-    await tab.click('Add option')
+    await tab.click('Add config')
     await tab.fill({ Name: 'listener.name.other.ssl.keystore.key' })
     await tab.see('In PEM format')
     await tab.fill({ Value: 'two\nlines' })
@@ -72,8 +72,8 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
     assert.equal(await tab.dialog.getByLabel('Value').getAttribute('type'), 'password')
     await tab.submit('Save')
     await expectOwn('broker', '1', option, null)
-    await tab.fill({ 'Filter options': option })
-    await tab.seeRows('Options', [[/./, /^hidden ?no effect$/, 'broker']])
+    await tab.fill({ 'Filter configs': option })
+    await tab.seeRows('Configs', [[/./, /^hidden ?no effect$/, 'broker']])
     await tab.click(`Reset ${option}`)
     assert.doesNotMatch(await tab.page.content(), /hunter2/)
     await tab.submit('Reset')

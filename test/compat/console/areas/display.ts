@@ -180,7 +180,7 @@ async function checkInvisible({ check, ottla }: ConsoleSuite): Promise<void> {
     await tab.open('/groups?filter=display-')
     await tab.click('display-\\u202epuorg')
     await seeEscaped(tab, 'display-hidden')
-    assert.equal(await tab.page.title(), 'display-\\u202epuorg · Ottla')
+    assert.match(await tab.page.title(), /^display-\\u202epuorg · /)
     await tab.open(`/schemas?subject=display-${OVERRIDE}`)
     await tab.page.getByRole('alert').waitFor()
     await seeEscaped(tab, 'display-\\u202e')

@@ -37,7 +37,7 @@ export async function checks({ check, ottla }: ConsoleSuite): Promise<void> {
     await using kafka = await startBroker({ console: true, users: { ann: 'secret' }, acls, topics: ['open', 'closed'] })
     await tab.open('/topics', kafka.consoleUrl!)
     await tab.fill({ 'User name': 'ann', Password: 'wrong' })
-    await tab.click('Log in')
+    await tab.click('Sign in')
     await tab.see('The user name or the password is wrong')
     await tab.audit('login')
     await tab.logIn('ann', 'secret')
@@ -47,9 +47,9 @@ export async function checks({ check, ottla }: ConsoleSuite): Promise<void> {
     await tab.click('Create')
     await tab.see('Not allowed')
     await tab.submit('Cancel')
-    await tab.page.getByRole('button', { name: 'Log out' }).click()
+    await tab.page.getByRole('button', { name: 'Sign out' }).click()
     await tab.page.reload()
-    await tab.see('Use your Kafka account')
+    await tab.see('Use your Kafka credentials')
   })
 
   await check('neither the token nor the key of the session is in a URL', async tab => {

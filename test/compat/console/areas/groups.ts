@@ -56,14 +56,14 @@ export async function checks({ bootstrap, check, client, ottla }: ConsoleSuite):
       await tab.click(`${offset}: the next message in ${ledger}-0`)
     }
     await jumpFrom(1)
-    await tab.see('Offset 1 has only markers of transactions.')
+    await tab.see('Offset 1 has only transaction markers.')
     await tab.page.waitForURL(/message=0-2/)
     await tab.see('second payment')
     await tab.audit('group-next-message')
     await tab.page.goBack()
     await tab.seeRows('Partitions', [[ledger, '0', '–', '1']])
     await jumpFrom(3)
-    await tab.see('No message waits for the group')
+    await tab.see('The group has no unread message')
     await ottla(['topics', 'truncate', ledger, '--before', '2', '--yes'])
     await jumpFrom(0)
     await tab.see('Offsets 0 to 1 have only deleted messages.')
@@ -110,7 +110,37 @@ export async function checks({ bootstrap, check, client, ottla }: ConsoleSuite):
     await tab.open('/groups?group=groups-partly')
     await tab.click('Reset offsets')
     await tab.click('Preview')
-    await tab.see('In 2 partitions without an offset, it starts with a lag of 7.')
+    await tab.see('In 2 partitions without a committed offset, it starts with a lag of 7.')
+  })
+
+  await check('shows the lag over time and in time, and partitions without a committed offset', async tab => {
+    const [group, orders] = ['groups-behind', 'groups-orders']
+    await ottla(['topics', 'create', orders, '-p', '3'])
+    const old = JSON.stringify({ value: 'x', timestamp: Date.now() - 3 * 3_600_000 })
+    await ottla(['produce', orders, '-p', '0', '--json'], `${old}\n`.repeat(10))
+    await ottla(['produce', orders, '-p', '1'], 'x\n'.repeat(1321))
+    await groupOffsets(client, group).write([{ topic: orders, partition: 0, offset: 4 }])
+    const leave = await joinIdle(client, 'classic', group, orders)
+    await tab.open(`/groups?filter=${group}`)
+    const lag = /^6plus up to 1,321 in 2 partitions without a committed offset$/
+    await tab.seeRows('Groups', [[group, 'Stable', 'classic', orders, '1', lag]])
+    await tab.audit('groups-uncommitted')
+
+    await tab.click(group)
+    await tab.seeStat(/^Lag6/)
+    await tab.seeStat(/^Not counted in the lag1,321messages in 2 partitions/)
+    await tab.seeStat(/^Lag in time3 h/)
+    await tab.see('2 assigned partitions have no committed offset')
+    await tab.seeRows('Partitions', [
+      [orders, '0', 'ottla', '4', '10', '6', '3 h'],
+      [orders, '1', 'ottla', '–', '1,321', 'up to 1,321', '–'],
+      [orders, '2'],
+    ])
+    await ottla(['produce', orders, '-p', '0'], 'x\n'.repeat(10))
+    await tab.see('Consumer lag 16')
+    await tab.page.getByRole('img', { name: 'Lag over time' }).locator('canvas').waitFor()
+    await tab.audit('group-lag')
+    await leave()
   })
 
   await check('long names leave room for the lag', async tab => {

@@ -27,6 +27,15 @@ export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {
   })
   if (isKafka) return
 
+  await check('the busiest topics leave out empty ones', async tab => {
+    await using kafka = await startBroker({ console: true, topics: ['empty', 'used'] })
+    await tab.open('/', kafka.consoleUrl!)
+    await tab.see('No topic with messages found')
+    await kafka.produce('used', ['x'])
+    await tab.seeRows('Busiest topics', [['used']])
+    await tab.see('Max consumer lag')
+  })
+
   await check('the charts of a node open with the time before', async tab => {
     await using kafka = await startBroker({ console: true, topics: ['orders'] })
     // No request may reach the console in this time: it would cause the samples that the node has to take by itself.

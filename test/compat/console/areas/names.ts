@@ -10,6 +10,7 @@ import { findGroup } from '#src/kafka-client/admin/groups.js'
 import { Client } from '#src/kafka-client/client.js'
 import { runOrThrow } from '../../../harness/process.js'
 import { joinIdle } from '../../../support/idle-member.js'
+import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { eventually } from '../../../support/wait.js'
 import { registryClient } from '../registry-client.js'
 import type { ConsoleSuite } from '../suite.js'
@@ -52,6 +53,7 @@ const VIEWS: Readonly<Record<string, View>> = {
   members: [`/groups?group=${GROUP}`, TOPIC, 'Members'],
   reset: [`/groups?group=${GROUP}`, TOPIC, 'Reset offsets', { Topic: TOPIC }],
   'reset-preview': [`/groups?group=${GROUP}`, TOPIC, 'Reset offsets', 'Preview'],
+  transactions: ['/transactions', CLIENT],
   subjects: ['/schemas', SUBJECT],
   subject: [`/schemas?subject=${SUBJECT}`, 'Placed'],
   register: ['/schemas', SUBJECT, 'New subject', { Subject: SUBJECT }],
@@ -83,6 +85,7 @@ const VIEWS: Readonly<Record<string, View>> = {
 
 async function startCompany({ defer }: ConsoleSuite) {
   const options = {
+    'console.cluster.name': 'production_europe_fulfilment_and_warehouse_notifications_standby',
     'broker.rack': 'northamerica-northeast1-a',
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
@@ -116,6 +119,10 @@ async function startCompany({ defer }: ConsoleSuite) {
   defer(() => client.close())
   await groupOffsets(client, GROUP).write([{ topic: TOPIC, partition: 0, offset: 0 }])
   await joinIdle(client, 'consumer', GROUP, TOPIC)
+  await kafka.createTopics({ [`${TOPIC}.outbox`]: 1 })
+  const producer = new TransactionalProducer(() => kafka.brokers, CLIENT, 0)
+  await producer.init(900_000)
+  await producer.send(`${TOPIC}.outbox`, 0, ['x'])
   return { consoleUrl: kafka.consoleUrl!, client }
 }
 

@@ -36,7 +36,7 @@ export async function checks({ check, defer, isKafka }: ConsoleSuite): Promise<v
       ['Broker 2', 'up'],
     ])
     await tab.click('Broker 1')
-    await tab.seeRows('Disks', [[/./, 'online', '2', /KiB/, /free/]])
+    await tab.seeRows('Log directories', [[/./, 'online', '2', /KiB/, /free/]])
     await tab.audit('broker')
     await tab.open('/nodes?tab=quorum')
     await tab.seeRows('Quorum', [

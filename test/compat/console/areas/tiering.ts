@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { startBroker } from '#src/index.js'
 import { commit } from '../../../src/services/metrics/requests.js'
 import {
@@ -12,12 +13,15 @@ import type { ConsoleSuite } from '../suite.js'
 import { MARKUP } from '../tab.js'
 
 export async function checks({ check, ottla, isKafka }: ConsoleSuite): Promise<void> {
-  await check('says what brokers need for tiering', async tab => {
+  await check('does not offer tiering without an object store', async tab => {
     await ottla(['topics', 'create', 'tiering-refused'])
+    const support = tab.page.waitForResponse(/api\/cluster\/tiering/)
     await tab.open('/topics?topic=tiering-refused')
-    await tab.click('Turn on tiering')
-    await tab.click('Turn on')
-    await tab.see(/Start all nodes with remote.log.storage.system.enable=true/)
+    assert.deepEqual(await (await support).json(), { hasObjectStore: false })
+    await tab.see('Delete topic')
+    assert.equal(await tab.page.getByRole('button', { name: 'Turn on tiering' }).count(), 0)
+    await tab.open('/')
+    await tab.see('Tiered storage needs brokers with an object store.')
     await tab.audit('tiering-refused')
   })
   if (isKafka) return
@@ -27,7 +31,6 @@ export async function checks({ check, ottla, isKafka }: ConsoleSuite): Promise<v
     const topics = { events: { config: { 'segment.bytes': 1048576 } } }
     await using kafka = await startBroker({ console: true, options: storeOptions(store), topics })
     const address = kafka.bootstrapServers
-    const seeStat = (text: RegExp) => tab.page.locator('.stat').filter({ hasText: text }).waitFor()
     await tab.open('/', kafka.consoleUrl!)
     await tab.see('No topic is tiered')
     await tab.see('No recent backup is recorded')
@@ -36,9 +39,11 @@ export async function checks({ check, ottla, isKafka }: ConsoleSuite): Promise<v
     await tab.fill({ 'Local retention': '1KiB' })
     await tab.submit('Turn on')
     await fillUntilRemote(address, 'events')
-    await seeStat(/^In the object store1.1 MiB$/)
-    await seeStat(/^Local retention7 dor 1 KiB for each partition$/)
-    await tab.seeRows('Partitions', [['0', 'Healthy', 'Node 1', '1', '1', '0', '12', '12', '18', '586 KiB', '1.1 MiB']])
+    await tab.seeStat(/^In the object store1.1 MiB$/)
+    await tab.seeStat(/^Local retention7 dor 1 KiB for each partition$/)
+    await tab.seeRows('Partitions', [
+      ['0', 'Healthy', 'Broker 1', '1', '1', '0', '12', '12', '18', '586 KiB', '1.1 MiB'],
+    ])
     await tab.audit('tiered-topic')
     await tab.open('/topics', kafka.consoleUrl!)
     await tab.seeRows('Topics', [['events', 'Healthy', '1', '1', '18', '586 KiB', '1.1 MiB']])
@@ -49,7 +54,7 @@ export async function checks({ check, ottla, isKafka }: ConsoleSuite): Promise<v
     await fillSegment(address, 'events')
     await tab.open('/', kafka.consoleUrl!)
     await tab.see(/^An upload or deletion has failed/)
-    await seeStat(/^Waiting for upload586 KiB/)
+    await tab.seeStat(/^Waiting for upload586 KiB/)
     await tab.seeRows('Backups', [['nightly', destination, /^2 d ago\s+Old$/]])
     await tab.see('No lag found')
     await tab.see(/^The backup nightly/)

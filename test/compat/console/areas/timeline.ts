@@ -17,7 +17,7 @@ export async function checks({ check, isKafka, bootstrap, ottla, defer }: Consol
   if (isKafka) {
     return check('the timeline explains that it needs a node', async tab => {
       await tab.open('/timeline')
-      await tab.see('The timeline needs the console of a node')
+      await tab.see('The timeline needs the console of a broker')
       await tab.audit('timeline-absent')
     })
   }

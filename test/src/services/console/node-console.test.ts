@@ -35,10 +35,13 @@ test('the console reaches its node although the advertised address is another on
 })
 
 test('a console that cannot protect the cluster does not start', async () => {
-  await assert.rejects(startBroker({ options: { 'console.listener': ':0' } }), /needs a login: set console.token/)
+  await assert.rejects(
+    startBroker({ options: { 'console.listener': ':0' } }),
+    /needs authentication: set console.token/,
+  )
   await assert.rejects(startBroker({ console: true, users, options: { 'console.token': 't' } }), /remove console.token/)
   const options = { 'ssl.client.auth': 'required' }
-  await assert.rejects(startBroker({ console: true, tls: true, options }), /knows users only by certificates/)
+  await assert.rejects(startBroker({ console: true, tls: true, options }), /authenticates only with mTLS/)
 })
 
 test('a token gives a session, until the logout', async () => {

@@ -2,7 +2,7 @@ export type ConfigType = 'topic' | 'broker' | 'cluster' | 'group'
 
 export interface Setting {
   readonly name: string
-  /** Null if the option is unset or secret. */
+  /** Null if the config is unset or secret. */
   readonly value: string | null
   /** Where the value is set: a ConfigType, 'file' or 'default'. */
   readonly source: string
@@ -11,11 +11,11 @@ export interface Setting {
 export interface ConfigOption extends Setting {
   readonly sensitive: boolean
   readonly isReadOnly: boolean
-  /** The documentation of the option, without HTML. */
+  /** The documentation of the config, without HTML. */
   readonly description: string | null
   /** The settings that this value overrides, highest precedence first. */
   readonly overridden: readonly Setting[]
-  /** Present if the option has no effect, or if it is a cluster default that a per-broker value overrides. */
+  /** Present if the config has no effect, or if a per-broker value overrides this cluster-wide default. */
   readonly warning?: { readonly kind: 'no effect' | 'overridden'; readonly text: string }
 }
 
@@ -28,8 +28,8 @@ export interface ConfigOutcome {
   /** False if the change was refused because it may delete records. Set `mayDeleteRecords` to confirm it. */
   readonly isChanged: boolean
   /**
-   * After a change: why the new value does not apply. Otherwise an extra warning for the confirmation dialog, if the
-   * change would destroy more than this topic's records.
+   * If the config was changed, this says why the new value has no effect. If the change needs a confirmation, this
+   * warns that it would destroy more than the topic's own records.
    */
   readonly warning?: string
 }

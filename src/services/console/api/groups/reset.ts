@@ -26,9 +26,9 @@ export async function previewReset(client: Client, question: ResetRequest): Prom
   const found = await getGroup(client, group)
   const committed = await groupOffsets(client, group, found.type).read()
   const topics = topic === undefined ? consumedPartitions(found, committed).map(one => one.topic) : [topic]
-  if (topics.length === 0) throw new HttpError(409, 'The group has no offsets. Name a topic.')
+  if (topics.length === 0) throw new HttpError(409, 'The group has no committed offsets. Enter a topic.')
   const offsets = await planReset(client, committed, await getPartitions(client, topics, partitions), target)
-  if (offsets.length === 0) throw new HttpError(409, 'The group has no offsets to shift in these partitions.')
+  if (offsets.length === 0) throw new HttpError(409, 'The group has no committed offsets to shift in these partitions.')
   return { group, offsets }
 }
 

@@ -17,6 +17,7 @@ import {
 import { getGroup, groupDetail, groupListing } from './describe.js'
 import { nextMessage } from './next-message.js'
 import { applyReset, previewReset } from './reset.js'
+import { readTimeLag } from './time-lag.js'
 
 const PARTITIONS_MAX = 100_000
 const QUESTION = {
@@ -38,8 +39,11 @@ export function groupRoutes(): ConsoleRoute[] {
     route('GET', '/api/groups', async (request, { client }) =>
       groupListing(client, parseQuery(request, { topic: optional(nonEmpty) }).topic),
     ),
-    route('GET', '/api/groups/detail', async (request, { client }) =>
-      groupDetail(client, parseQuery(request, { group: text }).group),
+    route('GET', '/api/groups/detail', async (request, context) =>
+      groupDetail(context, parseQuery(request, { group: text }).group),
+    ),
+    route('GET', '/api/groups/time-lag', async (request, { client }) =>
+      readTimeLag(client, parseQuery(request, { group: text }).group),
     ),
     route('GET', '/api/groups/next-message', async (request, { client }) =>
       nextMessage(client, parseQuery(request, POSITION)),

@@ -10,6 +10,15 @@ export interface GroupRow {
   /** The first few topics in which the group has offsets. `topicCount` is their total number. */
   readonly topics: readonly string[]
   readonly topicCount: number
+  /** Absent if every assigned partition has a committed offset. */
+  readonly uncommitted?: Uncommitted | undefined
+}
+
+/** The assigned partitions of a group that have no committed offset. The group's lag does not include them. */
+export interface Uncommitted {
+  readonly partitions: number
+  /** All messages of those partitions. The consumers may have read or skipped some without committing. */
+  readonly messages: number | null
 }
 
 export interface GroupListing {
@@ -30,6 +39,14 @@ export interface GroupPartition {
   readonly offset: number | null
   readonly end: number | null
   readonly lag: number | null
+  /** The number of messages in the partition. Present only if it is assigned and has no committed offset. */
+  readonly uncommitted?: number | null | undefined
+}
+
+export interface LagPoint {
+  /** The time of this point, in Unix milliseconds. */
+  readonly time: number
+  readonly lag: number | null
 }
 
 export interface GroupDetail {
@@ -39,6 +56,21 @@ export interface GroupDetail {
   readonly lag: number | null
   readonly members: readonly GroupMember[]
   readonly partitions: readonly GroupPartition[]
+  /** Absent if every assigned partition has a committed offset. */
+  readonly uncommitted?: Uncommitted | undefined
+  /** The lag that the node has measured in the background, if any. The last point is the current lag. */
+  readonly history: readonly LagPoint[]
+  readonly gaps: readonly string[]
+}
+
+/** A group's lag in time: the age of its oldest unread message, in the partitions that have a committed offset. */
+export interface TimeLag {
+  /** The highest age in `partitions`. Null if it is unknown. */
+  readonly ms: number | null
+  /** False if some partitions with lag were not read. `ms` is then a lower bound, and `gaps` says why. */
+  readonly isComplete: boolean
+  /** The partitions whose lag in time is known. `ms` is 0 if no message is waiting. */
+  readonly partitions: readonly { readonly topic: string; readonly partition: number; readonly ms: number }[]
   readonly gaps: readonly string[]
 }
 
@@ -69,6 +101,8 @@ export interface NextMessage {
    */
   readonly outcome: 'found' | 'held' | 'end' | 'unfinished'
   readonly offset: number
+  /** The message's timestamp, or -1 if it has none. Absent if no message was found. */
+  readonly timestamp?: number
   /** Why the offsets between the committed offset and `offset` were skipped. */
   readonly skipped: readonly Skipped[]
 }

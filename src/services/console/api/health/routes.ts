@@ -1,10 +1,10 @@
 import { sortedBy } from '../../../../base/lists.js'
 import { totalOfTiers } from '../../../../kafka-client/admin/tiers.js'
-import { now, wallTime } from '../../../../runtime/node/real-time.js'
+import { wallTime } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
 import { examine } from '../../../../tools/doctor/examine.js'
 import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
-import { SharedReading } from '../shared-reading.js'
+import { sharedByPages } from '../shared-reading.js'
 import { knownTotal } from '../topics/activity.js'
 import { watchesOf } from '../topics/watches.js'
 import type { Overview, Report } from './types.js'
@@ -15,13 +15,8 @@ const FIX_OF_INCOMPLETE =
   "Read the broker's log. For a large or slow cluster, run ottla doctor with a longer --timeout."
 
 export function healthRoutes(): ConsoleRoute[] {
-  const reports = new WeakMap<ConsoleContext, SharedReading<Report>>()
-  const report: ConsoleRoute['handle'] = (_request, context) => {
-    if (!reports.has(context)) reports.set(context, new SharedReading(() => runDoctor(context), now))
-    return reports.get(context)!.get()
-  }
   return [
-    route('GET', '/api/health', report),
+    route('GET', '/api/health', sharedByPages(runDoctor)),
     route('GET', '/api/overview', (_request, context) => readOverview(context)),
   ]
 }
@@ -45,7 +40,8 @@ async function readOverview(context: ConsoleContext): Promise<Overview> {
   const { topics, rows, groups, backups, mirrors, history, gaps } = await watchesOf(context).read(null)
   const own = rows.filter(({ isInternal }) => !isInternal)
   const partitions = topics.flatMap(topic => (topic.isInternal ? [] : topic.partitions))
-  const largestFirst = sortedBy(own, ({ bytes }) => -(bytes ?? 0))
+  const used = own.filter(({ messages, bytes, rate }) => (messages ?? bytes ?? 0) > 0 || (rate ?? 0) > 0)
+  const largestFirst = sortedBy(used, ({ bytes }) => -(bytes ?? 0))
   const lagging = groups.filter(({ lag }) => lag !== null && lag > 0)
   const tiered = own.flatMap(({ tiers }) => tiers ?? [])
   return {

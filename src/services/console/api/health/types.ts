@@ -15,6 +15,7 @@ export interface Overview {
   readonly groups: number
   readonly bytes: number | null
   readonly history: readonly HistoryPoint[]
+  /** The topics with the highest rates. Empty topics are left out. */
   readonly busiestTopics: readonly TopicRow[]
   readonly slowestGroups: readonly TopicGroup[]
   /** Null if no topic is tiered. */

@@ -111,7 +111,7 @@ export class Exports {
       this.#end(ticket)
     } catch (error) {
       const isExpected = end.signal.aborted || error instanceof HttpError || error instanceof Failure
-      this.#end(ticket, isExpected ? (error as Error).message : 'Unexpected error: see the log of the node.')
+      this.#end(ticket, isExpected ? (error as Error).message : "Unexpected error: see the server's log.")
       if (!isExpected) throw error
     } finally {
       context.signal.removeEventListener('abort', onClosed)

@@ -40,7 +40,7 @@ export async function topicFormats(
     // Warn if the newest message has a schema id that could not be resolved, as when there is no registry.
     const doubt = (part: Part, newest: Content | null) => (choices[part].format === 'schema' ? null : newest?.problem)
     const reason = doubt('value', value!) ?? doubt('key', key!)
-    return reason ? { ...choices, problem: `The newest message seems to have one. ${reason}` } : choices
+    return reason ? { ...choices, problem: `The newest message seems to have a schema. ${reason}` } : choices
   } catch (error) {
     if (!(error instanceof HttpError || error instanceof FormatError)) throw error
     return { key: likeNewest(key!), value: likeNewest(value!), problem: error.message }

@@ -80,7 +80,7 @@ export class Runs {
   async cancel({ client }: ConsoleContext): Promise<void> {
     await expectOnCluster(client, 'Cancelling a run', 'Alter')
     await this.#changing(async () => {
-      this.#stop.abort(new Error('It was cancelled, but not all of its moves have ended.'))
+      this.#stop.abort(new Error('The run was cancelled, but not all of its moves have ended.'))
       // Wait for the run to stop first. Otherwise it could start another move after we have cancelled all moves.
       await this.#ended
       const failed = (await cancelAll(client)).filter(({ error }) => error !== null)
@@ -97,7 +97,8 @@ export class Runs {
   async #execute(context: ConsoleContext, { task, throttle, parallel }: BalanceRun, agreed: Plan): Promise<void> {
     const client = new Client({ ...context.settings, timeoutMs: TIMEOUT_MS }, () => {})
     const stop = this.#stop
-    const onLogOut = () => stop.abort(new Error('The login that started it has ended, or the node has restarted.'))
+    const onLogOut = () =>
+      stop.abort(new Error('The session that started the run has ended, or the broker has restarted.'))
     // On shutdown, close the client at once, because the cluster may be stopping too. The next run cleans up.
     const onClose = () => {
       stop.abort(new Error('The console has closed.'))

@@ -38,7 +38,7 @@ export function timelineRoutes(): ConsoleRoute[] {
       if (clientId === null) throw new HttpError(400, 'The parameter "client" is missing.')
       const snapshot = timelinesOf(parts, nodeId).watch(clientId)
       if (snapshot === null) {
-        throw new HttpError(429, `This node already records ${WATCHED_CLIENTS_MAX} clients. Close another timeline.`)
+        throw new HttpError(429, `This broker already records ${WATCHED_CLIENTS_MAX} clients. Close another timeline.`)
       }
       return { ...snapshot, nodeId, client: describe(clientId, connectionsById(parts).get(clientId) ?? []) }
     }),
@@ -50,10 +50,10 @@ export function timelineRoutes(): ConsoleRoute[] {
  * a user with Alter could create the ACLs to see those names anyway.
  */
 async function permittedNode({ node, client }: ConsoleContext): Promise<{ parts: NodeParts; nodeId: number }> {
-  if (node === null) throw new HttpError(501, 'Only the console of an Ottla node can show the requests of clients.')
+  if (node === null) throw new HttpError(501, 'Only the console of an Ottla broker can show the requests of clients.')
   await expectOnCluster(client, 'Watching clients', 'Alter')
   const { parts } = node
-  if (parts === null) throw new HttpError(503, 'The node is not running.')
+  if (parts === null) throw new HttpError(503, 'The broker is not running.')
   return { parts, nodeId: parts.config().node.nodeId }
 }
 

@@ -15,8 +15,9 @@ import { findTopics, type Topic, topicNames } from '../../../../kafka-client/par
 import type { HttpRequest } from '../../../http/route.js'
 import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import { index, integer, nonEmpty, object, optional, parseBody, parseQuery, setOf, text } from '../fields.js'
+import { sharedByPages } from '../shared-reading.js'
 import { untilVisible } from '../waiting.js'
-import { readRetention, readTopicSchemas } from './settings.js'
+import { listRetentions, readRetention, readTopicSchemas } from './settings.js'
 import type { EmptyingPreview, TopicChange, TopicDetail, TopicList } from './types.js'
 import { topicsNamed, watchesOf } from './watches.js'
 
@@ -29,6 +30,11 @@ export function topicRoutes(): ConsoleRoute[] {
     route('GET', '/api/topic-names', (_request, { client }) => topicNames(client)),
     route('GET', '/api/topics', list),
     route('POST', '/api/topics', create),
+    route(
+      'GET',
+      '/api/topics/retention',
+      sharedByPages(({ client }) => listRetentions(client)),
+    ),
     route('GET', '/api/topic', describe),
     route('PATCH', '/api/topic', addPartitions),
     route('DELETE', '/api/topic', remove),

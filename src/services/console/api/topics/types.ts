@@ -69,7 +69,7 @@ export interface TopicDetail {
 }
 
 export interface TopicChange {
-  /** A warning for the user if the change succeeded, but a partition has no leader yet or a config has no effect. */
+  /** A warning about a successful change: a partition has no leader yet, or a topic config has no effect. */
   readonly warning: string | null
 }
 
@@ -96,6 +96,11 @@ export interface TopicRetention {
   readonly bytes: number | null
   /** The local retention of a tiered topic. `ms` and `bytes` then cover local and remote data together. */
   readonly local?: RetentionLimits
+}
+
+export interface RetentionList {
+  /** `retention` is null if the user may not describe the topic's configs. It never includes `local`. */
+  readonly topics: readonly { readonly name: string; readonly retention: TopicRetention | null }[]
 }
 
 /** The latest schema of a topic's keys or values. 'hidden' means that the user may not read the subject. */

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
-import { after } from 'node:test'
+import { after, type TestContext } from 'node:test'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
+import { silentLogger } from '#src/runtime/logger.js'
+import { startConsole } from '#src/services/console/server.js'
 import type { AclRule } from '#src/testing/controls/control-types.js'
 import { jsonOf } from '../../../../support/web-call.js'
 
@@ -25,6 +27,17 @@ export function callerOf(consoleUrl: string, key?: string) {
 export async function logIn(consoleUrl: string, username: string, password: string) {
   const { key } = await callerOf(consoleUrl).ok<{ key: string }>('session', { username, password })
   return callerOf(consoleUrl, key)
+}
+
+/** Starts the server of `ottla console`, which reaches the cluster only as a client. */
+export async function startStandalone(t: TestContext, { bootstrapServers }: { readonly bootstrapServers: string }) {
+  const settings = await loadClientSettings({ bootstrapServer: bootstrapServers, timeout: 30_000 })
+  const connect = async () => ({ settings, registry: null })
+  const login = { identity: { name: null, isValid: async () => true, node: () => null, connect }, token: null }
+  const options = { tls: null, hasRegistry: false, nodeId: null, isReadOnly: false, logger: silentLogger }
+  const server = await startConsole({ host: '127.0.0.1', port: 0, login, ...options })
+  t.after(server.close)
+  return callerOf(server.url)
 }
 
 /** A broker for the tests of one file. `admin` and `client` may do everything, `guest` only what the rules allow. */

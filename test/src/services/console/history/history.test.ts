@@ -78,6 +78,23 @@ test('the history is bounded in time and size, and begins anew with each run of 
   assert.equal(history.snapshots.length, 0)
 })
 
+test("a group's history begins with its first commit, and has zeros while it has no lag", async t => {
+  const { cluster, broker } = await startNodes(t, { topics: ['a'] })
+  const client = await clientFor(t, cluster.bootstrapServers)
+  const { history, measure } = historyOf(() => broker)
+  await cluster.produce('a', ['x', 'y'])
+  for (let round = 0; round < 3; round++) await measure()
+  for (const offset of [0, 2]) {
+    await groupOffsets(client, 'late').write([{ topic: 'a', partition: 0, offset }])
+    await measure()
+  }
+  const topicIds = new Set([broker.parts!.image().topics.byName('a')!.id])
+  assert.deepEqual(
+    history.lagsOf('late', topicIds).map(({ lag }) => lag),
+    [2, 0],
+  )
+})
+
 test('a history that was closed leaves no timer', async t => {
   const { broker } = await startNodes(t)
   const { clock, history } = historyOf(() => broker)

@@ -84,7 +84,7 @@ test('a preview stays within the log, and changes nothing', async () => {
   })
   await admin.fails(400, /expected the offset/, 'groups/preview-reset', { group, to: 'offset' })
   await admin.fails(400, /no partition 7/, 'groups/preview-reset', { group, to: 'latest', partitions: [7] })
-  await admin.fails(409, /no offsets to shift/, 'groups/preview-reset', {
+  await admin.fails(409, /no committed offsets to shift/, 'groups/preview-reset', {
     group,
     to: 'shift',
     value: 1,

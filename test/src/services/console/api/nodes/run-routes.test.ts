@@ -177,7 +177,7 @@ test('a run needs permissions, and stops with the login that started it', async 
   await fill(kafka)
   const as = (user: string) => logIn(kafka.consoleUrl!, user, password)
   const [admin, guest, viewer, mover] = await Promise.all([as('admin'), as('guest'), as('viewer'), as('mover')])
-  await callerOf(kafka.consoleUrl!).fails(401, /Log in/, 'nodes/run', request(DRAIN, null))
+  await callerOf(kafka.consoleUrl!).fails(401, /Sign in/, 'nodes/run', request(DRAIN, null))
   await guest.fails(403, /permission Describe/, 'nodes/run')
   await guest.fails(403, /permission Describe/, previewPath(BALANCE))
   await viewer.fails(403, /permission Alter /, 'nodes/run', request(BALANCE, null))

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import type { ConfigOutcome } from '#src/services/console/api/configs/types.js'
 import type { Overview } from '#src/services/console/api/health/types.js'
-import type { TopicDetail, TopicRow } from '#src/services/console/api/topics/types.js'
+import type { RetentionList, TopicDetail, TopicRow } from '#src/services/console/api/topics/types.js'
 import {
   fillUntilRemote,
   markAt,
@@ -14,7 +14,7 @@ import {
 import { eventually } from '../../../../../support/wait.js'
 import { webCall } from '../../../../../support/web-call.js'
 import { commit } from '../../../metrics/requests.js'
-import { callerOf } from '../callers.js'
+import { callerOf, startGuarded } from '../callers.js'
 
 test('neither a successor with the same name nor the topic of the registry is deleted', async () => {
   await using kafka = await startBroker({
@@ -91,4 +91,16 @@ test('a topic is tiered on request, and the overview has its tiers and the backu
   const change = { type: 'topic', name: '__remote_log_metadata', option: 'retention.ms', value: '7d' }
   const { isChanged, warning } = await calls.ok<ConfigOutcome>('configs', change)
   assert.deepEqual([isChanged, /lose their remote records/.test(warning!)], [false, true])
+})
+
+test('the list has the retention of the topics whose configs the user may read', async () => {
+  const { kafka, admin, guest } = await startGuarded([{ allow: 'describe', topic: 'table' }])
+  await kafka.createTopics({
+    table: { config: { 'cleanup.policy': 'compact,delete', 'retention.ms': 1000 } },
+    other: 1,
+  })
+  const { topics } = await admin.ok<RetentionList>('topics/retention')
+  const retention = { isCompacted: true, isDeleted: true, ms: 1000, bytes: null }
+  assert.deepEqual(topics.find(({ name }) => name === 'table')?.retention, retention)
+  assert.deepEqual(await guest.ok('topics/retention'), { topics: [{ name: 'table', retention: null }] })
 })

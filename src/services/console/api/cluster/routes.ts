@@ -1,0 +1,65 @@
+import { readFile } from 'node:fs/promises'
+import { ErrorCode } from '#protocol/errors.js'
+import { ApiVersions } from '#protocol/messages/api-versions.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { RESOURCE_TYPES } from '../../../../kafka-client/admin/configs.js'
+import { Survey } from '../../../../kafka-client/admin/survey.js'
+import type { Client } from '../../../../kafka-client/client.js'
+import { METADATA_VERSION, metadataVersionName } from '../../../../metadata/metadata-version.js'
+import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
+import type { ClusterInfo, TieringSupport } from './types.js'
+
+const TIERING_CONFIG = 'remote.log.storage.system.enable'
+
+export function clusterRoutes(): ConsoleRoute[] {
+  // Read the version at the start, because an upgrade may replace the package while the node keeps running.
+  const ownVersion = readOwnVersion()
+  return [
+    route('GET', '/api/cluster', async (_request, { client, node }): Promise<ClusterInfo> => {
+      if (node === null) return describeRemoteCluster(client)
+      const metadataVersion = nameOfLevel(node.parts?.image().features.metadataVersion)
+      return { id: node.clusterId, ottlaVersion: await ownVersion, metadataVersion }
+    }),
+    route(
+      'GET',
+      '/api/cluster/tiering',
+      async (_request, context): Promise<TieringSupport> => ({ hasObjectStore: await hasObjectStore(context) }),
+    ),
+  ]
+}
+
+/** Finds package.json both from a bundled script in dist/bundle and from the unbundled module in dist/src. */
+async function readOwnVersion(): Promise<string | null> {
+  const root = import.meta.url.endsWith('.cjs') ? '../../' : '../../../../../../'
+  try {
+    return JSON.parse(await readFile(new URL(`${root}package.json`, import.meta.url), 'utf8')).version ?? null
+  } catch {
+    return null
+  }
+}
+
+async function describeRemoteCluster(client: Client): Promise<ClusterInfo> {
+  const { clusterId } = await client.metadata([])
+  const request = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
+  const { finalizedFeatures } = await client.toAny(ApiVersions, request)
+  const level = finalizedFeatures.find(({ name }) => name === METADATA_VERSION)?.maxVersionLevel
+  return { id: clusterId, ottlaVersion: null, metadataVersion: nameOfLevel(level) }
+}
+
+function nameOfLevel(level: number | undefined): string | null {
+  return level === undefined ? null : (metadataVersionName(level) ?? `level ${level}`)
+}
+
+/** Asks only one broker, because tiered storage needs the same object store on all brokers. */
+async function hasObjectStore({ client, node }: ConsoleContext): Promise<boolean | null> {
+  if (node?.parts?.broker) return node.parts.broker.replicas.tier !== null
+  const survey = new Survey(client)
+  for (const { nodeId } of (await client.metadata([])).brokers) {
+    const broker = { resourceType: RESOURCE_TYPES.broker, resourceName: String(nodeId) }
+    const resources = [{ ...broker, configurationKeys: [TIERING_CONFIG] }]
+    const result = (await survey.ask(nodeId, DescribeConfigs, { resources }))?.results[0]
+    if (result === undefined) continue
+    return result.errorCode === ErrorCode.NONE ? result.configs.some(({ value }) => value === 'true') : null
+  }
+  return null
+}

@@ -1,0 +1,13 @@
+/** Identifies the cluster. A field is null if the cluster does not report it. */
+export interface ClusterInfo {
+  readonly id: string | null
+  /** The Ottla version of the broker that serves the console. Null for the standalone `ottla console`. */
+  readonly ottlaVersion: string | null
+  /** The cluster's metadata.version, such as '4.1-IV1'. */
+  readonly metadataVersion: string | null
+}
+
+export interface TieringSupport {
+  /** Whether the brokers have an object store for tiered storage. Null if their configs cannot be read. */
+  readonly hasObjectStore: boolean | null
+}

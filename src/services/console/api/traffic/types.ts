@@ -1,0 +1,44 @@
+/** The traffic of one broker between two measurements. All values are per second, except `time` and the latencies. */
+export interface TrafficRates {
+  /** Bytes from producers. */
+  readonly bytesIn: number
+  /** Bytes to consumers. */
+  readonly bytesOut: number
+  /** Bytes that this broker has fetched as a follower. */
+  readonly replicationBytesIn: number
+  /** A Produce or Fetch request counts once for each of its partitions that has failed. */
+  readonly failedProduces: number
+  readonly failedFetches: number
+}
+
+export interface TopicTrafficPoint extends TrafficRates {
+  /** The end of the interval, in Unix milliseconds. */
+  readonly time: number
+}
+
+export interface BrokerTrafficPoint extends TopicTrafficPoint {
+  /** Bytes that followers have fetched from this broker. */
+  readonly replicationBytesOut: number
+  readonly produceRequests: number
+  readonly fetchRequests: number
+  /** Requests of any type that have failed as a whole. */
+  readonly failedRequests: number
+  /** The mean time from a request to its response. Null if there was no such request. */
+  readonly produceMs: number | null
+  readonly fetchMs: number | null
+}
+
+export interface BrokerTraffic {
+  /** The broker that serves the console, which is the only one that it measures. Null for `ottla console`. */
+  readonly measuredBroker: number | null
+  /** Empty unless the request names the measured broker. */
+  readonly points: readonly BrokerTrafficPoint[]
+}
+
+export interface TopicTraffic extends Pick<BrokerTraffic, 'measuredBroker'> {
+  readonly partitions: number
+  /** How many of the partitions have a replica on the measured broker, and how many it leads. */
+  readonly hosted: number
+  readonly led: number
+  readonly points: readonly TopicTrafficPoint[]
+}
