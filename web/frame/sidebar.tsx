@@ -73,9 +73,9 @@ function Cluster() {
   const { name, id, version } = useCluster()
   return (
     <section class="cluster" aria-label="Cluster">
-      {name !== null && <strong>{name}</strong>}
+      {name === null ? <span>Cluster id</span> : <strong>{name}</strong>}
       <span class={id === null ? undefined : 'mono'} title="Cluster id">
-        {id ?? 'Cluster id unknown'}
+        {id ?? 'Id unknown'}
       </span>
       <span>{version ?? 'Version unknown'}</span>
     </section>

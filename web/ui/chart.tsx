@@ -19,19 +19,21 @@ interface ChartProps {
   format?(value: number): string
   /** The y axis reaches at least this value. Lower it for values that are usually fractions. */
   axisTop?: number
+  /** The allowed distances between the ticks of the y axis, ascending. By default, they are round decimal numbers. */
+  axisSteps?: number[]
   /** A sentence below the chart, such as what its values cover. */
   note?: string
 }
 
 /** A line chart over time. Its caption shows the values under the pointer, or else the latest values. */
-export function Chart({ label, times, series, format = formatNumber, axisTop = 4, note }: ChartProps) {
+export function Chart({ label, times, series, format = formatNumber, axisTop = 4, axisSteps, note }: ChartProps) {
   const box = useRef<HTMLDivElement>(null)
   const [plot, setPlot] = useState<Plot | 'failed' | null>(null)
   const [pointed, setPointed] = useState<number | null>(null)
   const colors = useStore(theme)
   useEffect(() => {
     const gone = new AbortController()
-    const options = { lines: series.length, format, axisTop, onPoint: setPointed, signal: gone.signal }
+    const options = { lines: series.length, format, axisTop, axisSteps, onPoint: setPointed, signal: gone.signal }
     import('./plot.js').then(
       ({ createPlot }) => box.current !== null && !gone.signal.aborted && setPlot(createPlot(box.current, options)),
       () => setPlot('failed'),

@@ -13,13 +13,17 @@ interface PlotOptions {
   readonly lines: number
   /** The y axis reaches at least this value. */
   readonly axisTop: number
+  readonly axisSteps: number[] | undefined
   /** Aborting this signal destroys the plot. */
   readonly signal: AbortSignal
   format(value: number): string
   onPoint(index: number | null): void
 }
 
-export function createPlot(box: HTMLElement, { lines, axisTop, signal, format, onPoint }: PlotOptions): Plot {
+export function createPlot(
+  box: HTMLElement,
+  { lines, axisTop, axisSteps, signal, format, onPoint }: PlotOptions,
+): Plot {
   // A canvas cannot use CSS variables, so resolve each color through the element's computed style.
   const color = (name: string) => {
     box.style.color = `var(--${name})`
@@ -47,6 +51,7 @@ export function createPlot(box: HTMLElement, { lines, axisTop, signal, format, o
       },
       {
         ...axis,
+        ...(axisSteps && { incrs: axisSteps }),
         grid: { stroke: color('border'), width: 1 },
         size: (_, labels) => 14 + 6.5 * Math.max(2, ...(labels ?? []).map(label => label.length)),
         values: (_, values) => values.map(value => format(value)),

@@ -27,7 +27,7 @@ export const suite = defineSuite({
     const instead = (['measure', 'screenshots'] as const).filter(name => flags[name])
     const browser = await startBrowser()
     parent.defer(() => browser.close())
-    const target = await startTarget(flags.kafka, parent.defer)
+    const target = await startTarget(flags.kafka, parent.defer, flags.screenshots ? 'shop-prod' : '')
     for (const area of instead.length > 0 ? instead : parts) {
       // The area is in the name of each check, so that --match sees it.
       await part(parent, '', async context => {

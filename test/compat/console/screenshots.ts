@@ -3,8 +3,10 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { startCluster } from '#src/index.js'
 import { runOrThrow } from '../../harness/process.js'
+import { clientOf } from '../../support/clients/kafka-client.js'
 import { projectDirectory } from '../broker.js'
 import { createPayments } from './payments.js'
+import { produceToAll } from './produce.js'
 import { registryClient } from './registry-client.js'
 import type { ConsoleSuite } from './suite.js'
 import { LAPTOP, type Tab } from './tab.js'
@@ -51,13 +53,12 @@ async function photographCluster({ check, defer }: ConsoleSuite): Promise<void> 
     options: { 'console.cluster.name': 'shop-prod' },
   })
   defer(() => kafka.close())
+  const client = await clientOf(kafka.bootstrapServers)
+  defer(() => client.close())
   for (let second = 0; second < TRAFFIC_SECONDS; second++) {
     for (const [at, topic] of Object.keys(topics).entries()) {
-      const length = Math.round((200 + 60 * Math.sin(second / 12)) / (at + 1))
-      await kafka.produce(
-        topic,
-        Array.from({ length }, (_, id) => ({ key: `${id}`, value: 'ink '.repeat(250) })),
-      )
+      const length = Math.round((25 + 8 * Math.sin(second / 12)) / (at + 1))
+      await produceToAll(client, topic, Array(length).fill('ink '.repeat(250)))
     }
     if (second % 25 === 0) {
       const consume = ['consume', 'orders', '--group', 'billing', '--key', 'none', '-b', kafka.bootstrapServers]

@@ -27,12 +27,12 @@ export interface Target {
 /** Takes a function to call at the end, also after a failure. */
 export type Defer = (cleanUp: () => unknown) => void
 
-export async function startTarget(isKafka: boolean, defer: Defer): Promise<Target> {
+export async function startTarget(isKafka: boolean, defer: Defer, clusterName = ''): Promise<Target> {
   const port = await freePort(2)
   const [consoleUrl, registryUrl] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`]
   const listeners = [`registry.listener=${port + 1}`, ...(isKafka ? [] : [`console.listener=${port}`])]
   // Apache Kafka has no registry, so it gets that of this node.
-  let broker = await startOttla({ overrides: [...OVERRIDES, ...listeners] })
+  let broker = await startOttla({ overrides: [...OVERRIDES, ...listeners, `console.cluster.name=${clusterName}`] })
   defer(broker.stop)
   if (isKafka) {
     broker = await startKafka({ overrides: OVERRIDES })

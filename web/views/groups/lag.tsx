@@ -12,7 +12,7 @@ export function LagStats({ group, timeLag }: { group: GroupDetail; timeLag: Reso
       <Stat label="Lag" value={formatNumber(lag)} hint="messages after the committed offsets" />
       {uncommitted && (
         <Stat
-          label="Not counted in the lag"
+          label="Not in the lag"
           value={formatNumber(uncommitted.messages)}
           tone={uncommitted.messages === 0 ? undefined : 'warning'}
           hint={`messages in ${formatCount(uncommitted.partitions, 'partition')} without a committed offset`}

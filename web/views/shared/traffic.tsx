@@ -20,11 +20,13 @@ import {
 const POLL_MS = 5000
 const UNAVAILABLE = 'No charts of bytes, request latency and errors'
 
+const BYTE_STEPS = [0, 1, 2, 3].flatMap(power => [1, 2, 5, 10, 20, 50, 100, 200, 500].map(step => step * 1024 ** power))
+
 const twoDigits = (value: number) => Number(value.toPrecision(2))
 
 /** The axis of each unit. Small latencies and error rates keep two digits, so that they do not look like 0. */
 const UNITS = {
-  bytes: { format: (value: number) => `${formatBytes(value)}/s` },
+  bytes: { format: (value: number) => `${formatBytes(value)}/s`, axisSteps: BYTE_STEPS },
   count: { format: (value: number) => (value < 1 ? `${twoDigits(value)}/s` : formatRate(value)), axisTop: 1 },
   ms: { format: (value: number) => (value < 1 ? `${twoDigits(value)} ms` : formatDuration(value)), axisTop: 1 },
 }
@@ -159,7 +161,10 @@ export function TopicCharts({ topic }: { topic: string }) {
                 <Card>
                   <Empty title="Request latency is not measured per topic">
                     One request can cover many topics. See{' '}
-                    <a href={links.node(broker)}>the latency of broker {broker}</a>.
+                    <a class="nowrap" href={links.node(broker)}>
+                      the latency of broker {broker}
+                    </a>
+                    .
                   </Empty>
                 </Card>
               </>

@@ -127,7 +127,7 @@ export function EmptyDialog({ detail: { id, topic, groups }, onClose }: ChangePr
       {groups.some(({ lag }) => lag !== 0) && (
         <Notice tone="warning">Some groups have not read all of these messages, and will never get them.</Notice>
       )}
-      <TextField label="Type the name to confirm" value={typed} onChange={setTyped} />
+      <TextField label="Type the topic name to confirm" value={typed} onChange={setTyped} />
     </Dialog>
   )
 }
@@ -163,7 +163,7 @@ export function DeleteDialog({ detail: { id, topic, groups }, onClose }: ChangeP
         {groups.length > 0 && ` and the committed offsets of ${formatCount(groups.length, 'group')}`}. It cannot be
         undone.
       </p>
-      <TextField label="Type the name to confirm" value={typed} onChange={setTyped} />
+      <TextField label="Type the topic name to confirm" value={typed} onChange={setTyped} />
     </Dialog>
   )
 }

@@ -128,7 +128,7 @@ export async function checks({ bootstrap, check, client, ottla }: ConsoleSuite):
 
     await tab.click(group)
     await tab.seeStat(/^Lag6/)
-    await tab.seeStat(/^Not counted in the lag1,321messages in 2 partitions/)
+    await tab.seeStat(/^Not in the lag1,321messages in 2 partitions/)
     await tab.seeStat(/^Lag in time3 h/)
     await tab.see('2 assigned partitions have no committed offset')
     await tab.seeRows('Partitions', [

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { startCluster } from '#src/index.js'
 import { runOrThrow } from '../../../harness/process.js'
+import { clientOf } from '../../../support/clients/kafka-client.js'
 import { eventually } from '../../../support/wait.js'
+import { produceToAll } from '../produce.js'
 import type { ConsoleSuite } from '../suite.js'
 import { OTTLA } from '../target.js'
 import { startOwnConsole } from '../two-nodes.js'
@@ -22,10 +24,11 @@ export async function checks({ bootstrap, check, consoleUrl, defer, isKafka, ott
   await check('topics and brokers have charts, which say what they cover', async tab => {
     const topics = { orders: { partitions: 2, replicationFactor: 2 }, spread: { partitions: 2, replicationFactor: 1 } }
     await using kafka = await startCluster({ brokers: 2, console: true, topics })
-    const records = [0, 1].map(partition => ({ partition, value: 'x'.repeat(50_000) }))
+    const client = await clientOf(kafka.bootstrapServers)
+    defer(() => client.close())
     const seeWithTraffic = (...captions: RegExp[]) =>
       eventually(async () => {
-        await kafka.produce('orders', records)
+        await produceToAll(client, 'orders', ['x'.repeat(50_000)])
         await runOrThrow(process.execPath, [OTTLA, 'consume', 'orders', '--group', 'g', '-b', kafka.bootstrapServers])
         const shown = (await tab.page.locator('figcaption').allTextContents()).join(' ')
         for (const caption of captions) assert.match(shown, caption)

@@ -161,7 +161,7 @@ test('a run starts no move after its console has closed', async context => {
   )
 })
 
-test('a run needs permissions, and stops with the login that started it', async context => {
+test('a run needs permissions, and stops with the session that started it', async context => {
   const password = 'secret'
   const kafka = await startCluster({
     brokers: 2,
@@ -191,7 +191,7 @@ test('a run needs permissions, and stops with the login that started it', async 
   await viewer.fails(403, /permission AlterConfigs/, 'nodes/uncordon', { broker: 2 })
   await untilRun(viewer, ({ state, user }) => state === 'running' && user === 'admin')
   await fetch(`${kafka.consoleUrl}/api/session`, { method: 'DELETE', headers: { authorization: `Bearer ${key}` } })
-  await untilRun(viewer, ({ state, reason }) => state === 'stopped' && /login/.test(reason!))
+  await untilRun(viewer, ({ state, reason }) => state === 'stopped' && /session/.test(reason!))
   await admin.ok('nodes/run/cancel', {})
   assert.deepEqual([(await statusOf(admin)).hasOtherRun, await movesOf(admin)], [false, []])
 })
