@@ -14,7 +14,7 @@ export class RequestError extends Error {
 
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
-/** Sends and receives JSON. Rejects with RequestError, or with the reason of the signal. Status 401 opens the login form. */
+/** Sends and receives JSON. Rejects with RequestError, or with the reason of the signal. Status 401 opens the sign-in form. */
 export async function api<T = unknown>(method: Method, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
   const { key } = credentials.value
   const headers = new Headers()

@@ -45,7 +45,7 @@ const SECURITY_HEADERS = {
   'referrer-policy': 'same-origin',
 }
 
-/** Returns the routes for static files. They need no login: the files hold no data, and include the login form. */
+/** Returns the routes for static files. They are public: the files hold no data, and include the sign-in form. */
 export function assetRoutes(folder: URL = builtFolder()): Route[] {
   let files: Promise<Map<string, Buffer>> | undefined
   const serve = async (name: string, request: HttpRequest): Promise<HttpResponse> => {

@@ -8,7 +8,7 @@ import { Sessions } from './sessions.js'
 import { type ConsoleIdentity, User } from './user.js'
 
 const REFUSAL_DELAY_MS: Millis = 100
-/** The size limit of a login request. It is large enough for any OAuth token. */
+/** The size limit of a sign-in request. It is large enough for any OAuth token. */
 const LOGIN_BYTES_MAX = 64 * 1024
 
 /** All users share one Kafka identity. If `token` is set, they must enter it to log in. */
@@ -40,7 +40,7 @@ export class ConsoleLogins {
     return !('token' in this.#login) || this.#login.token !== null
   }
 
-  /** The kind of credentials that the login form asks for. */
+  /** The kind of credentials that the sign-in form asks for. */
   get kind(): 'none' | 'password' | 'token' {
     if (!this.isRequired) return 'none'
     return 'logIn' in this.#login && this.#login.takesPasswords() ? 'password' : 'token'

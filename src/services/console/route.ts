@@ -37,13 +37,13 @@ export interface ConsoleContext {
   /** A client with the user's permissions. Avoid long polls, which would block the user's other requests. */
   readonly client: Client
   readonly settings: ClientSettings
-  /** The name of the logged-in user. Null if all users share one Kafka identity. */
+  /** The name of the signed-in user. Null if all users share one Kafka identity. */
   readonly userName: string | null
   readonly registry: RegistryAccess | null
   /** The node that serves the console; null for `ottla console`. Using it bypasses the user's permissions. */
   readonly node: Broker | null
   /** The node's measurements; absent for `ottla console`. They are not filtered by the user's permissions. */
   readonly history?: Pick<History, 'snapshots' | 'traffic' | 'lagsOf'>
-  /** Aborted when this context is discarded, as after a logout or a node restart. */
+  /** Aborted when this context is discarded, as after signing out or a node restart. */
   readonly signal: AbortSignal
 }

@@ -23,8 +23,8 @@ export function LagStats({ group, timeLag }: { group: GroupDetail; timeLag: Reso
   )
 }
 
-function describeTimeLag({ lag, partitions }: GroupDetail, { data, error }: Resource<TimeLag>) {
-  const hint = 'age of the oldest unread message'
+function describeTimeLag({ lag, partitions, uncommitted }: GroupDetail, { data, error }: Resource<TimeLag>) {
+  const hint = `age of the oldest unread message${uncommitted ? ' that the lag counts' : ''}`
   // The lag is polled more often than the lag in time, so it is the first to show that the group has caught up.
   if (lag === 0) return { value: formatAge(0), hint }
   if (partitions.every(({ offset }) => offset === null))
