@@ -43,7 +43,7 @@ export function addAssigning(add: (syntax: string) => Command, run: RunTask): vo
     .description("print the replica assignment as Kafka's reassignment JSON")
     .action(run(assignTask('assignment')))
   withMoveFlags(add('reassign <file>'))
-    .description("reassign partitions from Kafka's reassignment JSON; - reads standard input")
+    .description("reassign partitions from Kafka's reassignment JSON; the file name - means standard input")
     .action(run(assignTask('reassign')))
   withMoveFlags(
     add('move <topics...>')
