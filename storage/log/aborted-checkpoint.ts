@@ -5,8 +5,8 @@ import type { LogState } from './log-state.js'
 
 /**
  * The file `txnindex-checkpoint` of a log, which lists a digest of each transaction index. The digests reveal at
- * startup that an index is lost or changed, which otherwise only a scan of all batches could do: a `.txnindex` has no
- * checksum, and it is normal for a segment to have none. A log that never had an aborted transaction has no
+ * startup that an index is lost or changed. Without them, only a scan of all batches could tell, because a `.txnindex`
+ * has no checksum, and many intact segments have no `.txnindex`. A log that never had an aborted transaction has no
  * `txnindex-checkpoint`.
  *
  * The file only decides which segments are scanned, so it needs no sync. If it is outdated, because of a crash or

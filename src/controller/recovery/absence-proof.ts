@@ -45,12 +45,12 @@ export function provenAbsent(
   return namedBy(leader, epoch).filter(id => logs.every(log => namedBy(log, epoch).includes(id)))
 }
 
-/** Whether a replica's statement shows that it was the leader just before the partition became leaderless. */
+/** Whether a replica reports that it was the leader just before the partition became leaderless. */
 export function ledLastEpoch(log: ReportedLog): boolean {
   return absenceIn(log, log.leaderEpoch - 1)?.wasLeader === true
 }
 
-/** Returns the replica's statement from this leader epoch, provided that its log still reaches the stated offset. */
+/** Returns what the replica reported for this leader epoch, if its log still reaches the offset in that report. */
 function absenceIn({ absences, endOffset }: ReportedLog, leaderEpoch: number): Absence | undefined {
   return absences.find(absence => absence.leaderEpoch === leaderEpoch && absence.endOffset <= endOffset)
 }

@@ -30,7 +30,7 @@ const RECORDS_MAX = 1_000_000
 const FROZEN_MS_MAX = 2000
 /**
  * The maximum number of times that we crash the consumer because it has committed a record before processing it. A
- * consumer with its own durable queue may always commit like that, and still lose no records.
+ * consumer with its own durable queue may always commit like that and lose no records, so we must stop crashing it.
  */
 const EARLY_CRASHES_MAX = 2
 /** The consumer counts as stalled if it exits more than this many times in a row without finishing a record. */

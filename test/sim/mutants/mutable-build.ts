@@ -19,7 +19,7 @@ export interface Edit {
 export interface Trial {
   readonly name: string
   readonly edits: readonly Edit[]
-  /** The command-line arguments with which Node.js runs that program. */
+  /** The command-line arguments with which Node.js runs the test or search that must find the bug. */
   readonly args: readonly string[]
   /** Whether a line of the output reports the bug. */
   readonly isFound: (line: string) => boolean

@@ -138,8 +138,8 @@ export class LiveLog {
 
   /**
    * Throws unless a fetch response has new batches that are intact and in order. No checksum covers the base offset, so
-   * a base offset that damage has raised looks like an offset gap. We detect that damage when the next batch has lower
-   * offsets. If the last batch follows a gap, we fetch its base offset, and must get the same batch again.
+   * a corrupt base offset that is too high looks like an offset gap. We detect that when the next batch has lower
+   * offsets. If the last batch follows a gap, we fetch again at its base offset, and must get the same batch.
    */
   async #checkOffsets(records: Uint8Array, highWatermark: number): Promise<void> {
     const damaged = (offset: number, code?: number) =>
