@@ -1,6 +1,6 @@
 /** Applies each kind of damage to each file of the log directory and the metadata log. Each case restarts the node. */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { check, inParallel, part, type SuiteContext } from '../../harness/checks.js'
@@ -203,6 +203,9 @@ async function survive(cluster: Cluster, ledgers: readonly Ledger[], one: Case):
   await untilRetentionCheck(cluster, node.id)
   await Promise.all(ledgers.map(ledger => ledger.untilIntact()))
   await untilAllPass(cluster, [() => checkMetadataLogs(cluster), () => cluster.assertInSync(null)])
+  // The next case may damage another voter. If this one still abstained then, the quorum would have no majority.
+  const abstains = join(cluster.folder(METADATA, node.id), 'quorum-abstains')
+  await cluster.eventually(() => assert(!existsSync(abstains), 'the node still abstains from voting'))
   if (refusal !== undefined) return 'needs a person'
   return `${hasFailed ? 'stops, then ' : ''}${outcomeOf(cluster.warnings(node.id, known))}`
 }
