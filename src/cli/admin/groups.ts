@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../../base/concurrency.js'
 import { unique } from '../../base/lists.js'
 import { offsetOrTime } from '../../kafka-client/admin/beyond-end.js'
-import { consumedPartitions, withLag } from '../../kafka-client/admin/group-lag.js'
+import { consumedPartitions, isBeyondEnd, withLag } from '../../kafka-client/admin/group-lag.js'
 import { groupOffsets } from '../../kafka-client/admin/group-offsets.js'
 import {
   deleteGroup,
@@ -17,6 +17,7 @@ import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
 import { LATEST, type LogPosition, listRanges } from '../../kafka-client/offsets.js'
 import { getPartitions, getTopics, nameOf } from '../../kafka-client/partitions.js'
+import { abridged } from '../../runtime/text.js'
 import type { AdminSession } from './session.js'
 import { counted, table } from './table.js'
 
@@ -77,6 +78,15 @@ export async function describe(session: AdminSession, _options: unknown, names: 
     ]
   })
   await session.show(groups, lines.slice(1))
+  for (const { group, type, partitions } of groups) {
+    const beyond = partitions.filter(isBeyondEnd).map(one => `${nameOf(one)} (offset ${one.offset}, end ${one.end})`)
+    if (type === 'share' || beyond.length === 0) continue
+    session.terminal.note(
+      `Warning: the committed offset of group ${group} is out of range in ${abridged(beyond)}. ` +
+        'A consumer that starts there follows its auto.offset.reset: it skips to the end (latest), ' +
+        'starts over (earliest) or fails (none). `ottla groups reset-offsets` sets a valid offset.',
+    )
+  }
 }
 
 async function getGroups(client: Client, names: readonly string[]): Promise<FoundGroup[]> {

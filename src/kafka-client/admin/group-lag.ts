@@ -41,6 +41,19 @@ export function totalLag(lags: readonly (number | null)[]): number | null {
   return lags.length > 0 && lags.every(lag => lag !== null) ? sum(lags) : null
 }
 
+/** If only some of the lags are known, returns their sum. Returns undefined if all are known, or if the sum is 0. */
+export function partialLag(lags: readonly (number | null)[]): number | undefined {
+  return (lags.includes(null) && sum(lags.map(lag => lag ?? 0))) || undefined
+}
+
+/**
+ * Whether a committed offset is beyond the end of its partition. The end must have been read after the offset.
+ * Otherwise a consumer that keeps up with new messages would seem to be beyond it.
+ */
+export function isBeyondEnd({ offset, end }: { readonly offset: number | null; readonly end: number | null }): boolean {
+  return offset !== null && end !== null && offset > end
+}
+
 /** Reads the end offsets of all topics that appear in `committed`. */
 export async function surveyEnds(survey: Survey, committed: readonly Committed[]): Promise<Offsets> {
   const topics = await findTopics(survey.client, unique(committed.map(({ topic }) => topic)))

@@ -8,7 +8,7 @@ import { batches, groupBy, sortedBy } from '../../base/lists.js'
 import type { ApiOutcome } from '../failure.js'
 import type { Offsets } from '../offsets.js'
 import { nameOf } from '../partitions.js'
-import { lagOf, surveyEnds, totalLag } from './group-lag.js'
+import { lagOf, partialLag, surveyEnds, totalLag } from './group-lag.js'
 import { buildOffsetFetch, type Committed, committedOf, outcomesOf, startOffsetsOf } from './group-offsets.js'
 import type { Survey } from './survey.js'
 
@@ -20,10 +20,17 @@ export interface ListedGroup {
   readonly coordinator: number
 }
 
-/** A group with its lag. A lag is null if there are no offsets, or if any partition's lag is unknown. */
-export interface GroupLag extends ListedGroup {
+export interface Lag {
+  /** Null if there are no offsets, or if any partition's lag is unknown. */
   readonly lag: number | null
-  readonly topics: readonly { readonly topic: string; readonly lag: number | null }[]
+  /** If the lag of some partitions is unknown, the lag of the others. Absent if that is 0. */
+  readonly lagAtLeast?: number | undefined
+}
+
+export interface GroupLag extends ListedGroup, Lag {
+  readonly topics: readonly (Lag & { readonly topic: string })[]
+  /** Absent if the offsets could not be read. */
+  readonly offsets?: readonly Committed[] | undefined
 }
 
 const GROUPS_PER_REQUEST = 200
@@ -53,12 +60,14 @@ export async function groupLags(survey: Survey, knownEnds?: Offsets): Promise<Gr
   const groups = await listGroups(survey)
   const offsets = await offsetsOfGroups(survey, groups)
   const ends = knownEnds ?? (await surveyEnds(survey, [...offsets.values()].flat()))
+  const lagIn = (committed: readonly Committed[]): Lag => {
+    const lags = committed.map(one => lagOf(one, ends.get(nameOf(one)) ?? null))
+    return { lag: totalLag(lags), lagAtLeast: partialLag(lags) }
+  }
   return groups.map(group => {
-    const topics = [...groupBy(offsets.get(group.group) ?? [], ({ topic }) => topic)].map(([topic, partitions]) => ({
-      topic,
-      lag: totalLag(partitions.map(one => lagOf(one, ends.get(nameOf(one)) ?? null))),
-    }))
-    return { ...group, lag: totalLag(topics.map(({ lag }) => lag)), topics }
+    const committed = offsets.get(group.group)
+    const topics = [...groupBy(committed ?? [], ({ topic }) => topic)].map(([topic, own]) => ({ topic, ...lagIn(own) }))
+    return { ...group, ...lagIn(committed ?? []), topics, offsets: committed }
   })
 }
 

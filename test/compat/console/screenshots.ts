@@ -72,7 +72,7 @@ async function photographCluster({ check, defer }: ConsoleSuite): Promise<void> 
     await tab.see('Recommended actions')
     await save(tab, 'health')
     await tab.open('/groups?group=billing')
-    await tab.see('age of the oldest unread message')
+    await tab.see("highest age of a partition's next unread message")
     await tab.seeStat(/^Lag in time\d/)
     await save(tab, 'group')
     await tab.open('/nodes?node=1')

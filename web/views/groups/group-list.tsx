@@ -3,8 +3,6 @@ import {
   Badge,
   type Column,
   Empty,
-  formatCount,
-  formatNumber,
   Gaps,
   Loaded,
   links,
@@ -15,6 +13,7 @@ import {
   useData,
   useParam,
 } from '../../ui/index.js'
+import { GROUP_LAG } from '../shared/group-lag.js'
 import { shortList } from '../shared/lists.js'
 
 /** The label for the empty group id, with which old clients may commit offsets. */
@@ -22,6 +21,7 @@ export const NO_NAME = '(no name)'
 
 /** The badge colours of group states. Unlisted states, which indicate a rebalance, are shown as warnings. */
 const TONES: Readonly<Record<string, Tone>> = { Stable: 'good', Empty: 'neutral', Dead: 'neutral' }
+const TOPICS_SHOWN_MAX = 5
 const TYPES = [{ value: '', label: 'All types' }, 'classic', 'consumer', 'share', 'streams']
 
 const COLUMNS: readonly Column<GroupRow>[] = [
@@ -36,32 +36,23 @@ const COLUMNS: readonly Column<GroupRow>[] = [
   {
     title: 'Topics',
     hasNames: true,
-    value: row => shortList(row.topics, row.topics.length, row.topicCount),
+    value: topicsOf,
     isOptional: true,
   },
   { title: 'Members', value: row => row.members, isNumeric: true, isOptional: true },
-  { title: 'Lag', value: row => row.lag, cell: row => <Lag {...row} />, isNumeric: true },
+  GROUP_LAG,
 ]
 
-function Lag({ lag, uncommitted }: GroupRow) {
-  if (uncommitted === undefined || uncommitted.messages === 0) return <>{formatNumber(lag)}</>
-  const { messages, partitions } = uncommitted
-  return (
-    <>
-      {formatNumber(lag)}
-      <div class="hint warning uncommitted">
-        {messages === null ? 'plus the messages' : `plus up to ${formatNumber(messages)}`} in{' '}
-        {formatCount(partitions, 'partition')} without a committed offset
-      </div>
-    </>
-  )
+function topicsOf({ topics, topicCount, assignedOnly }: GroupRow): string {
+  const names = [...topics, ...(assignedOnly?.topics ?? [])]
+  return shortList(names, TOPICS_SHOWN_MAX, topicCount + (assignedOnly?.topicCount ?? 0))
 }
 
 export function GroupState({ state }: { state: string }) {
   return <Badge tone={TONES[state] ?? 'warning'}>{state || 'Unknown'}</Badge>
 }
 
-/** Lists the groups. With `topic`, lists only the groups with offsets in that topic, and their lag in it. */
+/** Lists the groups. With `topic`, lists only the groups that read that topic, and their lag in it. */
 export function GroupList({ topic }: { topic?: string }) {
   const listing = useData<GroupListing>(url('/api/groups', { topic }), { pollMs: 3000 })
   const [type, setType] = useParam('type')

@@ -26,8 +26,9 @@ import {
 import { ConfigTable } from '../configs/config-table.js'
 import { partitionName, shortList } from '../shared/lists.js'
 import { GroupState, NO_NAME } from './group-list.js'
-import { formatAge, LagChart, LagStats, UncommittedNotice } from './lag.js'
+import { formatAge, LagChart, LagStats } from './lag.js'
 import { linkToNext } from './next-message.js'
+import { LagNotices } from './notices.js'
 import { MembersNotice, ResetDialog } from './reset-dialog.js'
 
 const TABS = [
@@ -88,7 +89,7 @@ export function GroupPage({ name }: { name: string }) {
               <Stat label="Topics" value={formatNumber(new Set(group.partitions.map(({ topic }) => topic)).size)} />
               <Stat label="Partitions" value={formatNumber(group.partitions.length)} />
             </Stats>
-            {group.uncommitted && <UncommittedNotice {...group.uncommitted} />}
+            <LagNotices group={group} />
             <LagChart history={group.history} />
             <Tabs label="Group" tabs={TABS} current={tab} />
             {tab === 'partitions' && <Partitions group={group} timeLag={timeLag.data} />}
@@ -115,7 +116,10 @@ export function GroupPage({ name }: { name: string }) {
 
 function Partitions({ group, timeLag }: { group: GroupDetail; timeLag: TimeLag | undefined }) {
   const ages = useMemo(() => new Map(timeLag?.partitions.map(one => [partitionName(one), one.ms])), [timeLag])
-  const ageOf = (row: GroupPartition) => (row.lag === 0 ? 0 : (ages.get(partitionName(row)) ?? null))
+  const ageOf = (row: GroupPartition) => {
+    if (row.isBeyondEnd) return null
+    return row.lag === 0 ? 0 : (ages.get(partitionName(row)) ?? null)
+  }
   const clients = useMemo(() => clientsByPartition(group.members), [group])
   const lagMax = group.partitions.reduce((max, { lag }) => Math.max(max, lag ?? 0), 1)
   const columns: Column<GroupPartition>[] = [
@@ -142,8 +146,7 @@ function Partitions({ group, timeLag }: { group: GroupDetail; timeLag: TimeLag |
     {
       title: 'Lag',
       value: row => row.lag ?? row.uncommitted,
-      cell: ({ lag, uncommitted }) =>
-        uncommitted ? <span class="warning">up to {formatNumber(uncommitted)}</span> : formatNumber(lag),
+      cell: row => <PartitionLag {...row} />,
       isNumeric: true,
     },
     { title: 'Lag in time', value: ageOf, cell: row => formatAge(ageOf(row)), isNumeric: true, isOptional: true },
@@ -160,8 +163,23 @@ function Partitions({ group, timeLag }: { group: GroupDetail; timeLag: TimeLag |
       rows={group.partitions}
       rowKey={partitionName}
       columns={columns}
-      empty={<Empty title="No partitions">The group has no committed offsets and no assigned partitions.</Empty>}
+      empty={
+        <Empty title="No partitions">
+          The group has no offsets and no assigned partitions in the topics that you may see.
+        </Empty>
+      }
     />
+  )
+}
+
+function PartitionLag({ lag, uncommitted, isBeyondEnd, deleted }: GroupPartition) {
+  if (isBeyondEnd) return <span class="warning">out of range</span>
+  if (uncommitted) return <span class="warning">up to {formatNumber(uncommitted)}</span>
+  return (
+    <>
+      {formatNumber(lag)}
+      {deleted !== undefined && <div class="hint warning">{formatNumber(deleted)} deleted</div>}
+    </>
   )
 }
 

@@ -1,21 +1,23 @@
 /** The figures and the chart of a group's lag. */
 import { useMemo, useRef } from 'preact/hooks'
-import type { GroupDetail, LagPoint, TimeLag, Uncommitted } from '#src/services/console/api/groups/types.js'
-import { Card, Chart, formatCount, formatDuration, formatNumber, Notice, type Resource, Stat } from '../../ui/index.js'
+import type { GroupDetail, LagPoint, TimeLag } from '#src/services/console/api/groups/types.js'
+import { Card, Chart, formatCount, formatDuration, formatNumber, type Resource, Stat } from '../../ui/index.js'
 
 const HISTORY_MS = 600_000
 
 export function LagStats({ group, timeLag }: { group: GroupDetail; timeLag: Resource<TimeLag> }) {
-  const { lag, uncommitted } = group
+  const { lag, lagAtLeast, uncommitted } = group
+  const value = lagAtLeast === undefined ? formatNumber(lag) : `At least ${formatNumber(lagAtLeast)}`
+  const hint = group.type === 'share' ? 'messages that still need processing' : 'messages after the committed offsets'
   return (
     <>
-      <Stat label="Lag" value={formatNumber(lag)} hint="messages after the committed offsets" />
+      <Stat label="Lag" value={value} hint={hint} />
       {uncommitted && (
         <Stat
           label="Not in the lag"
           value={formatNumber(uncommitted.messages)}
           tone={uncommitted.messages === 0 ? undefined : 'warning'}
-          hint={`messages in ${formatCount(uncommitted.partitions, 'partition')} without a committed offset`}
+          hint={`messages in ${formatCount(uncommitted.partitions, 'partition')} without ${offsetName(group)}`}
         />
       )}
       <Stat label="Lag in time" {...describeTimeLag(group, timeLag)} />
@@ -23,12 +25,20 @@ export function LagStats({ group, timeLag }: { group: GroupDetail; timeLag: Reso
   )
 }
 
-function describeTimeLag({ lag, partitions, uncommitted }: GroupDetail, { data, error }: Resource<TimeLag>) {
-  const hint = `age of the oldest unread message${uncommitted ? ' that the lag counts' : ''}`
+/** Share groups do not commit offsets. The broker keeps a start offset for them. */
+export function offsetName({ type }: GroupDetail): string {
+  return type === 'share' ? 'a start offset' : 'a committed offset'
+}
+
+function describeTimeLag(group: GroupDetail, { data, error }: Resource<TimeLag>) {
+  const { lag, partitions } = group
+  const hint = "highest age of a partition's next unread message"
+  if (lag === 0 && partitions.some(({ isBeyondEnd }) => isBeyondEnd))
+    return { value: 'Unknown', hint: 'A committed offset is out of range.' }
   // The lag is polled more often than the lag in time, so it is the first to show that the group has caught up.
   if (lag === 0) return { value: formatAge(0), hint }
   if (partitions.every(({ offset }) => offset === null))
-    return { value: 'Unknown', hint: 'No committed offset is known.' }
+    return { value: 'Unknown', hint: `No partition that you may see has ${offsetName(group)}.` }
   if (error !== undefined) return { value: 'Unknown', hint: error.message }
   if (data === undefined) return { value: '…', hint }
   if (data.ms === null) return { value: 'Unknown', hint: data.gaps.join(' ') }
@@ -38,18 +48,6 @@ function describeTimeLag({ lag, partitions, uncommitted }: GroupDetail, { data, 
 
 export function formatAge(ms: number | null): string {
   return ms === 0 ? '0 s' : formatDuration(ms)
-}
-
-export function UncommittedNotice({ partitions, messages }: Uncommitted) {
-  if (messages === 0) return null
-  const title = `${formatCount(partitions, 'assigned partition has', 'assigned partitions have')} no committed offset`
-  return (
-    <Notice tone="warning" title={title}>
-      The group may have{' '}
-      {messages === null ? 'more unread messages' : `up to ${formatCount(messages, 'more unread message')}`} than its
-      lag shows. Without a committed offset, a consumer starts where its <code>auto.offset.reset</code> says.
-    </Notice>
-  )
 }
 
 /** Draws the server's measurements together with the lags that this page has polled since it was opened. */

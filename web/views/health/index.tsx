@@ -82,7 +82,7 @@ function Activity(overview: Overview) {
             rows={overview.slowestGroups}
             columns={GROUP_COLUMNS}
             rowKey={row => row.group}
-            empty={<Empty title="No lag found">Lag covers only partitions with a committed offset.</Empty>}
+            empty={<Empty title="No lag found">Only partitions with a committed offset or a consumer count.</Empty>}
           />
         </Card>
       </div>

@@ -1,6 +1,7 @@
 /** The table columns and charts that the topic pages share with the health page. */
 import type { HistoryPoint, TopicGroup, TopicRow } from '#src/services/console/api/topics/types.js'
 import { Badge, Card, Chart, type Column, formatBytes, formatRate, links, type Tone } from '../../ui/index.js'
+import { GROUP_LAG } from '../shared/group-lag.js'
 import { CopyBadge } from './copy.js'
 
 type Health = TopicRow['health']
@@ -57,7 +58,7 @@ export const GROUP_COLUMNS: readonly Column<TopicGroup>[] = [
     cell: row => <a href={links.group(row.group)}>{row.group.trim() || '(no name)'}</a>,
   },
   { title: 'State', value: row => row.state },
-  LAG,
+  GROUP_LAG,
 ]
 
 export function ActivityCharts({ history }: { history: readonly HistoryPoint[] }) {

@@ -124,7 +124,7 @@ export function EmptyDialog({ detail: { id, topic, groups }, onClose }: ChangePr
         messages that arrive from now on stay.
       </p>
       <KeptNotice {...preview} />
-      {groups.some(({ lag }) => lag !== 0) && (
+      {groups.some(({ mayHaveUnread }) => mayHaveUnread) && (
         <Notice tone="warning">Some groups have not read all of these messages, and will never get them.</Notice>
       )}
       <TextField label="Type the topic name to confirm" value={typed} onChange={setTyped} />
@@ -148,6 +148,7 @@ export function DeleteDialog({ detail: { id, topic, groups }, onClose }: ChangeP
     report(await api<TopicChange>('DELETE', url('/api/topic', { topic: topic.name, id })), `Deleted ${topic.name}.`)
     navigate('/topics', { replace: true })
   }
+  const committed = groups.filter(({ hasOffsets }) => hasOffsets).length
   const messages = topic.messages === null ? 'all its messages' : formatCount(topic.messages, 'message')
   return (
     <Dialog
@@ -160,8 +161,7 @@ export function DeleteDialog({ detail: { id, topic, groups }, onClose }: ChangeP
     >
       <p>
         This deletes <strong>{topic.name}</strong> with {messages}
-        {groups.length > 0 && ` and the committed offsets of ${formatCount(groups.length, 'group')}`}. It cannot be
-        undone.
+        {committed > 0 && ` and the committed offsets of ${formatCount(committed, 'group')}`}. It cannot be undone.
       </p>
       <TextField label="Type the topic name to confirm" value={typed} onChange={setTyped} />
     </Dialog>

@@ -107,7 +107,7 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
           rows={groups}
           columns={GROUP_COLUMNS}
           rowKey={row => row.group}
-          empty={<Empty title="No group has committed offsets in this topic" />}
+          empty={<Empty title="No group that you may see reads this topic" />}
         />
       </Card>
       <p class="hint">

@@ -5,12 +5,13 @@ import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
 import { startBroker } from '#src/index.js'
+import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { clientFor } from '../../../support/clients/kafka-client.js'
 import { commandsFor, numbered } from './run.js'
 
 const kafka = await startBroker()
 after(() => kafka.close())
-const { ok, fails, json } = commandsFor(kafka)
+const { run, ok, fails, json } = commandsFor(kafka)
 
 await ok('topics create jobs -p 2')
 await ok('produce jobs -p 0', { input: numbered(10) })
@@ -118,4 +119,18 @@ test('a number that looks like a time is a time or is refused, and an offset bey
     await fails(line, 0, /Warning: backlog-0 ends before the offset 4, so its end 3 is used/)
   }
   await fails(`${reset} --to 3`, 0, /^$/)
+})
+
+test('describe warns of a committed offset beyond the end', async context => {
+  await ok('topics create short -p 1')
+  await ok('produce short', { input: numbered(10) })
+  const stored = groupOffsets(await clientFor(context, kafka.bootstrapServers), 'ahead')
+  const warningAt = async (offset: number) => {
+    await stored.write([{ topic: 'short', partition: 0, offset }])
+    const { status, stderr } = await run('groups describe ahead')
+    assert.equal(status, 0)
+    return stderr
+  }
+  assert.match(await warningAt(5000), /out of range in short-0 \(offset 5000, end 10\).*auto\.offset\.reset/)
+  assert.equal(await warningAt(10), '')
 })

@@ -38,6 +38,13 @@ test('groups whose offsets cannot be read are listed without a lag', async () =>
   assert.deepEqual(survey.gaps, ['Some groups could not be read: COORDINATOR_LOAD_IN_PROGRESS.'])
 })
 
+test('the known part of a lag is reported if the end of a partition is unknown', async () => {
+  await kafka.createTopics({ pair: 2 })
+  await groupOffsets(client, 'pair').write([0, 1].map(partition => ({ topic: 'pair', partition, offset: 0 })))
+  const { lag, lagAtLeast } = (await groupLags(new Survey(client, 60_000), new Map([['pair-0', 200]]))).at(-1)!
+  assert.deepEqual([lag, lagAtLeast], [null, 200])
+})
+
 test('a silent broker is reported instead of awaited', async () => {
   kafka.fault({ api: 'ListGroups', noResponse: true })
   const survey = new Survey(client, 50)

@@ -1,53 +1,65 @@
 import { HttpError } from '../../../../base/http.js'
-import { consumedPartitions, surveyEnds, withLag } from '../../../../kafka-client/admin/group-lag.js'
-import { groupLags, offsetsOfGroups } from '../../../../kafka-client/admin/group-list.js'
+import { unique } from '../../../../base/lists.js'
+import {
+  consumedPartitions,
+  isBeyondEnd,
+  partialLag,
+  surveyEnds,
+  withLag,
+} from '../../../../kafka-client/admin/group-lag.js'
+import { groupLags } from '../../../../kafka-client/admin/group-list.js'
 import { groupOffsets } from '../../../../kafka-client/admin/group-offsets.js'
 import { type FoundGroup, findGroup } from '../../../../kafka-client/admin/groups.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
-import { nameOf, type TopicPartition } from '../../../../kafka-client/partitions.js'
+import { EARLIEST } from '../../../../kafka-client/offsets.js'
+import { findTopics, nameOf, type PartitionInfo } from '../../../../kafka-client/partitions.js'
 import { wallTime } from '../../../../runtime/node/real-time.js'
 import type { ConsoleContext } from '../../route.js'
 import { awaitBriefly } from '../waiting.js'
 import type { GroupDetail, GroupListing, GroupPartition, LagPoint } from './types.js'
-import { countMessages, membersOfGroups, totalOf } from './uncommitted.js'
+import { countMessages, totalOf, withAssignments } from './uncommitted.js'
 
 const TOPICS_LISTED_MAX = 5
+const NO_OFFSETS = "The group's committed offsets are not available."
 
 export async function groupListing(client: Client, onlyTopic: string | undefined): Promise<GroupListing> {
   const survey = new Survey(client)
-  const found = (await groupLags(survey)).flatMap(group => {
-    if (onlyTopic === undefined) return group
-    return group.topics.filter(({ topic }) => topic === onlyTopic).map(({ lag }) => ({ ...group, lag }))
-  })
+  const isWanted = ({ topic }: { readonly topic: string }) => onlyTopic === undefined || topic === onlyTopic
+  const found = (await withAssignments(survey, await groupLags(survey))).filter(
+    ({ topics, withoutOffset }) => onlyTopic === undefined || topics.some(isWanted) || withoutOffset.some(isWanted),
+  )
+  const counts = await countMessages(
+    survey,
+    found.flatMap(({ withoutOffset }) => withoutOffset),
+  )
 
-  const active = found.filter(({ state }) => state !== 'Empty')
-  const members = await membersOfGroups(survey, active)
-  const uncommitted = new Map<string, TopicPartition[]>()
-  for (const [group, offsets] of await offsetsOfGroups(survey, active)) {
-    const committed = new Set(offsets.map(nameOf))
-    const assigned = (members.get(group) ?? [])
-      .flatMap(({ assignment }) => assignment)
-      .filter(({ topicName }) => onlyTopic === undefined || topicName === onlyTopic)
-      .flatMap(({ topicName: topic, partitions }) => partitions.map(partition => ({ topic, partition })))
-    uncommitted.set(
+  const groups = found.flatMap(one => {
+    const { group, type, state, members, withoutOffset } = one
+    const lags = onlyTopic === undefined ? one : one.topics.find(isWanted)
+    const uncommitted = totalOf(withoutOffset.filter(isWanted), counts)
+    // The filter names an assigned topic that the user may not describe.
+    if (lags === undefined && uncommitted === undefined) return []
+    const topics = one.topics.map(({ topic }) => topic)
+    const visible = withoutOffset.filter(partition => counts.has(nameOf(partition)))
+    const assignedOnly = unique(visible.map(({ topic }) => topic)).filter(topic => !topics.includes(topic))
+    return {
       group,
-      assigned.filter(one => !committed.has(nameOf(one))),
-    )
-  }
-  const counts = await countMessages(survey, [...uncommitted.values()].flat())
-
-  const groups = found.map(({ group, type, state, lag, topics }) => ({
-    group,
-    type,
-    state,
-    members: state === 'Empty' ? 0 : (members.get(group)?.length ?? null),
-    lag,
-    topics: topics.slice(0, TOPICS_LISTED_MAX).map(({ topic }) => topic),
-    topicCount: topics.length,
-    uncommitted: totalOf(uncommitted.get(group) ?? [], counts),
-  }))
+      type,
+      state,
+      members,
+      lag: lags?.lag ?? null,
+      lagAtLeast: lags?.lagAtLeast,
+      ...firstFew(topics),
+      assignedOnly: assignedOnly.length > 0 ? firstFew(assignedOnly.sort()) : undefined,
+      uncommitted,
+    }
+  })
   return { groups, gaps: survey.gaps }
+}
+
+function firstFew(topics: readonly string[]) {
+  return { topics: topics.slice(0, TOPICS_LISTED_MAX), topicCount: topics.length }
 }
 
 export async function groupDetail(context: ConsoleContext, name: string): Promise<GroupDetail> {
@@ -57,14 +69,48 @@ export async function groupDetail(context: ConsoleContext, name: string): Promis
   const earlier = measuredLags(context, name, group.partitions).filter(({ time }) => time < current.time)
 
   const withoutOffset = hasOffsets ? group.partitions.filter(({ offset }) => offset === null) : []
-  const counts = await countMessages(survey, withoutOffset)
+  const committed = group.partitions.filter(({ offset }) => offset !== null)
+  const topics = await findTopics(
+    context.client,
+    committed.map(({ topic }) => topic),
+  )
+  const all = topics.flatMap(({ partitions }) => partitions)
+  const listed = new Set(group.partitions.map(nameOf))
+  const unassigned = all.filter(one => !listed.has(nameOf(one)))
+  const counts = await countMessages(survey, [...withoutOffset, ...unassigned])
+  const deleted = await countDeleted(survey, group, all)
   return {
     ...group,
-    partitions: group.partitions.map(one => ({ ...one, uncommitted: counts.get(nameOf(one)) })),
+    lagAtLeast: partialLag(committed.map(({ lag }) => lag)),
+    partitions: group.partitions.map(one => ({
+      ...one,
+      uncommitted: counts.get(nameOf(one)),
+      isBeyondEnd: (group.type !== 'share' && isBeyondEnd(one)) || undefined,
+      deleted: deleted.get(nameOf(one)),
+    })),
     uncommitted: totalOf(withoutOffset, counts),
+    unassigned: totalOf(unassigned, counts),
     history: [...earlier, current],
     gaps: survey.gaps,
   }
+}
+
+/** Counts the deleted offsets that a group had not reached, by partition name. */
+async function countDeleted(
+  survey: Survey,
+  { group, type, partitions }: Pick<GroupDetail, 'group' | 'type' | 'partitions'>,
+  all: readonly PartitionInfo[],
+): Promise<Map<string, number>> {
+  const starts = await survey.offsets(all, EARLIEST)
+  const deletedIn = (positions: readonly Pick<GroupPartition, 'topic' | 'partition' | 'offset'>[]) =>
+    positions.flatMap(one => {
+      const count = one.offset === null ? 0 : (starts.get(nameOf(one)) ?? 0) - one.offset
+      return count > 0 ? [[nameOf(one), count] as const] : []
+    })
+  if (deletedIn(partitions).length === 0) return new Map()
+  // Read the offsets again. Meanwhile the group may have committed and deleted what it has read, as Kafka Streams does.
+  const committed = await survey.wait(groupOffsets(survey.client, group, type).read(), NO_OFFSETS)
+  return new Map(deletedIn(committed ?? []))
 }
 
 /** Describes a group with the lag of each partition. `hasOffsets` is false if its offsets could not be read. */
@@ -72,7 +118,7 @@ export async function readLag(survey: Survey, name: string) {
   const { client } = survey
   const group = await awaitBriefly(client, getGroup(client, name), "The group's coordinator does not respond.")
   const reading = groupOffsets(client, name, group.type).read()
-  const committed = await survey.wait(reading, "The group's committed offsets are not available.")
+  const committed = await survey.wait(reading, NO_OFFSETS)
   const ends = await surveyEnds(survey, committed ?? [])
   return { group: withLag(group, consumedPartitions(group, committed ?? []), ends), hasOffsets: committed !== null }
 }

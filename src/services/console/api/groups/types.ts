@@ -7,14 +7,18 @@ export interface GroupRow {
   readonly members: number | null
   /** The total lag of the group. If the list is filtered by a topic, only the lag in that topic. */
   readonly lag: number | null
+  /** If the lag of some partitions is unknown, the lag of the others. Absent if that is 0. */
+  readonly lagAtLeast?: number | undefined
   /** The first few topics in which the group has offsets. `topicCount` is their total number. */
   readonly topics: readonly string[]
   readonly topicCount: number
+  /** The first few topics that are assigned to the group but have no offsets, and their total number. */
+  readonly assignedOnly?: { readonly topics: readonly string[]; readonly topicCount: number } | undefined
   /** Absent if every assigned partition has a committed offset. */
   readonly uncommitted?: Uncommitted | undefined
 }
 
-/** The assigned partitions of a group that have no committed offset. The group's lag does not include them. */
+/** Partitions in which a group has no committed offset. The group's lag does not include them. */
 export interface Uncommitted {
   readonly partitions: number
   /** All messages of those partitions. The consumers may have read or skipped some without committing. */
@@ -41,6 +45,10 @@ export interface GroupPartition {
   readonly lag: number | null
   /** The number of messages in the partition. Present only if it is assigned and has no committed offset. */
   readonly uncommitted?: number | null | undefined
+  /** Present if the committed offset is beyond the end. `lag` is then 0. */
+  readonly isBeyondEnd?: true | undefined
+  /** The number of offsets between the committed offset and the start of the partition, if they were deleted. */
+  readonly deleted?: number | undefined
 }
 
 export interface LagPoint {
@@ -54,16 +62,20 @@ export interface GroupDetail {
   readonly type: string
   readonly state: string
   readonly lag: number | null
+  /** If the lag of some partitions is unknown, the lag of the others. Absent if that is 0. */
+  readonly lagAtLeast?: number | undefined
   readonly members: readonly GroupMember[]
   readonly partitions: readonly GroupPartition[]
   /** Absent if every assigned partition has a committed offset. */
   readonly uncommitted?: Uncommitted | undefined
+  /** The partitions of the group's topics that have neither a committed offset nor a member. Absent if there are none. */
+  readonly unassigned?: Uncommitted | undefined
   /** The lag that the node has measured in the background, if any. The last point is the current lag. */
   readonly history: readonly LagPoint[]
   readonly gaps: readonly string[]
 }
 
-/** A group's lag in time: the age of its oldest unread message, in the partitions that have a committed offset. */
+/** A group's lag in time: the highest age of the next unread message of each partition with a committed offset. */
 export interface TimeLag {
   /** The highest age in `partitions`. Null if it is unknown. */
   readonly ms: number | null

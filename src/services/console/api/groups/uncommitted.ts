@@ -8,9 +8,9 @@ import { allFinished } from '../../../../base/concurrency.js'
 import { batches, groupBy, unique } from '../../../../base/lists.js'
 import { type AskForGroup, describeAnyGroup, type GroupView } from '../../../../kafka-client/admin/described-group.js'
 import { totalLag } from '../../../../kafka-client/admin/group-lag.js'
-import type { ListedGroup } from '../../../../kafka-client/admin/group-list.js'
+import type { GroupLag, ListedGroup } from '../../../../kafka-client/admin/group-list.js'
 import type { Survey } from '../../../../kafka-client/admin/survey.js'
-import { EARLIEST, LATEST } from '../../../../kafka-client/offsets.js'
+import { EARLIEST, LATEST, type Offsets } from '../../../../kafka-client/offsets.js'
 import { nameOf, type TopicPartition } from '../../../../kafka-client/partitions.js'
 import type { Uncommitted } from './types.js'
 
@@ -37,6 +37,10 @@ export async function countMessages(survey: Survey, wanted: readonly TopicPartit
 
   const starts = await survey.offsets(partitions, EARLIEST)
   const ends = await survey.offsets(partitions, LATEST)
+  return countsBetween(partitions, starts, ends)
+}
+
+export function countsBetween(partitions: readonly TopicPartition[], starts: Offsets, ends: Offsets): MessageCounts {
   return new Map(
     partitions.map(nameOf).map(name => {
       const [start, end] = [starts.get(name), ends.get(name)]
@@ -52,8 +56,25 @@ export function totalOf(partitions: readonly TopicPartition[], counts: MessageCo
   return { partitions: names.length, messages: totalLag(names.map(name => counts.get(name) ?? null)) }
 }
 
+/** Adds the number of members to each group, and its assigned partitions that have no committed offset. */
+export async function withAssignments(survey: Survey, groups: readonly GroupLag[]) {
+  const described = await membersOfGroups(
+    survey,
+    groups.filter(({ state }) => state !== 'Empty'),
+  )
+  return groups.map(group => {
+    const members = group.state === 'Empty' ? [] : described.get(group.group)
+    const committed = new Set(group.offsets?.map(nameOf))
+    const assigned = (members ?? [])
+      .flatMap(({ assignment }) => assignment)
+      .flatMap(({ topicName: topic, partitions }) => partitions.map(partition => ({ topic, partition })))
+    const withoutOffset = group.offsets === undefined ? [] : assigned.filter(one => !committed.has(nameOf(one)))
+    return { ...group, members: members?.length ?? null, withoutOffset }
+  })
+}
+
 /** Describes the members of many groups with few requests. Omits a group if its coordinator does not describe it. */
-export async function membersOfGroups(survey: Survey, groups: readonly ListedGroup[]) {
+async function membersOfGroups(survey: Survey, groups: readonly ListedGroup[]) {
   const members = new Map<string, GroupView['members']>()
   const describeAlike = async (alike: readonly ListedGroup[]) => {
     for (const batch of batches(alike, GROUPS_PER_REQUEST)) {

@@ -6,6 +6,7 @@ import { examine } from '../../../../tools/doctor/examine.js'
 import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import { sharedByPages } from '../shared-reading.js'
 import { knownTotal } from '../topics/activity.js'
+import type { TopicGroup } from '../topics/types.js'
 import { watchesOf } from '../topics/watches.js'
 import type { Overview, Report } from './types.js'
 
@@ -42,7 +43,8 @@ async function readOverview(context: ConsoleContext): Promise<Overview> {
   const partitions = topics.flatMap(topic => (topic.isInternal ? [] : topic.partitions))
   const used = own.filter(({ messages, bytes, rate }) => (messages ?? bytes ?? 0) > 0 || (rate ?? 0) > 0)
   const largestFirst = sortedBy(used, ({ bytes }) => -(bytes ?? 0))
-  const lagging = groups.filter(({ lag }) => lag !== null && lag > 0)
+  const backlogOf = (one: TopicGroup) => (one.lag ?? one.lagAtLeast ?? 0) + (one.uncommitted?.messages ?? 0)
+  const lagging = groups.filter(one => backlogOf(one) > 0)
   const tiered = own.flatMap(({ tiers }) => tiers ?? [])
   return {
     brokers: (await context.client.metadata([])).brokers.length,
@@ -53,7 +55,7 @@ async function readOverview(context: ConsoleContext): Promise<Overview> {
     bytes: knownTotal(partitions.map(({ bytes }) => bytes)),
     history,
     busiestTopics: sortedBy(largestFirst, ({ rate }) => -(rate ?? 0)).slice(0, RANKED_MAX),
-    slowestGroups: sortedBy(lagging, ({ lag }) => -lag!).slice(0, RANKED_MAX),
+    slowestGroups: sortedBy(lagging, one => -backlogOf(one)).slice(0, RANKED_MAX),
     tiers: tiered.length === 0 ? null : { ...totalOfTiers(tiered), topics: tiered.length },
     backups,
     mirrors,

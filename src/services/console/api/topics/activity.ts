@@ -43,7 +43,7 @@ export async function missedBefore(
   if (missed.length === 0) return { points: [], latest: undefined }
   const counted = sample.topics.filter(({ isInternal }) => countsInternal || !isInternal)
   const visible = new Map(counted.map(({ id, groups }) => [id, new Set(groups.map(({ group }) => group))]))
-  const hasGroups = counted.some(({ groups }) => groups.length > 0)
+  const hasGroups = counted.some(({ groups }) => groups.some(({ hasOffsets }) => hasOffsets))
   const points: HistoryPoint[] = []
   for (const snapshot of missed) {
     if (pace.isDue) await pace.pause()

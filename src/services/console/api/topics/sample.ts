@@ -1,5 +1,4 @@
 /** Reads offsets, sizes and lag of topics, with a few requests for each broker. */
-import { groupBy } from '../../../../base/lists.js'
 import { REMOTE_METADATA_TOPIC } from '../../../../config/tiering/tiering-settings.js'
 import { topicConfigs } from '../../../../kafka-client/admin/configs.js'
 import { type CopyState, readCopyStates } from '../../../../kafka-client/admin/copy-states.js'
@@ -18,14 +17,16 @@ import { EARLIEST, LATEST } from '../../../../kafka-client/offsets.js'
 import { nameOf, type PartitionInfo, type Topic } from '../../../../kafka-client/partitions.js'
 import { wallTime } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
-import type { PartitionRow, TopicGroup } from './types.js'
+import { countsBetween } from '../groups/uncommitted.js'
+import { findReaders } from './readers.js'
+import type { GroupOfTopic, PartitionRow, TopicGroup } from './types.js'
 
 /** With more topics than this, skip looking up which are tiered or copies, unless there are signs of them. */
 const FEW_TOPICS = 500
 
 export interface SampledTopic extends Omit<Topic, 'partitions'> {
   readonly partitions: readonly PartitionRow[]
-  readonly groups: readonly TopicGroup[]
+  readonly groups: readonly GroupOfTopic[]
   readonly copy?: CopyState | undefined
 }
 
@@ -69,8 +70,7 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
   const mirrors = await recordedMirrors(survey, listed, copies, wallTime())
   const weakened = topics.filter(({ partitions }) => partitions.some(one => one.isr.length < one.replicas.length))
   const configs = await topicConfigs(client, weakened, ['min.insync.replicas'])
-  const lags = groups.flatMap(({ group, state, topics: read }) => read.map(one => ({ group, state, ...one })))
-  const groupsByTopic = groupBy(lags, ({ topic }) => topic)
+  const readers = await findReaders(survey, groups, all, countsBetween(all, starts, ends))
   const rowOf = (one: PartitionInfo): PartitionRow => {
     const { partition, leader, replicas, isr } = one
     const name = nameOf(one)
@@ -83,16 +83,12 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
     topics: topics.map(topic => ({
       ...topic,
       partitions: topic.partitions.map(rowOf),
-      groups: groupsByTopic.get(topic.name)?.map(groupRowOf) ?? [],
+      groups: readers.byTopic.get(topic.name) ?? [],
       copy: copies.get(topic.name),
     })),
-    groups: groups.map(groupRowOf),
+    groups: readers.groups,
     backups,
     mirrors,
     gaps: survey.gaps,
   }
-}
-
-function groupRowOf({ group, state, lag }: TopicGroup): TopicGroup {
-  return { group, state, lag }
 }

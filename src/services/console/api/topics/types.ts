@@ -4,6 +4,7 @@ import type { CopyState } from '../../../../kafka-client/admin/copy-states.js'
 import type { RetentionLimits } from '../../../../kafka-client/admin/tier-options.js'
 import type { Tiers, TierTotals } from '../../../../kafka-client/admin/tiers.js'
 import type { ReplicationHealth } from '../../../../kafka-client/admin/topics.js'
+import type { Uncommitted } from '../groups/types.js'
 
 export type { CopyState, RetentionLimits as Retention, TierTotals }
 
@@ -44,6 +45,17 @@ export interface TopicGroup {
   readonly group: string
   readonly state: string
   readonly lag: number | null
+  /** If the lag of some partitions is unknown, the lag of the others. Absent if that is 0. */
+  readonly lagAtLeast?: number | undefined
+  /** Absent if every assigned partition has a committed offset. */
+  readonly uncommitted?: Uncommitted | undefined
+}
+
+/** A group that has committed offsets or assigned partitions in one topic. */
+export interface GroupOfTopic extends TopicGroup {
+  readonly hasOffsets: boolean
+  /** False only if the group's committed offsets are past all messages of the topic. */
+  readonly mayHaveUnread: boolean
 }
 
 export interface HistoryPoint {
@@ -63,7 +75,7 @@ export interface TopicDetail {
   readonly id: string
   readonly topic: TopicRow
   readonly partitions: readonly PartitionRow[]
-  readonly groups: readonly TopicGroup[]
+  readonly groups: readonly GroupOfTopic[]
   readonly history: readonly HistoryPoint[]
   readonly gaps: readonly string[]
 }

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { readTimeLag } from '#src/services/console/api/groups/time-lag.js'
 import type { GroupDetail, GroupListing, TimeLag } from '#src/services/console/api/groups/types.js'
+import type { Overview } from '#src/services/console/api/health/types.js'
+import type { TopicDetail } from '#src/services/console/api/topics/types.js'
 import { GROUP_TYPES, joinIdle } from '../../../../../support/idle-member.js'
 import { eventually } from '../../../../../support/wait.js'
 import { startGuarded } from '../callers.js'
@@ -27,7 +30,7 @@ for (const topic of ['jobs', 'hidden']) {
   await kafka.produce(topic, [...[5, 4, 3, 2, 1].map(hours => aged(0, hours)), aged(1, 9)])
 }
 
-test('the lag in time is the age of the oldest unread message, also in the middle of a batch', async () => {
+test('the lag in time is the highest age of the next unread messages, also in the middle of a batch', async () => {
   const hoursAt = async (...offsets: number[]) => {
     await commit('timed', 'jobs', offsets)
     const { ms, isComplete } = await admin.ok<TimeLag>('groups/time-lag?group=timed')
@@ -75,5 +78,55 @@ test('partitions of a hidden topic do not count as uncommitted', async () => {
   const leave = await joinIdle(client, 'classic', 'watched', 'hidden')
   assert.equal((await guest.ok<GroupDetail>('groups/detail?group=watched')).uncommitted, undefined)
   assert.equal((await guest.ok<GroupListing>('groups')).groups[0]!.uncommitted, undefined)
+  assert.equal((await guest.ok<GroupListing>('groups')).groups[0]!.assignedOnly, undefined)
+  assert.deepEqual((await guest.ok<GroupListing>('groups?topic=hidden')).groups, [])
   await leave()
+})
+
+const detailOf = (group: string) => admin.ok<GroupDetail>(`groups/detail?group=${group}`)
+
+/** Creates a topic with three partitions, of which the first two have 100 messages each. */
+async function createFilled(topic: string): Promise<void> {
+  await kafka.createTopics({ [topic]: 3 })
+  await kafka.produce(
+    topic,
+    Array.from({ length: 200 }, (_, at) => ({ value: 'x', partition: at % 2 })),
+  )
+}
+
+test('offsets beyond the end and before the start are flagged, but not those at the bounds', async () => {
+  await createFilled('cut')
+  const topics = [{ name: 'cut', partitions: [{ partitionIndex: 0, offset: 90 }] }]
+  await client.toAny(DeleteRecords, { topics, timeoutMs: 30_000 })
+  const flagsAt = async (...offsets: number[]) => {
+    await commit('astray', 'cut', offsets)
+    return (await detailOf('astray')).partitions.map(({ deleted, isBeyondEnd }) => deleted ?? isBeyondEnd)
+  }
+  assert.deepEqual(await flagsAt(10, 5000), [80, true])
+  assert.deepEqual(await flagsAt(90, 100), [undefined, undefined])
+})
+
+test('a consumer that has never committed counts in the list, for its topic and in the overview', async () => {
+  await createFilled('fresh')
+  const leave = await joinIdle(client, 'classic', 'stuck', 'fresh')
+  const uncommitted = { partitions: 3, messages: 200 }
+  const row = { group: 'stuck', state: 'Stable', lag: null, uncommitted }
+  const { groups } = await admin.ok<TopicDetail>('topic?topic=fresh')
+  assert.deepEqual(groups, [{ ...row, hasOffsets: false, mayHaveUnread: true }])
+  assert.deepEqual((await admin.ok<Overview>('overview')).slowestGroups[0], row)
+  const [listed] = (await admin.ok<GroupListing>('groups?topic=fresh')).groups
+  assert.deepEqual([listed?.assignedOnly, listed?.uncommitted], [{ topics: ['fresh'], topicCount: 1 }, uncommitted])
+  await leave()
+})
+
+test('a stopped group may have unread messages in the partitions without its offsets', async () => {
+  await createFilled('partly')
+  await commit('half', 'partly', [100])
+  await commit('whole', 'partly', [100, 100])
+  assert.deepEqual((await detailOf('half')).unassigned, { partitions: 2, messages: 100 })
+  const { groups } = await admin.ok<TopicDetail>('topic?topic=partly')
+  assert.deepEqual(
+    groups.map(({ group, lag, mayHaveUnread }) => `${group} ${lag} ${mayHaveUnread}`),
+    ['half 0 true', 'whole 0 false'],
+  )
 })
