@@ -15,10 +15,14 @@ import { transactionRoutes } from './api/transactions/routes.js'
 import type { ConsoleRoute, TicketRoute } from './route.js'
 
 /** The routes of all views. `closed` is aborted when the console closes. */
-export function consoleRoutes(closed: AbortSignal, logger: Logger): (ConsoleRoute | TicketRoute)[] {
+export function consoleRoutes(
+  closed: AbortSignal,
+  logger: Logger,
+  clusterName: string | null = null,
+): (ConsoleRoute | TicketRoute)[] {
   return [
     ...accessRoutes(),
-    ...clusterRoutes(),
+    ...clusterRoutes(clusterName),
     ...configRoutes(),
     ...groupRoutes(),
     ...healthRoutes(),

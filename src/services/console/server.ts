@@ -11,6 +11,7 @@ import type { ServerTls } from '../http/secure-server.js'
 import { type HttpServer, startHttpServer } from '../http/server.js'
 import { assetRoutes } from './assets.js'
 import { auditConsoleRequest } from './audit.js'
+import { expectClusterId, expectClusterName } from './expected-cluster.js'
 import { ConsoleLogins, type PersonalLogin, type SharedLogin } from './logins.js'
 import type { ConsoleRoute } from './route.js'
 import { consoleRoutes } from './routes.js'
@@ -38,7 +39,7 @@ export async function startConsole(options: ConsoleOptions): Promise<HttpServer>
   const { host, port, tls, logger } = options
   const logins = new ConsoleLogins(options.login, createNodeClock())
   const end = new AbortController()
-  const views = consoleRoutes(end.signal, logger).map(route =>
+  const views = consoleRoutes(end.signal, logger, options.clusterName).map(route =>
     'takesTicket' in route ? route : forUsers(route, logins, options),
   )
   const routes = [...assetRoutes(), ...sessionRoutes(logins, options), ...views]
@@ -68,24 +69,31 @@ function sessionRoutes(logins: ConsoleLogins, options: ConsoleOptions): Route[] 
     const user = found?.identity.name ?? null
     return json({ login: logins.kind, isLoggedIn: found !== null, user, hasRegistry, nodeId, isReadOnly, clusterName })
   }
+  const logIn: Route['handle'] = async request => {
+    expectClusterName(request, clusterName)
+    return json({ key: await logins.logIn(request) })
+  }
   const logOut: Route['handle'] = request => {
     logins.logOut(request)
     return json({})
   }
   return [
     { method: 'GET', path, handle: describe },
-    { method: 'POST', path, handle: async request => json({ key: await logins.logIn(request) }) },
+    { method: 'POST', path, handle: logIn },
     { method: 'DELETE', path, handle: logOut },
   ]
 }
 
-function forUsers(route: ConsoleRoute, logins: ConsoleLogins, { isReadOnly, audit }: ConsoleOptions): Route {
+function forUsers(route: ConsoleRoute, logins: ConsoleLogins, options: ConsoleOptions): Route {
+  const { isReadOnly, audit, clusterName } = options
   const { method, path, isReading = method === 'GET' } = route
   const serve = async (request: HttpRequest, user: User | null) => {
+    expectClusterName(request, clusterName)
     if (user === null) throw notLoggedIn()
     if (isReadOnly && !isReading) throw new HttpError(403, 'This console is read-only.')
     const context = await user.context()
     try {
+      await expectClusterId(request, context, isReading)
       return json(await route.handle(request, context))
     } catch (error) {
       // The token may have expired, or the password may have changed, during the request.

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { startBroker } from '#src/index.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
+import { freePort } from '../../../harness/ports.js'
 import { eventually } from '../../../support/wait.js'
 import type { ConsoleSuite } from '../suite.js'
 import { MARKUP, PHONE, type Tab } from '../tab.js'
@@ -48,6 +49,25 @@ export async function checks({ bootstrap, check, client, defer, isKafka, ottla }
     await tab.audit('cluster-dialog')
   })
   if (isKafka) return
+
+  await check('a tab does not change another cluster that appears at its address', async tab => {
+    const port = await freePort()
+    const start = (name: string) =>
+      startBroker({ topics: ['twin'], options: { 'console.listener': String(port), 'console.cluster.name': name } })
+    {
+      await using _staging = await start('staging')
+      await tab.open('/topics?topic=twin', `http://127.0.0.1:${port}`)
+      await tab.click('Delete topic')
+      await seeInDialog(tab, 'staging')
+    }
+    await using _production = await start('production')
+    await tab.see('This tab was opened for the cluster staging')
+    assert.equal(await tab.dialog.count(), 0)
+    await tab.audit('cluster-changed')
+    await tab.click('Reload')
+    await tab.click('Delete topic')
+    await seeInDialog(tab, 'production')
+  })
 
   await check('the sign-in form shows only the name, and a phone shows the id and the version too', async tab => {
     const options = { 'console.cluster.name': 'prod-eu' }

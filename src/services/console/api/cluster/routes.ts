@@ -11,14 +11,14 @@ import type { ClusterInfo, TieringSupport } from './types.js'
 
 const TIERING_CONFIG = 'remote.log.storage.system.enable'
 
-export function clusterRoutes(): ConsoleRoute[] {
+export function clusterRoutes(name: string | null): ConsoleRoute[] {
   // Read the version at the start, because an upgrade may replace the package while the node keeps running.
   const ownVersion = readOwnVersion()
   return [
     route('GET', '/api/cluster', async (_request, { client, node }): Promise<ClusterInfo> => {
-      if (node === null) return describeRemoteCluster(client)
+      if (node === null) return { name, ...(await describeRemoteCluster(client)) }
       const metadataVersion = nameOfLevel(node.parts?.image().features.metadataVersion)
-      return { id: node.clusterId, ottlaVersion: await ownVersion, metadataVersion }
+      return { name, id: node.clusterId, ottlaVersion: await ownVersion, metadataVersion }
     }),
     route(
       'GET',
@@ -38,7 +38,7 @@ async function readOwnVersion(): Promise<string | null> {
   }
 }
 
-async function describeRemoteCluster(client: Client): Promise<ClusterInfo> {
+async function describeRemoteCluster(client: Client): Promise<Omit<ClusterInfo, 'name'>> {
   const { clusterId } = await client.metadata([])
   const request = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
   const { finalizedFeatures } = await client.toAny(ApiVersions, request)

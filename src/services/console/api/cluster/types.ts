@@ -1,5 +1,7 @@
 /** Identifies the cluster. A field is null if the cluster does not report it. */
 export interface ClusterInfo {
+  /** The name that the console was given for the cluster. */
+  readonly name: string | null
   readonly id: string | null
   /** The Ottla version of the broker that serves the console. Null for the standalone `ottla console`. */
   readonly ottlaVersion: string | null

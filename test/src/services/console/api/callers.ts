@@ -10,14 +10,19 @@ import type { AclRule } from '#src/testing/controls/control-types.js'
 import { jsonOf } from '../../../../support/web-call.js'
 
 /** Calls the routes below /api/: with POST if there is a body. */
-export function callerOf(consoleUrl: string, key?: string) {
-  const headers = { 'content-type': 'application/json', ...(key && { authorization: `Bearer ${key}` }) }
+export function callerOf(consoleUrl: string, key?: string, extraHeaders: Readonly<Record<string, string>> = {}) {
+  const headers = {
+    'content-type': 'application/json',
+    ...(key && { authorization: `Bearer ${key}` }),
+    ...extraHeaders,
+  }
   const send = async (path: string, body: unknown, status: number) => {
     const request = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) }
     const response = await fetch(`${consoleUrl}/api/${path}`, { headers, ...request })
     return jsonOf(response, status, path)
   }
   return {
+    url: consoleUrl,
     ok: <T>(path: string, body?: unknown): Promise<T> => send(path, body, 200),
     fails: async (status: number, message: RegExp, path: string, body?: unknown) =>
       assert.match((await send(path, body, status)).error, message),

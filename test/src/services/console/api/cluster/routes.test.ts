@@ -18,7 +18,7 @@ test('only the name of the cluster is public', async () => {
   await stranger.fails(401, /Sign in/, 'cluster')
 
   const { metadataVersion, ...rest } = await (await logIn(kafka.consoleUrl!, 'ann', 'a')).ok<ClusterInfo>('cluster')
-  assert.deepEqual(rest, { id: kafka.clusterId, ottlaVersion: version })
+  assert.deepEqual(rest, { name: '<b>Süd</b>', id: kafka.clusterId, ottlaVersion: version })
   assert.match(metadataVersion!, /^\d+\.\d+-IV\d+$/)
 })
 
@@ -47,4 +47,23 @@ test('both kinds of console know whether the brokers have an object store', asyn
   }
   await using guarded = await startBroker({ acls: [{ user: 'ANONYMOUS', allow: 'read', topic: 'open' }] })
   assert.deepEqual(await (await startStandalone(t, guarded)).ok('cluster/tiering'), { hasObjectStore: null })
+})
+
+test('both kinds of console refuse requests that were prepared for another cluster', async t => {
+  await using kafka = await startBroker({ console: true, options: { [NAME]: 'Süd & Ost' } })
+  const consoles = [
+    { url: kafka.consoleUrl!, name: 'Süd & Ost', topic: 'a' },
+    { url: (await startStandalone(t, kafka)).url, name: '', topic: 'b' },
+  ]
+  for (const { url, name, topic } of consoles) {
+    const tabOf = (cluster: Record<string, string>) =>
+      callerOf(url, undefined, { 'ottla-cluster': String(new URLSearchParams(cluster)) })
+    for (const tab of [tabOf({ name, id: 'other' }), tabOf({ name: 'staging', id: kafka.clusterId })]) {
+      await tab.fails(412, /another cluster/, 'topics', { topic })
+      await tab.fails(412, /another cluster/, 'topics')
+    }
+    await tabOf({ name: 'staging' }).fails(412, /another cluster/, 'session', { token: 'secret' })
+    assert.ok(!(await callerOf(url).ok<string[]>('topic-names')).includes(topic))
+    await tabOf({ name, id: kafka.clusterId }).ok('topics', { topic })
+  }
 })
