@@ -29,7 +29,7 @@ import { GroupState, NO_NAME } from './group-list.js'
 import { formatAge, LagChart, LagStats } from './lag.js'
 import { linkToNext } from './next-message.js'
 import { LagNotices } from './notices.js'
-import { MembersNotice, ResetDialog } from './reset-dialog.js'
+import { MembersNotice, MirrorNotice, ResetDialog } from './reset-dialog.js'
 
 const TABS = [
   { id: 'partitions', label: 'Partitions' },
@@ -221,6 +221,7 @@ function DeleteDialog({ group, onClose }: { group: GroupDetail; onClose(): void 
       onClose={onClose}
     >
       <MembersNotice group={group} />
+      <MirrorNotice partitions={group.partitions} />
       <p>
         This deletes <strong>{group.group}</strong> with all its committed offsets. Consumers that join it later may
         skip or repeat messages.

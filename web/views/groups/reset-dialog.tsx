@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { MirroredTopics } from '#src/services/console/api/cluster/types.js'
 import type { GroupDetail, ResetKind, ResetPlan, ResetRow } from '#src/services/console/api/groups/types.js'
 import {
   api,
@@ -12,8 +13,9 @@ import {
   Select,
   Table,
   TextField,
+  useData,
 } from '../../ui/index.js'
-import { parseNumbers, partitionName } from '../shared/lists.js'
+import { parseNumbers, partitionName, shortList } from '../shared/lists.js'
 
 interface Props {
   group: GroupDetail
@@ -60,6 +62,23 @@ export function MembersNotice({ group }: { group: GroupDetail }) {
   )
 }
 
+/** Warns before the committed offsets of these partitions are reset or deleted on a standby cluster. */
+export function MirrorNotice({ partitions }: { partitions: readonly { readonly topic: string }[] }) {
+  const { data, error } = useData<MirroredTopics>('/api/cluster/mirrored-topics')
+  if (error !== undefined) {
+    return <Notice title="Cannot tell whether the group's topics are mirrored">{error.message}</Notice>
+  }
+  const affected = new Set(partitions.map(({ topic }) => topic))
+  const mirrored = data?.topics.filter(topic => affected.has(topic)) ?? []
+  if (mirrored.length === 0) return null
+  return (
+    <Notice tone="warning" title={`Mirrored from another cluster: ${shortList(mirrored, 3)}`}>
+      Do not rely on the mirror to undo this change. If the source cluster has this group too, its consumers may skip or
+      repeat messages after a failover. To change that group, use the source cluster.
+    </Notice>
+  )
+}
+
 export function ResetDialog({ group, onClose }: Props) {
   const [topic, setTopic] = useState('')
   const [partitions, setPartitions] = useState('')
@@ -78,6 +97,7 @@ export function ResetDialog({ group, onClose }: Props) {
   return (
     <Dialog title="Reset offsets" submitLabel="Preview" onSubmit={preview} onClose={onClose}>
       <MembersNotice group={group} />
+      <MirrorNotice partitions={group.partitions} />
       <Select<ResetKind> label="Reset to" options={KINDS} value={to} onChange={setTo} />
       {field && (
         <TextField key={to} {...field} required value={text} onChange={next => setValues({ ...values, [to]: next })} />
@@ -117,6 +137,7 @@ function Preview({ group, plan, onBack, onClose }: Props & { plan: ResetPlan; on
       onClose={onClose}
     >
       <MembersNotice group={group} />
+      <MirrorNotice partitions={plan.offsets} />
       <p>
         <strong>{group.group}</strong> gets exactly these offsets.
         {moved(-1) > 0 && ` It repeats up to ${formatCount(moved(-1), 'message')}.`}

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { EmptyingPreview, TopicChange, TopicDetail } from '#src/services/console/api/topics/types.js'
+import type { EmptyingPreview, TopicChange, TopicDetail, TopicRow } from '#src/services/console/api/topics/types.js'
 import {
   api,
   Dialog,
@@ -123,12 +123,23 @@ export function EmptyDialog({ detail: { id, topic, groups }, onClose }: ChangePr
         This deletes {messages} of <strong>{topic.name}</strong>. It cannot be undone. The topic, its configs and
         messages that arrive from now on stay.
       </p>
+      <LastCopyNotice topic={topic} />
       <KeptNotice {...preview} />
       {groups.some(({ mayHaveUnread }) => mayHaveUnread) && (
         <Notice tone="warning">Some groups have not read all of these messages, and will never get them.</Notice>
       )}
       <TextField label="Type the topic name to confirm" value={typed} onChange={setTyped} />
     </Dialog>
+  )
+}
+
+function LastCopyNotice({ topic: { copy } }: { topic: TopicRow }) {
+  if (!copy?.mirror) return null
+  return (
+    <Notice tone="warning" title="This may be the last copy">
+      This topic is mirrored from another cluster. If the source has lost or deleted its messages, the mirror cannot
+      copy them again. Check this first with <code>ottla mirror status --name {copy.mirror}</code>.
+    </Notice>
   )
 }
 
@@ -163,6 +174,7 @@ export function DeleteDialog({ detail: { id, topic, groups }, onClose }: ChangeP
         This deletes <strong>{topic.name}</strong> with {messages}
         {committed > 0 && ` and the committed offsets of ${formatCount(committed, 'group')}`}. It cannot be undone.
       </p>
+      <LastCopyNotice topic={topic} />
       <TextField label="Type the topic name to confirm" value={typed} onChange={setTyped} />
     </Dialog>
   )

@@ -3,11 +3,12 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { RESOURCE_TYPES } from '../../../../kafka-client/admin/configs.js'
+import { readCopyStates } from '../../../../kafka-client/admin/copy-states.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { METADATA_VERSION, metadataVersionName } from '../../../../metadata/metadata-version.js'
 import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
-import type { ClusterInfo, TieringSupport } from './types.js'
+import type { ClusterInfo, MirroredTopics, TieringSupport } from './types.js'
 
 const TIERING_CONFIG = 'remote.log.storage.system.enable'
 
@@ -25,7 +26,13 @@ export function clusterRoutes(name: string | null): ConsoleRoute[] {
       '/api/cluster/tiering',
       async (_request, context): Promise<TieringSupport> => ({ hasObjectStore: await hasObjectStore(context) }),
     ),
+    route('GET', '/api/cluster/mirrored-topics', (_request, { client }) => listMirroredTopics(client)),
   ]
+}
+
+async function listMirroredTopics(client: Client): Promise<MirroredTopics> {
+  const states = await readCopyStates(client, await client.topics(null))
+  return { topics: [...states].flatMap(([topic, { mirror }]) => (mirror === null ? [] : topic)) }
 }
 
 /** Finds package.json both from a bundled script in dist/bundle and from the unbundled module in dist/src. */

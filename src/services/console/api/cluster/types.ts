@@ -13,3 +13,8 @@ export interface TieringSupport {
   /** Whether the brokers have an object store for tiered storage. Null if their configs cannot be read. */
   readonly hasObjectStore: boolean | null
 }
+
+export interface MirroredTopics {
+  /** The topics that a mirror writes. Topics whose configs the user may not describe are left out. */
+  readonly topics: readonly string[]
+}
