@@ -1,6 +1,7 @@
 import type { ClusterInfo } from '#src/services/console/api/cluster/types.js'
 import { CLUSTER_PATH, SESSION_PATH } from '../ui/api.js'
 import { ClusterContext } from '../ui/cluster.js'
+import { StaleNotice } from '../ui/data.js'
 import { Button, ErrorNotice, Notice, Page, useData } from '../ui/index.js'
 import { Toasts } from '../ui/notice.js'
 import { usePath } from '../ui/router.js'
@@ -63,6 +64,7 @@ function SignedIn() {
       <div class="frame">
         <Sidebar current={area} />
         <main>
+          <StaleNotice />
           <AreaView key={area.path} area={area} />
           <Toasts />
         </main>

@@ -4,6 +4,7 @@ import type { RequestError } from './api.js'
 import { Loading } from './layout.js'
 import { ErrorNotice, Notice } from './notice.js'
 import { isTemporary, Poller } from './poller.js'
+import { SharedState, useStore } from './store.js'
 
 export interface Resource<T> {
   /** The latest response, or undefined before the first. A temporary error does not clear it. */
@@ -21,6 +22,25 @@ interface DataOptions {
 }
 
 const pollers = new Set<Poller<unknown>>()
+/** The pollers whose refresh is overdue. */
+const overdue = new SharedState<readonly Poller<unknown>[]>([])
+
+function setOverdue(poller: Poller<unknown>, isOverdue: boolean): void {
+  if (overdue.value.includes(poller) === isOverdue) return
+  overdue.set(isOverdue ? [...overdue.value, poller] : overdue.value.filter(other => other !== poller))
+}
+
+/** Warns while any data of the page waits for an overdue refresh. A frozen server causes no error for a minute. */
+export function StaleNotice() {
+  if (useStore(overdue).length === 0) return null
+  return (
+    <div class="stale">
+      <Notice tone="warning" title="This page may be out of date">
+        Refreshing its data takes much longer than usual. The console's server or the cluster may not be responding.
+      </Notice>
+    </div>
+  )
+}
 
 /** Reloads all data on the page. A Dialog does so after its action. */
 export function refreshAll(): void {
@@ -33,12 +53,19 @@ export function useData<T>(path: string | null, { pollMs, keepsPrevious = false 
   const active = useRef<Poller<T>>(null)
   useLayoutEffect(() => {
     if (path === null) return
-    const poller = new Poller<T>({
+    const poller: Poller<T> = new Poller<T>({
       path,
       pollMs,
-      onData: data => setState({ path, data }),
-      onError: error =>
-        setState(old => ({ path, error, data: old.path === path && isTemporary(error) ? old.data : undefined })),
+      onOverdue: () => setOverdue(poller, true),
+      onData: data => {
+        setOverdue(poller, false)
+        setState({ path, data })
+      },
+      onError: error => {
+        // Keep the warning until the server responds, because not every view shows errors.
+        if (error.status !== 0) setOverdue(poller, false)
+        setState(old => ({ path, error, data: old.path === path && isTemporary(error) ? old.data : undefined }))
+      },
     })
     active.current = poller
     pollers.add(poller)
@@ -47,6 +74,7 @@ export function useData<T>(path: string | null, { pollMs, keepsPrevious = false 
       active.current = null
       pollers.delete(poller)
       poller.stop()
+      setOverdue(poller, false)
     }
   }, [path, pollMs])
   const isCurrent = state.path === path

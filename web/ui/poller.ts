@@ -7,6 +7,8 @@ const TIMEOUT_MS = 60_000
 /** After a slow response, pause for its duration times this factor, so that polling cannot keep a node busy. */
 const PAUSE_FACTOR = 3
 const PAUSE_MS_MAX = 15_000
+/** A refresh is overdue when it has taken this much longer than the previous successful request. */
+const OVERDUE_MS = 10_000
 
 export interface PollerOptions<T> {
   readonly path: string
@@ -14,6 +16,8 @@ export interface PollerOptions<T> {
   readonly pollMs: number | undefined
   onData(data: T): void
   onError(error: RequestError): void
+  /** Called when a refresh takes clearly longer than usual. The request continues. */
+  onOverdue?(): void
 }
 
 /** Whether the same request may succeed later. */
@@ -27,6 +31,8 @@ export class Poller<T> {
   #round = new AbortController()
   #timer: ReturnType<typeof setTimeout> | undefined
   #failures = 0
+  /** The duration of the last successful request, or null before the first. */
+  #durationMs: number | null = null
 
   constructor(options: PollerOptions<T>) {
     this.#options = options
@@ -37,17 +43,21 @@ export class Poller<T> {
     this.stop()
     this.#round = new AbortController()
     const { signal } = this.#round
-    const { path, pollMs, onData, onError } = this.#options
+    const { path, pollMs, onData, onError, onOverdue } = this.#options
+    if (onOverdue && this.#durationMs !== null) this.#timer = setTimeout(onOverdue, this.#durationMs + OVERDUE_MS)
     const startMs = performance.now()
     try {
       const data = await get<T>(path, AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]))
       if (signal.aborted) return
+      clearTimeout(this.#timer)
       this.#failures = 0
+      this.#durationMs = performance.now() - startMs
       onData(data)
-      const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (performance.now() - startMs))
+      const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * this.#durationMs)
       if (pollMs !== undefined) this.#requestAfter(Math.max(pollMs, pauseMs))
     } catch (thrown) {
       if (signal.aborted) return
+      clearTimeout(this.#timer)
       const error =
         thrown instanceof RequestError ? thrown : new RequestError(0, 'The server of the console does not respond.')
       onError(error)
