@@ -22,6 +22,19 @@ export async function checks({ check, ottla }: ConsoleSuite): Promise<void> {
     await page.locator('h1', { hasText: 'Topics' }).waitFor()
   })
 
+  await check('a page says that it may be out of date while the server is silent', async tab => {
+    await tab.open('/topics')
+    await tab.page.waitForResponse('**/api/topics')
+    const held: (() => Promise<void>)[] = []
+    let isSilent = true
+    await tab.page.route('**/api/topics', route => (isSilent ? held.push(() => route.continue()) : route.continue()))
+    await tab.see('This page may be out of date')
+    await tab.audit('stale')
+    isSilent = false
+    for (const release of held) await release()
+    await tab.page.getByText('This page may be out of date').waitFor({ state: 'detached' })
+  })
+
   await check('a phone has a menu, and the chosen theme survives a reload', async tab => {
     const { page } = tab
     await page.setViewportSize(PHONE)
