@@ -110,8 +110,8 @@ export function describeGroups({ ahead, active }: GroupDifferences, choice: Prom
   const ofAhead = ahead.map(({ offset, sourceOffset, ...subject }): Problem => {
     const inSource = sourceOffset === null ? 'has no offset' : `at ${sourceOffset}`
     const places = `offset ${offset} of ${nameOf(subject)} in the target, but ${inSource} in the source`
-    const text = `Group '${subject.group}' is at ${places}. Consumers from the source would skip records.`
-    const remedy = `To move it back, add --group-offsets source. ${keep}`
+    const text = `Group '${subject.group}' is at ${places}. Consumers from the source ${effectOf(offset, sourceOffset)}.`
+    const remedy = `To ${sourceOffset === null ? 'delete that offset' : 'move it back'}, add --group-offsets source. ${keep}`
     return { kind: 'group-ahead', ...subject, startOffset: sourceOffset ?? 0, endOffset: offset, text, remedy }
   })
   const ofActive = active.map((group): Problem => {
@@ -119,6 +119,12 @@ export function describeGroups({ ahead, active }: GroupDifferences, choice: Prom
     return { kind: 'group-not-copied', group, text, remedy: `Stop those consumers. ${keep}` }
   })
   return choice === 'target' ? [] : [...(choice === 'source' ? [] : ofAhead), ...ofActive]
+}
+
+/** Without an offset in the source, consumers expect auto.offset.reset to choose the start or the end. */
+function effectOf(offset: number, sourceOffset: number | null): string {
+  if (sourceOffset !== null) return 'would skip records'
+  return offset === 0 ? 'would read from the beginning, and may repeat records' : 'may skip or repeat records'
 }
 
 export function withoutRemedy({ remedy: _, ...problem }: Problem): Problem {

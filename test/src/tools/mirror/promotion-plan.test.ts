@@ -170,3 +170,14 @@ test('a state refuses foreign and newer records, and a snapshot replaces all bef
   state.replay(stateWith({ cuts: [['t-0', null]] }).encodeSnapshot())
   assert.deepEqual([state.cuts.size, state.values.acls, state.topics.size], [0, undefined, 1])
 })
+
+test('a group at offset 0 is not said to skip records', () => {
+  const textOf = (offset: number, sourceOffset: number | null) =>
+    describeGroups(
+      { ahead: [{ group: 'g', topic: 't', partition: 0, offset, sourceOffset }], active: [] },
+      undefined,
+    )[0]!.text
+  assert.match(textOf(0, null), /would read from the beginning, and may repeat records\.$/)
+  assert.match(textOf(3, null), /may skip or repeat records\.$/)
+  assert.match(textOf(3, 0), /would skip records\.$/)
+})
