@@ -1,11 +1,11 @@
 import { counted, printable } from '../../runtime/text.js'
-import type { DoctorReport } from '../../tools/doctor/finding.js'
+import { type DoctorReport, titleOfCheck } from '../../tools/doctor/finding.js'
 
 /** Matches one line of wrapped text: up to 100 characters of whole words, or a single longer word. */
 const LINE = /\S.{0,99}(?= |$)|\S+/g
 
 export function reportText({ checks, findings }: DoctorReport): string {
-  const lines = checks.map(({ name, status, detail }) => `${status.padEnd(9)}${name.padEnd(14)}${detail}`)
+  const lines = checks.map(({ name, status, detail }) => `${status.padEnd(9)}${titleOfCheck(name).padEnd(22)}${detail}`)
   for (const { id, severity, problem, fix, settings = {}, commands = [] } of findings) {
     lines.push('', `${severity}: ${id}`, ...paragraph(problem), ...paragraph(`Fix: ${fix}`))
     for (const [name, value] of Object.entries(settings)) lines.push(`    ${name}=${value}`)

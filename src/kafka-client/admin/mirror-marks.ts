@@ -22,6 +22,8 @@ export interface MirrorMark {
   /** The target has all that the source had at this time. During the first copy, it is when that copy began. */
   readonly currentMs: number
   readonly isFirstCopy: boolean
+  /** Set while the source does not respond. The source may then have more records than `lagRecords` says. */
+  readonly isSourceUnreachable?: true
   /** The number of offsets that the source had at the last contact, and the target lacks. */
   readonly lagRecords: number
   readonly partitions: number
@@ -63,7 +65,8 @@ export function decodeMirrorMark(metadata: string | null): MirrorMark | null {
     const counts = { reportedMs, currentMs, lagRecords, partitions, stoppedPartitions, problems }
     if (!Object.values(counts).every(isCount) || typeof source !== 'string') return null
     const firstProblem = typeof found.firstProblem === 'string' ? found.firstProblem : null
-    return { ...counts, source, isFirstCopy: found.isFirstCopy === true, firstProblem }
+    const mark = { ...counts, source, isFirstCopy: found.isFirstCopy === true, firstProblem }
+    return found.isSourceUnreachable === true ? { ...mark, isSourceUnreachable: true } : mark
   } catch {
     return null
   }

@@ -41,6 +41,10 @@ export class Survey {
     this.#gaps.add(sentence)
   }
 
+  get hasSilentBroker(): boolean {
+    return this.#silent.size > 0
+  }
+
   isSilent(broker: number): boolean {
     return this.#silent.has(broker)
   }

@@ -9,15 +9,16 @@ import { abridged, counted } from '../../runtime/text.js'
 import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newWarning } from './finding.js'
 
 /** Reports overdue backups. Having no backup is not a finding, because many clusters need none. */
-export async function examineBackups(client: Client, nowMs: Millis): Promise<Examined> {
+export async function examineBackups(client: Client, nowMs: Millis, scope: string): Promise<Examined> {
   const survey = new Survey(client, client.timeoutMs)
   const backups = await recordedBackups(survey, await listGroups(survey), nowMs)
   if (backups.length === 0 && survey.gaps.length > 0) throw new CheckSkipped(survey.gaps.join(' '))
   const texts = backups.map(({ name, ageMs, problems }) => {
     return `${name} ${ageText(ageMs)} ago${problems > 0 ? ` with ${counted(problems, 'problem')}` : ''}`
   })
+  const none = scope === '' ? 'none is recorded; ottla backup DESTINATION makes one' : `no backup${scope}`
   return {
-    detail: abridged(texts) || 'none is recorded; ottla backup DESTINATION makes one',
+    detail: abridged(texts) || none,
     findings: firstFew(backups.filter(({ isOld }) => isOld)).map(oldBackup),
   }
 }

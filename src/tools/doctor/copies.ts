@@ -9,13 +9,13 @@ import { abridged, counted } from '../../runtime/text.js'
 import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
 
 /** Checks the mirrors that write to this cluster, and looks for unfinished restores and promotions. */
-export async function examineCopies(client: Client, nowMs: Millis): Promise<Examined> {
+export async function examineCopies(client: Client, nowMs: Millis, scope: string): Promise<Examined> {
   const survey = new Survey(client, client.timeoutMs)
   const copies = await readCopyStates(client, await findTopics(client, null))
   const mirrors = await recordedMirrors(survey, await listGroups(survey), copies, nowMs)
   const restored = [...copies].flatMap(([topic, { state }]) => (state === 'half-restored' ? topic : []))
   const findings = firstFew(mirrors.map(judgeMirror).filter(found => found.length > 0)).flat()
-  const texts = mirrors.map(({ name, state, topics }) => `mirror ${name} (${counted(topics, 'topic')}, ${state})`)
+  const texts = mirrors.map(one => `mirror ${one.name} (${counted(one.topics, 'topic')}, ${stateText(one)})`)
   if (restored.length > 0) {
     findings.push(unfinishedRestore(restored))
     texts.push(counted(restored.length, 'half-restored topic'))
@@ -24,7 +24,13 @@ export async function examineCopies(client: Client, nowMs: Millis): Promise<Exam
     const permission = 'needs the permission Describe on the groups ottla-mirror.* and the topics __ottla_mirror.*'
     throw new CheckSkipped(survey.gaps.join(' ') || permission)
   }
-  return { detail: abridged(texts) || 'no mirror, and no unfinished restore', findings }
+  if (texts.length === 0 && survey.gaps.length > 0) throw new CheckSkipped(survey.gaps.join(' '))
+  return { detail: abridged(texts) || `no mirror or unfinished restore${scope}`, findings }
+}
+
+function stateText({ state, mark }: RecordedMirror): string {
+  const isRunning = state !== 'not running' && state !== 'promoting'
+  return isRunning && mark?.isSourceUnreachable ? 'source unreachable' : state
 }
 
 function judgeMirror(mirror: RecordedMirror): Finding[] {
@@ -47,11 +53,20 @@ function silentMirror({ name, mark, lagMs }: RecordedMirror): Finding {
 }
 
 function laggingMirror({ name, mark, lagMs }: RecordedMirror): Finding {
-  const lag = `${ageText(lagMs!)} and at least ${counted(mark!.lagRecords, 'record')}`
+  const { source, lagRecords, isSourceUnreachable } = mark!
+  const [age, records] = [ageText(lagMs!), counted(lagRecords, 'record')]
+  const commands = [buildMirrorCommand('status', name)]
+  if (isSourceUnreachable) {
+    return newWarning('mirror-behind', {
+      problem: `The mirror ${name} cannot reach its source ${source}, and is ${age} behind. At the last contact, it was ${records} behind.`,
+      fix: 'Check that the source runs, and that the mirror can connect to it. See the partitions:',
+      commands,
+    })
+  }
   return newWarning('mirror-behind', {
-    problem: `The mirror ${name} is ${lag} behind ${mark!.source}.`,
+    problem: `The mirror ${name} is ${age}${lagRecords > 0 ? ` and at least ${records}` : ''} behind ${source}.`,
     fix: 'Check that the source is healthy, and that the network and --throttle allow its traffic. See the partitions:',
-    commands: [buildMirrorCommand('status', name)],
+    commands,
   })
 }
 

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import { batches } from '../../base/lists.js'
+import { batches, sortedBy } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
@@ -12,7 +12,7 @@ import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
-import { abridged, counted } from '../../runtime/text.js'
+import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
 import { examineBackups } from './backups.js'
 import { balanceFindings } from './balance.js'
@@ -24,9 +24,23 @@ import { type BrokerLink, connect } from './connect.js'
 import { examineCopies } from './copies.js'
 import { examineIntegrity } from './damage.js'
 import { diskFindings } from './disks.js'
-import { type CheckResult, CheckSkipped, type DoctorReport, type Examined, type Finding, newError } from './finding.js'
+import {
+  type CheckResult,
+  CheckSkipped,
+  type DoctorReport,
+  type Examined,
+  type Finding,
+  newError,
+  titleOfCheck,
+} from './finding.js'
 import { protocolOf } from './handshake.js'
-import { partitionFindings, type ReplicaOverview, readReplicaOverview, transactionFindings } from './partitions.js'
+import {
+  isAdministrator,
+  partitionFindings,
+  type ReplicaOverview,
+  readReplicaOverview,
+  transactionFindings,
+} from './partitions.js'
 import {
   clockFindings,
   type ExaminedQuorum,
@@ -98,8 +112,13 @@ export async function examine(
   release()
   client.signal?.removeEventListener('abort', abort)
   end.abort()
-  const errors = findings.filter(isError)
-  return { ok: errors.length === 0, checks, findings: [...errors, ...findings.filter(one => !isError(one))] }
+  return { ok: !findings.some(isError), checks, findings: sortedBy(findings, rankOf) }
+}
+
+/** A lost quorum comes first, because it causes other errors and blocks their fixes. Warnings come last. */
+function rankOf(finding: Finding): number {
+  if (finding.id === 'no-controller') return 0
+  return isError(finding) ? 1 : 2
 }
 
 function isError({ severity }: Finding): boolean {
@@ -108,7 +127,7 @@ function isError({ severity }: Finding): boolean {
 
 function incomplete(name: string, reason: string): Finding {
   return newError('incomplete', {
-    problem: `The check of the ${name} did not finish: ${reason}.`,
+    problem: `The check of the ${titleOfCheck(name)} did not finish: ${reason}.`,
     fix: "Read the broker's log. For a large or slow cluster, raise --timeout.",
   })
 }
@@ -123,6 +142,8 @@ class Examination {
   #overview: ReplicaOverview | null = null
   #quorum: ExaminedQuorum | null = null
   #hasDisks = false
+  /** Qualifies counts, because brokers silently omit what the user may not see. Empty for administrators. */
+  #scope = ' that you may see'
 
   constructor(visit: Visit) {
     this.#visit = visit
@@ -197,22 +218,25 @@ class Examination {
   }
 
   async partitions(): Promise<string> {
+    if (await isAdministrator(await this.#link())) this.#scope = ''
     this.#overview = await readReplicaOverview(await this.#link())
     this.findings.push(...partitionFindings(this.#overview))
     const { partitions } = this.#overview
     const topics = new Set(partitions.map(({ topic }) => topic))
-    return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}`
+    return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}${this.#scope}`
   }
 
   async integrity(): Promise<string> {
     if (!this.#hasDisks) throw new CheckSkipped('needs the check of the disks')
     const request = { topics: [], ...SCRUB_REQUEST_TAG.write({ action: 'status', ranges: [], unreachable: [] }) }
-    const reached = this.#brokers.filter(({ link }) => link?.peer.isClosed === false)
-    const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, request)))
+    const reached = await this.#reachedBrokers()
+    if (reached.length === 0) throw new CheckSkipped('no broker was reached')
+    const responses = await Promise.all(reached.map(({ link }) => link.peer.send(DescribeLogDirs, 1, request)))
     const statuses = new Map(reached.map(({ nodeId }, index) => [nodeId, SCRUB_STATUS_TAG.read(responses[index])]))
     const { detail, findings } = examineIntegrity(statuses, this.#visit.wallTime())
     this.findings.push(...findings)
-    return detail
+    const missed = this.#brokers.map(({ nodeId }) => nodeId).filter(id => !statuses.has(id))
+    return missed.length === 0 ? detail : `${detail}; no response from ${nodesText(missed)}`
   }
 
   async options(): Promise<string> {
@@ -224,15 +248,15 @@ class Examination {
     const { finalizedFeatures } = await peer.send(ApiVersions, version, software)
     const features = finalizedFeatures.filter(each => each.maxVersionLevel > 0).map(({ name }) => name)
     this.findings.push(...clientOptionFindings(this.#visit.options, this.#anyOptions(), features))
-    const readable = this.#brokers.filter(({ link, options }) => link?.peer.isClosed === false && options !== null)
-    const layers = await Promise.all(readable.map(({ link, nodeId }) => configLayers(link!, nodeId)))
+    const readable = (await this.#reachedBrokers()).filter(({ nodeId }) => this.#options.has(nodeId))
+    const layers = await Promise.all(readable.map(({ link, nodeId }) => configLayers(link, nodeId)))
     this.findings.push(...overriddenSettingFindings(layers))
     this.findings.push(...ignoredSettingFindings(layers.flatMap(({ ofListeners }) => ofListeners)))
     if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
     this.findings.push(...brokerOptionFindings(this.#options, this.#overview))
     if (this.#options.size === 0)
       throw new CheckSkipped('needs a broker, and the permission DescribeConfigs on the cluster')
-    return `of the client and ${counted(this.#options.size, 'broker')}`
+    return `checked the configs of the client and ${counted(this.#options.size, 'broker')}`
   }
 
   async quorum(): Promise<string> {
@@ -266,19 +290,20 @@ class Examination {
   async transactions(): Promise<string> {
     const { partitions } = this.#overviewFor('ottla transactions hanging')
     if (partitions.length > 0) this.findings.push(...(await this.#withClient(transactionFindings)))
-    return `open ones in ${counted(partitions.filter(({ hasLeader }) => hasLeader).length, 'partition')}`
+    const checked = counted(partitions.filter(({ hasLeader }) => hasLeader).length, 'partition')
+    return `looked for hanging transactions in ${checked}${this.#scope}`
   }
 
   tiering(): Promise<string> {
-    return this.#examineWith(client => examineTiering(client, this.#options))
+    return this.#examineWith(client => examineTiering(client, this.#options, this.#scope))
   }
 
   backups(): Promise<string> {
-    return this.#examineWith(client => examineBackups(client, this.#visit.wallTime()))
+    return this.#examineWith(client => examineBackups(client, this.#visit.wallTime(), this.#scope))
   }
 
   copies(): Promise<string> {
-    return this.#examineWith(client => examineCopies(client, this.#visit.wallTime()))
+    return this.#examineWith(client => examineCopies(client, this.#visit.wallTime(), this.#scope))
   }
 
   async #examineWith(check: (client: Client) => Promise<Examined>): Promise<string> {
@@ -323,6 +348,15 @@ class Examination {
 
   #anyOptions(): ConfigMap {
     return this.#options.values().next().value ?? new Map()
+  }
+
+  /** Returns the brokers that have a connection. Reconnects where the timeout of an earlier check has closed it. */
+  async #reachedBrokers(): Promise<{ nodeId: number; link: BrokerLink }[]> {
+    const visits = this.#brokers.map(async ({ nodeId, link: old }) => {
+      const link = old?.peer.isClosed ? await connect(old, this.#visit) : old
+      return link === null || 'problem' in link ? [] : [{ nodeId, link }]
+    })
+    return (await Promise.all(visits)).flat()
   }
 
   /** Returns the bootstrap connection, and reconnects if a timeout has closed it. */

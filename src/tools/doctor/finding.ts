@@ -100,6 +100,13 @@ export interface CheckResult {
   readonly detail: string
 }
 
+const TITLES: Readonly<Record<string, string>> = { options: 'configs', copies: 'mirrors and restores' }
+
+/** What a check is called in text for people. Scripts rely on its `name`. */
+export function titleOfCheck(name: string): string {
+  return TITLES[name] ?? name
+}
+
 /** The summary and the findings of one check. */
 export interface Examined {
   readonly detail: string
@@ -110,7 +117,7 @@ export interface DoctorReport {
   /** True if no finding is an error. */
   readonly ok: boolean
   readonly checks: readonly CheckResult[]
-  /** The findings of all checks, with errors before warnings. */
+  /** The findings of all checks, with errors before warnings, and a lost quorum first. */
   readonly findings: readonly Finding[]
 }
 

@@ -8,6 +8,7 @@ import { abortCommandOf, findHanging } from '../../kafka-client/admin/hanging-tr
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { choosePartitions, nameOf } from '../../kafka-client/partitions.js'
+import { AclOperation } from '../../metadata/acl/acl-codes.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import { abridged, counted } from '../../runtime/text.js'
 import { minIsrOfTopics } from './configs.js'
@@ -56,6 +57,17 @@ export async function readReplicaOverview(link: BrokerLink): Promise<ReplicaOver
   )
   for (const { nodeId } of brokers) known.delete(nodeId)
   return { brokers, down: ascending(known), partitions }
+}
+
+/** Whether the user may alter the cluster, and so its ACLs. We assume that nothing is hidden from such a user. */
+export async function isAdministrator({ peer }: BrokerLink): Promise<boolean> {
+  try {
+    const response = await peer.send(DescribeCluster, 0, { includeClusterAuthorizedOperations: true })
+    return (response.clusterAuthorizedOperations & (1 << AclOperation.ALTER)) !== 0
+  } catch (error) {
+    if (error instanceof UnsupportedVersionError) return false
+    throw error
+  }
 }
 
 /** Lists all registered brokers, including fenced ones. The list is empty before Kafka 4.0. */
@@ -120,7 +132,9 @@ export function* partitionFindings(overview: ReplicaOverview): Generator<Finding
 function underReplicated(partitions: readonly PartitionState[], down: readonly number[]): Finding {
   const missing = ascending(unique(partitions.flatMap(missingOf)))
   const running = missing.filter(id => !down.includes(id))
-  const problem = `Replicas on ${brokersText(missing)} are out of sync in ${partitionsText(partitions, 'that can still be used')}.`
+  // Do not call these partitions usable: the ISR may be stale, and min.insync.replicas may be hidden from the user.
+  const names = abridged(partitions.map(({ name }) => name))
+  const problem = `Replicas on ${brokersText(missing)} are out of sync in ${counted(partitions.length, 'partition')}: ${names}.`
   const finding = { id: 'under-replicated', severity: 'warning', problem } as const
   if (running.length === 0) return { ...finding, fix: `Start ${brokersText(missing)}.` }
   return {

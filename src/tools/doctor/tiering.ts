@@ -18,7 +18,11 @@ const METADATA_REPLICAS = 3
 const METADATA_OPTIONS = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' }
 
 /** Checks tiered storage. `brokers` has the readable options of the brokers, by node id. */
-export async function examineTiering(client: Client, brokers: ReadonlyMap<number, ConfigMap>): Promise<Examined> {
+export async function examineTiering(
+  client: Client,
+  brokers: ReadonlyMap<number, ConfigMap>,
+  scope: string,
+): Promise<Examined> {
   const without = [...brokers].filter(([, options]) => options.get(ENABLE) !== 'true').map(([id]) => id)
   if (brokers.size > 0 && without.length === brokers.size) return { detail: 'off', findings: [] }
   const topics = await findTopics(client, null)
@@ -32,7 +36,7 @@ export async function examineTiering(client: Client, brokers: ReadonlyMap<number
     ...localRetentionFindings(partitions),
     ...(metadata === undefined ? [] : await metadataFindings(client, metadata)),
   ]
-  return { detail: counted(tiered.size, 'tiered topic'), findings }
+  return { detail: counted(tiered.size, 'tiered topic') + scope, findings }
 }
 
 async function readPartitions(

@@ -58,6 +58,7 @@ export async function commitMark({ job, target }: MirrorSession): Promise<void> 
     source,
     currentMs: reportedMs - lagMs,
     isFirstCopy: checkpointMs === null || state === 'first copy',
+    ...(state === 'source unreachable' && { isSourceUnreachable: true }),
     lagRecords,
     partitions: partitions.length,
     stoppedPartitions: partitions.filter(({ stopped }) => stopped !== null).length,

@@ -16,6 +16,7 @@ import {
 } from '../../ui/index.js'
 import { ActivityCharts, GROUP_COLUMNS, RATE, SIZE, TOPIC } from '../topics/activity.js'
 import { Mirrors } from './mirrors.js'
+import { NoneFound } from './none-found.js'
 import { Checks, Findings } from './report.js'
 import { Backups, TieredStorage } from './storage.js'
 
@@ -44,18 +45,28 @@ function Activity(overview: Overview) {
       {formatNumber(unhealthyPartitions)} unhealthy
     </a>
   )
+  const scope = overview.isRestricted && 'that you may see'
+  /** With gaps, a total is only a lower bound, and 0 says nothing. */
+  const total = (value: number | null, format: (value: number | null) => string) => {
+    if (overview.gaps.length === 0) return format(value)
+    return value ? `≥ ${format(value)}` : 'Unknown'
+  }
   return (
     <>
       <Gaps gaps={overview.gaps} />
       <Stats>
-        <Stat label="Brokers online" value={overview.brokers} />
-        <Stat label="Topics" value={formatNumber(overview.topics)} />
-        <Stat label="Partitions" value={formatNumber(overview.partitions)} hint={unhealthy} />
-        <Stat label="Groups" value={formatNumber(overview.groups)} />
-        <Stat label={overview.tiers ? 'Local size' : 'Size'} value={formatBytes(overview.bytes)} />
+        <Stat
+          label="Brokers online"
+          value={overview.hasSilentBroker ? 'Unknown' : overview.brokers}
+          hint={overview.hasSilentBroker && `${overview.brokers} in the metadata`}
+        />
+        <Stat label="Topics" value={formatNumber(overview.topics)} hint={scope} />
+        <Stat label="Partitions" value={formatNumber(overview.partitions)} hint={unhealthy || scope} />
+        <Stat label="Groups" value={total(overview.groups, formatNumber)} hint={scope} />
+        <Stat label={overview.tiers ? 'Local size' : 'Size'} value={total(overview.bytes, formatBytes)} />
       </Stats>
       <Mirrors {...overview} />
-      <ActivityCharts history={overview.history} />
+      {overview.history.length > 0 && <ActivityCharts history={overview.history} />}
       <div class="columns">
         <Card title="Busiest topics">
           <Table
@@ -65,13 +76,15 @@ function Activity(overview: Overview) {
             columns={[TOPIC, SIZE, RATE]}
             rowKey={(row: TopicRow) => row.name}
             empty={
-              overview.topics > 0 ? (
-                <Empty title="No topic with messages found" />
-              ) : (
-                <Empty title="No topics">
-                  Create one under <a href="/topics">Topics</a>.
-                </Empty>
-              )
+              <NoneFound what="topic with messages" of={overview}>
+                {overview.topics > 0 ? (
+                  <Empty title="No topic with messages found" />
+                ) : (
+                  <Empty title="No topics">
+                    Create one under <a href="/topics">Topics</a>.
+                  </Empty>
+                )}
+              </NoneFound>
             }
           />
         </Card>
@@ -82,7 +95,11 @@ function Activity(overview: Overview) {
             rows={overview.slowestGroups}
             columns={GROUP_COLUMNS}
             rowKey={row => row.group}
-            empty={<Empty title="No lag found">Only partitions with a committed offset or a consumer count.</Empty>}
+            empty={
+              <NoneFound what="lag" of={overview}>
+                <Empty title="No lag found">This covers partitions that have a committed offset or a consumer.</Empty>
+              </NoneFound>
+            }
           />
         </Card>
       </div>

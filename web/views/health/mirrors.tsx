@@ -10,16 +10,25 @@ const STATES: Record<RecordedMirror['state'], { readonly label: string; readonly
   unknown: { label: 'Unknown', tone: 'neutral' },
 }
 
+const UNREACHABLE = { label: 'Source unreachable', tone: 'bad' } as const
+
+function badgeOf({ state, mark }: RecordedMirror) {
+  const isRunning = state !== 'not running' && state !== 'promoting'
+  return isRunning && mark?.isSourceUnreachable ? UNREACHABLE : STATES[state]
+}
+
 const COLUMNS: readonly Column<RecordedMirror>[] = [
   { title: 'Mirror', hasNames: true, value: row => row.name },
   { title: 'Source', hasNames: true, isOptional: true, value: row => row.mark?.source ?? null },
   {
     title: 'State',
-    value: row => row.state,
-    cell: ({ state, mark }) => (
+    value: row => badgeOf(row).label,
+    cell: row => (
       <>
-        <Badge tone={STATES[state].tone}>{STATES[state].label}</Badge>{' '}
-        {mark !== null && mark.problems > 0 && <Badge tone="warning">{formatCount(mark.problems, 'problem')}</Badge>}
+        <Badge tone={badgeOf(row).tone}>{badgeOf(row).label}</Badge>{' '}
+        {row.mark !== null && row.mark.problems > 0 && (
+          <Badge tone="warning">{formatCount(row.mark.problems, 'problem')}</Badge>
+        )}
       </>
     ),
   },
@@ -28,8 +37,9 @@ const COLUMNS: readonly Column<RecordedMirror>[] = [
     title: 'Messages behind',
     isNumeric: true,
     isOptional: true,
-    // The lag of a stopped mirror is unknown, because the source may have received more records.
-    value: ({ state, mark }) => (state === 'not running' ? null : (mark?.lagRecords ?? null)),
+    // Without contact to the source, the lag is unknown: the source may have received more records.
+    value: ({ state, mark }) =>
+      state === 'not running' || mark?.isSourceUnreachable ? null : (mark?.lagRecords ?? null),
   },
   {
     title: 'Time behind',

@@ -40,8 +40,10 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
   },
 ]
 
+const TITLES: Readonly<Record<string, string>> = { options: 'Configs', copies: 'Mirrors and restores' }
+
 const COLUMNS: readonly Column<Check>[] = [
-  { title: 'Check', cell: ({ name }) => name[0]!.toUpperCase() + name.slice(1) },
+  { title: 'Check', cell: ({ name }) => TITLES[name] ?? name[0]!.toUpperCase() + name.slice(1) },
   { title: 'Result', cell: ({ status }) => <Status status={status} /> },
   { title: 'Detail', hasNames: true, cell: ({ detail }) => <span class="muted">{detail}</span> },
 ]

@@ -12,6 +12,7 @@ import {
   Table,
 } from '../../ui/index.js'
 import { TierFailure, TierStats, useMayTier } from '../topics/tiers.js'
+import { NoneFound } from './none-found.js'
 
 const COLUMNS: readonly Column<RecordedBackup>[] = [
   { title: 'Backup', hasNames: true, value: row => row.name },
@@ -28,16 +29,19 @@ const COLUMNS: readonly Column<RecordedBackup>[] = [
   },
 ]
 
-export function TieredStorage({ tiers }: Overview) {
+export function TieredStorage(overview: Overview) {
+  const { tiers } = overview
   const mayTier = useMayTier()
   return (
     <Card title="Tiered storage">
       {tiers === null ? (
-        <Empty title="No topic is tiered">
-          {mayTier
-            ? "You can turn on tiered storage on a topic's page."
-            : 'Tiered storage needs brokers with an object store.'}
-        </Empty>
+        <NoneFound what="tiered topic" of={overview}>
+          <Empty title="No topic is tiered">
+            {mayTier
+              ? "You can turn on tiered storage on a topic's page."
+              : 'Tiered storage needs brokers with an object store.'}
+          </Empty>
+        </NoneFound>
       ) : (
         <div class="stack">
           <TierFailure {...tiers} />
@@ -51,19 +55,21 @@ export function TieredStorage({ tiers }: Overview) {
   )
 }
 
-export function Backups({ backups }: Overview) {
+export function Backups(overview: Overview) {
   return (
     <Card title="Backups">
       <Table
         label="Backups"
         prefix="backups"
-        rows={backups}
+        rows={overview.backups}
         columns={COLUMNS}
         rowKey={row => row.name}
         empty={
-          <Empty title="No recent backup is recorded">
-            <code>ottla backup DESTINATION</code> makes one.
-          </Empty>
+          <NoneFound what="backup" of={overview}>
+            <Empty title="No recent backup is recorded">
+              <code>ottla backup DESTINATION</code> makes one.
+            </Empty>
+          </NoneFound>
         }
       />
     </Card>

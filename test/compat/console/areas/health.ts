@@ -13,14 +13,14 @@ export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {
       ['Disks'],
       ['Partitions'],
       ['Integrity', isKafka ? 'Skipped' : 'Passed'],
-      ['Options'],
+      ['Configs'],
       ['Quorum', 'Passed'],
       ['Clock'],
       ['Balance'],
       ['Transactions'],
       ['Tiering', 'Passed', 'off'],
       ['Backups', 'Passed', /^none is recorded/],
-      ['Copies', 'Passed', /^no mirror/],
+      ['Mirrors and restores', 'Passed', /^no mirror/],
     ])
     await tab.see('Brokers online')
     await tab.audit('health')

@@ -57,7 +57,7 @@ async function failOver(operator: Operator): Promise<Guide> {
   guide.launch('set-it-up')
   await guide.waitFor(/following/, 'watch-it')
   await operator.waitFor('a healthy standby', async () =>
-    /^ok +copies +mirror default \(1 topic, following\)$/m.test(
+    /^ok +mirrors and restores +mirror default \(1 topic, following\)$/m.test(
       await operator.ottla(`doctor ${site.node(SECOND).address}`),
     ),
   )

@@ -32,6 +32,11 @@ test('each trouble of a mirror is a finding, and so are an unfinished promotion 
     await expectAfter({ currentMs, reportedMs: currentMs }, 'warning mirror-silent'),
     /3 hours behind east:9092/,
   )
+  assert.match(await expectAfter({ currentMs }, 'warning mirror-behind'), /is 3 hours behind/)
+  assert.match(
+    await expectAfter({ currentMs, isSourceUnreachable: true }, 'warning mirror-behind'),
+    /cannot reach its source east:9092, and is 3 hours behind. At the last contact, it was 0 records behind/,
+  )
   const problem = { problems: 1, firstProblem: 'It has diverged.' }
   assert.match(await expectAfter(problem, 'warning mirror-problems'), /1 problem. It has diverged.$/)
   assert.match(

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
+import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { reportText } from '#src/cli/doctor/report.js'
 import { diskFindings } from '#src/tools/doctor/disks.js'
 import { voterFindings } from '#src/tools/doctor/quorum.js'
 import { askAddress } from '../../../support/cluster-client.js'
@@ -30,6 +32,8 @@ test('a healthy cluster passes every check', async context => {
     report.checks.map(({ status }) => status),
     Array(13).fill('ok'),
   )
+  assert.doesNotMatch(reportText(report), /you may see|options|copies/)
+  assert.match(reportText(report), /looked for hanging transactions in \d+ partition/)
 })
 
 test('the doctor sends only requests that read', async context => {
@@ -54,6 +58,8 @@ test('a user without permissions gets skipped checks, and no findings', async co
   expectFindings(report)
   const skipped = report.checks.filter(({ status }) => status === 'skipped').map(({ name }) => name)
   assert.deepEqual(skipped, ['disks', 'integrity', 'options', 'quorum', 'clock', 'balance'])
+  const qualified = report.checks.filter(({ detail }) => detail.endsWith(' that you may see')).map(({ name }) => name)
+  assert.deepEqual(qualified, ['partitions', 'transactions', 'tiering', 'backups', 'copies'])
 })
 
 test('a request without a response fails only its own check', async context => {
@@ -85,6 +91,7 @@ test('a stopped broker leaves partitions offline, blocked and under-replicated u
   expectFindings(report, 'error partitions-offline', 'error under-min-isr', ...warnings)
   const subjects = report.findings.slice(0, 4).map(({ problem }) => problem.split(': ')[1])
   assert.deepEqual(subjects, ['alone-0.', 'strict-0.', 'broker 2.', 'orders-0.'])
+  assert.equal(report.findings[3]!.problem, 'Replicas on broker 2 are out of sync in 1 partition: orders-0.')
   await second.start()
   expectFindings(
     await until(
@@ -101,7 +108,17 @@ test('a cluster without its voters', async context => {
   kafka.nodes[0]!.kill()
   const report = await diagnose(second.bootstrapServers, {}, { timeoutMs: 12_000 })
   second.kill()
-  assert.match(expectFindings(report, 'error advertised-unreachable', 'error no-controller').fix, /broker runs/)
+  assert.match(expectFindings(report, 'error no-controller', 'error advertised-unreachable').problem, /may be stale/)
+  assert.match(report.findings[1]!.fix, /broker runs/)
+  assert.match(report.checks.find(({ name }) => name === 'integrity')!.detail, /; no response from \w+ 1$/)
+})
+
+test('a connection that a timeout has closed does not make the broker seem old', async context => {
+  const isOther = (bytes: Buffer) => bytes.readInt16BE(4) !== DescribeCluster.key
+  const address: string = await forward(context, () => `127.0.0.1:${port}`, isOther)
+  const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
+  const { checks } = await diagnose(address, {}, { timeoutMs: 18_000 })
+  assert.match(checks.find(({ name }) => name === 'integrity')!.detail, /^0 damaged replicas/)
 })
 
 test('replicas in one rack, and brokers with different options', async context => {

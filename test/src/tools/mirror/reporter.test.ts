@@ -65,6 +65,8 @@ test('the mark sums the status up', async () => {
   const counts = { lagRecords: 3, partitions: 3, stoppedPartitions: 1, problems: 1 }
   assert.deepEqual(mark, { ...times, ...counts, source: 's:1', isFirstCopy: false })
   assert.match(firstProblem!, /^u-1 is stopped/)
+  session.sourceSeenAt = -Infinity
+  assert.equal((await markOf()).isSourceUnreachable, true)
   target.on.OffsetCommit = fails(outage())
   await assert.rejects(markOf(), /no answer/)
 })

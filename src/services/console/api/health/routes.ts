@@ -4,6 +4,7 @@ import { wallTime } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
 import { examine } from '../../../../tools/doctor/examine.js'
 import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
+import { expectOnCluster } from '../permissions.js'
 import { sharedByPages } from '../shared-reading.js'
 import { knownTotal } from '../topics/activity.js'
 import type { TopicGroup } from '../topics/types.js'
@@ -38,7 +39,20 @@ async function runDoctor({ settings, signal }: ConsoleContext): Promise<Report> 
 }
 
 async function readOverview(context: ConsoleContext): Promise<Overview> {
-  const { topics, rows, groups, backups, mirrors, history, gaps } = await watchesOf(context).read(null)
+  const isRestricted = expectOnCluster(context.client, 'Seeing everything', 'Alter').then(
+    () => false,
+    () => true,
+  )
+  const {
+    topics,
+    rows,
+    groups,
+    backups,
+    mirrors,
+    history,
+    gaps,
+    hasSilentBroker = false,
+  } = await watchesOf(context).read(null)
   const own = rows.filter(({ isInternal }) => !isInternal)
   const partitions = topics.flatMap(topic => (topic.isInternal ? [] : topic.partitions))
   const used = own.filter(({ messages, bytes, rate }) => (messages ?? bytes ?? 0) > 0 || (rate ?? 0) > 0)
@@ -48,6 +62,8 @@ async function readOverview(context: ConsoleContext): Promise<Overview> {
   const tiered = own.flatMap(({ tiers }) => tiers ?? [])
   return {
     brokers: (await context.client.metadata([])).brokers.length,
+    hasSilentBroker,
+    isRestricted: await isRestricted,
     topics: own.length,
     partitions: partitions.length,
     unhealthyPartitions: partitions.filter(({ health }) => health !== 'ok').length,

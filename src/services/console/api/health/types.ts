@@ -8,7 +8,12 @@ export type { RecordedBackup, RecordedMirror }
 
 /** Totals for the health page. They cover only what the user may see, and exclude internal topics. */
 export interface Overview {
+  /** The brokers that the metadata lists as running. */
   readonly brokers: number
+  /** True if one of those brokers did not respond. The metadata may then be stale. */
+  readonly hasSilentBroker: boolean
+  /** True unless the user may alter the cluster. Brokers may then omit topics and groups without an error. */
+  readonly isRestricted: boolean
   readonly topics: number
   readonly partitions: number
   readonly unhealthyPartitions: number

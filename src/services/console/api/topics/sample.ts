@@ -38,6 +38,7 @@ export interface Sample {
   readonly groups: readonly TopicGroup[]
   readonly backups: readonly RecordedBackup[]
   readonly mirrors: readonly RecordedMirror[]
+  readonly hasSilentBroker?: boolean
   readonly gaps: readonly string[]
 }
 
@@ -89,6 +90,7 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
     groups: readers.groups,
     backups,
     mirrors,
+    hasSilentBroker: survey.hasSilentBroker,
     gaps: survey.gaps,
   }
 }

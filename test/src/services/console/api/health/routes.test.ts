@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type StartBrokerOptions, startBroker } from '#src/index.js'
+import { type StartBrokerOptions, startBroker, startCluster } from '#src/index.js'
 import type { Finding } from '#src/services/console/api/health/types.js'
+import { until } from '../../../../../support/wait.js'
 import { webCall } from '../../../../../support/web-call.js'
 
 const SETUPS: Readonly<Record<string, StartBrokerOptions>> = {
@@ -24,3 +25,13 @@ for (const [name, options] of Object.entries(SETUPS)) {
     )
   })
 }
+
+test('the overview says when a broker in the metadata does not respond', async () => {
+  await using cluster = await startCluster({ brokers: 2, console: true })
+  const read = async () => (await webCall(`${cluster.consoleUrl}/api/overview`)).body
+  const { hasSilentBroker, isRestricted } = await read()
+  assert.deepEqual([hasSilentBroker, isRestricted], [false, false])
+  cluster.nodes[1]!.kill()
+  assert.equal((await until(read, overview => overview.hasSilentBroker === true)).brokers, 2)
+  cluster.nodes[0]!.kill()
+})
