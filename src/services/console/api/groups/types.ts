@@ -68,7 +68,9 @@ export interface GroupDetail {
   readonly partitions: readonly GroupPartition[]
   /** Absent if every assigned partition has a committed offset. */
   readonly uncommitted?: Uncommitted | undefined
-  /** The partitions of the group's topics that have neither a committed offset nor a member. Absent if there are none. */
+  /**
+   * The partitions of the group's topics that have neither a committed offset nor a member. Absent if there are none.
+   */
   readonly unassigned?: Uncommitted | undefined
   /** The lag that the node has measured in the background, if any. The last point is the current lag. */
   readonly history: readonly LagPoint[]
