@@ -39,6 +39,7 @@ export function drawRatios(bars: readonly Bar[], noise: number): string {
 
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" font-family="sans-serif" font-size="13">`,
+    '<title>Ratios of Ottla to Kafka</title>',
     `<rect width="${WIDTH}" height="${height}" fill="#fff"/>`,
     text(X_OF_ONE - 10, 26, 'end', '← Kafka is better'),
     text(X_OF_ONE + 10, 26, 'start', 'Ottla is better →'),

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, cpus } from 'node:os'
 import { basename, dirname } from 'node:path'
-import type { Cells } from './cells.js'
 import { OTTLA_NODE } from './brokers.js'
+import type { Cells } from './cells.js'
 import { RESULTS, replaceBetween, summarize } from './summary.js'
 
 export interface PublishOptions {

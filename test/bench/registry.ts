@@ -10,8 +10,8 @@ import { numberedSchema, registryJson } from '../support/registry/registry-reque
 import { schemaRecord } from '../support/registry/schemas-topic.js'
 import { answers, spawnBroker } from '../support/spawned-broker.js'
 import { eventually } from '../support/wait.js'
-import { readFlags } from './flags.js'
 import { type Cells, formatCells, formatLine } from './cells.js'
+import { readFlags } from './flags.js'
 import { publish } from './page.js'
 import { temporaryFolder } from './table.js'
 
