@@ -35,7 +35,7 @@ test('a topic returns with its gaps, start and end, options and groups, after a 
   await backups.expect(
     '--topics t --dry-run',
     0,
-    /Topic t: 3 partitions.*\nOffsets of groups: g, queue\.\n(.*\n)*Dry run/,
+    /Topic t: 3 partitions.*\nConsumer group offsets: g, queue\.\n(.*\n)*Dry run/,
   )
   await backups.expect('--topics t', 2, /add --yes/)
   await backups.expect('--topics t', 1, /nothing was changed/, { isTTY: true, input: 'n\n' })
