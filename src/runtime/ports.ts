@@ -52,7 +52,10 @@ export interface ConnectionHandler {
   nextBuffer?(): Buffer | null
   /** Called after `write` has returned false, once the operating system has accepted all queued bytes. */
   onDrain(): void
-  /** Called exactly once, when the connection has closed. `error` is null if the peer closed it normally. */
+  /**
+   * Called exactly once, when the connection has closed. `error` is null if the peer closed it normally. Such a close
+   * comes after all input, so it is not reported while the handler has stopped the reading.
+   */
   onClose(error: Error | null): void
 }
 

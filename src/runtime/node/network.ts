@@ -310,6 +310,9 @@ class NodeConnection implements Connection {
       this.#socket.on('data', (chunk: Buffer) => {
         if (!this.#handler!.onData(chunk, 0, chunk.length)) this.#stop()
       })
+      // The stream ends even while it is paused, but the handler must process its input before we close too.
+      this.#socket.allowHalfOpen = true
+      this.#socket.on('end', () => this.#endAfterPeer())
     }
     this.#socket.resume()
     this.#socket.read(0)
@@ -357,11 +360,16 @@ class NodeConnection implements Connection {
     this.#socket.pause()
   }
 
+  #endAfterPeer(): void {
+    if (this.#reading) this.end()
+  }
+
   resume(): void {
     if (this.#reading || this.#closed || this.#resumes || this.#handler === null) return
     this.#reading = true
     this.#socket.resume()
     if (!this.#usesData) this.#socket.read(0)
+    else if (this.#socket.readableEnded) soon(() => this.#endAfterPeer())
   }
 
   write(chunks: readonly Uint8Array[], done?: () => void): boolean {

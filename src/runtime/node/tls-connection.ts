@@ -74,13 +74,15 @@ export class TlsConnection implements Connection {
     }
     const socket = this.#handshake(this.#plain, certificate => this.#onSecure(socket, certificate))
     this.#socket = socket
+    // Node.js decrypts the peer's close together with its last requests. Those must be handled before we close too.
+    socket.allowHalfOpen = true
     socket.on('error', (error: Error) => {
       this.#error ??= this.#reader === null ? handshakeError(error) : new Error(tlsReason(error), { cause: error })
       socket.destroy()
     })
     socket.on('end', () => {
       if (this.#reader === null) socket.destroy()
-      else this.#buffers.flush()
+      else this.#reader.finish(() => this.end())
     })
     socket.on('close', () => this.#onSocketClose())
   }
@@ -193,12 +195,14 @@ export class TlsConnection implements Connection {
   }
 
   #onSocketClose(): void {
+    const hasLostOutput = this.#bytesWaiting > 0
     while (this.#first !== null) this.#take(Number.POSITIVE_INFINITY)
     this.#bytesWaiting = 0
     this.#sliceBytes = -1
     this.#releaseSlice()
     if (this.#reader !== null) {
-      if (this.#error !== null) this.#reader.discard()
+      // After a failed write, report the close at once, because a paused handler may be waiting for `onDrain`.
+      if (hasLostOutput) this.#reader.discard()
       this.#reader.finish(() => this.#onClose())
       return
     }

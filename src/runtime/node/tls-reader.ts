@@ -80,7 +80,7 @@ export class TlsReader {
 
   start(handler: ConnectionHandler): void {
     this.#handler = handler
-    if (this.#held.length === 0) this.#paused = false
+    if (this.#held.length === 0 && this.#onFinished === null) this.#paused = false
     else this.resume()
   }
 
@@ -125,11 +125,15 @@ export class TlsReader {
     })
   }
 
-  /** Call this when the socket closes. Calls `onFinished` once all held bytes are delivered or discarded. */
+  /**
+   * Call this when no more input can arrive. Calls `onFinished` once the handler has taken all input and asks for more,
+   * or once the input is discarded. A paused handler still has requests to process, and would drop them at a close.
+   * A later call replaces `onFinished`.
+   */
   finish(onFinished: () => void): void {
     this.#buffers.flush()
     this.#onFinished = onFinished
-    if (this.#held.length === 0) this.#finish()
+    if (!this.#paused || this.#discards) this.#finish()
   }
 
   #finish(): void {
