@@ -13,6 +13,8 @@ import { createNodeRandom } from '../runtime/node/random.js'
 import { processProperties } from '../runtime/node/system-properties.js'
 import { createNodeWeb } from '../runtime/node/web.js'
 
+const PROCESS_ID = `${process.pid} ${performance.timeOrigin}`
+
 /** Creates the clock, network, disk and other system interfaces of an embedded broker. */
 export function embeddedPorts(keepAlive: boolean): Omit<BrokerPorts, 'logger'> {
   loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
@@ -21,7 +23,8 @@ export function embeddedPorts(keepAlive: boolean): Omit<BrokerPorts, 'logger'> {
     random: createNodeRandom(),
     network: createNodeNetwork({ keepAlive }),
     disk: nodeDisk(),
-    pageCacheId,
+    // A test kills a node but not its process. We assume that nobody unmounts the test's folder in between.
+    pageCacheId: files => pageCacheId(files, PROCESS_ID),
     batchThreads: processBatchThreads(),
     web: createNodeWeb(),
     openObjectStore: openConfiguredStore,
