@@ -549,6 +549,7 @@ export class Node {
       quotas: this.#quotas,
       rates: this.#rates,
       writeGathered: () => this.#broker?.replicas.appends.write(),
+      noteRefusal: (...refusal) => this.#broker?.replicas.firstSequences.noteRefusal(...refusal),
       isMetadataOutdated: () => this.#broker?.replicas.cluster?.handOver?.isMetadataOutdated === true,
       services: this.#services,
     })

@@ -130,7 +130,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
 
   constructor(options: ReplicaManagerOptions) {
     this.#options = options
-    this.firstSequences = new FirstSequences(options.config)
+    this.firstSequences = new FirstSequences(options)
     this.nodeId = options.nodeId
     const { clock, logger, turn, config, cluster = null } = options
     const { topics } = this

@@ -71,13 +71,10 @@ export class ReplicaUpdater {
     const { placement } = this.#parts
     this.#isFirst = isFirst
     this.#step = { image, isFromSnapshot: delta.fromSnapshot }
-    if (isFirst) {
-      placement.markStrays(image)
-      this.#parts.host.firstSequences.idsAtStart = image.producerIds.nextProducerId
-    }
+    if (isFirst) placement.markStrays(image)
     for (const change of delta.topics.values()) {
       if (change.after !== null) continue
-      this.#removeTopic(change, image)
+      this.#removeTopic(change)
       yield
     }
     for (const change of delta.topics.values()) {
@@ -113,14 +110,13 @@ export class ReplicaUpdater {
     for (const { hosted } of topics.all()) for (const partition of hosted) partition?.advanceHighWatermark()
   }
 
-  #removeTopic(change: TopicDelta, { producerIds }: MetadataImage): void {
-    const { topics, host } = this.#parts
+  #removeTopic(change: TopicDelta): void {
+    const { topics } = this.#parts
     const topic = topics.byId(change.id)
     if (topic === undefined) return
     topics.remove(topic)
     for (let index = 0; index < topic.partitionCount; index++) {
       const partition = topic.hosted[index]
-      host.firstSequences.noteDeletion(`${topic.name}-${index}`, partition?.log, producerIds.nextProducerId)
       if (partition !== undefined) this.#removeReplica(partition, null)
     }
   }

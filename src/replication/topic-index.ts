@@ -35,12 +35,12 @@ export function absenceCode(topic: HostedTopic, partition: number): ErrorCode {
   return topic.offline.has(partition) ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NOT_LEADER_OR_FOLLOWER
 }
 
-const UUID_BYTES = 16
+export const UUID_BYTES = 16
 
 /** The number of slots in each lookup cache. It must be a power of two. */
 const CACHE_SIZE = 1024
 /** The maximum length of a topic name. */
-const NAME_BYTES_MAX = 249
+export const NAME_BYTES_MAX = 249
 
 /** A hash table with one entry per slot. After a collision, the new entry replaces the old entry. */
 type Cache = (CacheEntry | undefined)[]

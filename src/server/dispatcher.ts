@@ -4,6 +4,7 @@ import { Reader } from '#protocol/reader.js'
 import type { ListenerKind } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import type { MetadataImage } from '../metadata/image.js'
+import type { FirstSequences } from '../replication/produce/first-sequences.js'
 import { type AnyHandler, type ServedApi, servedApis } from '../request/api-table.js'
 import { errorResponse } from '../request/error-response.js'
 import type { Login } from '../request/login.js'
@@ -421,6 +422,8 @@ export interface TappedNode {
   readonly frames: FrameHandler
   readonly turn: Turn
   readonly image: () => MetadataImage
+  /** Tells the broker that the tap has refused a batch, so that the producer's next batches cannot overtake it. */
+  readonly noteRefusal: FirstSequences['noteRefusal']
 }
 
 /**

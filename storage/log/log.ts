@@ -546,6 +546,11 @@ export class PartitionLog {
     return found
   }
 
+  /** Whether the log would accept the batch's sequence only because it does not know the batch's producer. */
+  beginsProducer(buffer: Uint8Array, position: number): boolean {
+    return this.state.producers.beginsProducer(buffer, position)
+  }
+
   activeProducers(): readonly ActiveProducer[] {
     return this.state.producers.activeProducers()
   }

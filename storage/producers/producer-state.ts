@@ -104,6 +104,14 @@ export class ProducerState {
     return true
   }
 
+  /** Whether the batch has an unknown producer, and `check` would accept its sequence. */
+  beginsProducer(buffer: Uint8Array, position: number): boolean {
+    const producerId = batch.producerId(buffer, position)
+    if (!batch.hasProducerId(buffer, position) || this.#entries.has(producerId)) return false
+    const guard = this.#guards?.get(producerId)
+    return guard === undefined || batch.baseSequence(buffer, position) <= verifiedSequenceMax(undefined, guard)
+  }
+
   /**
    * Checks a batch against the state of its producer. Throws LogError: INVALID_PRODUCER_EPOCH,
    * OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_TXN_STATE, TRANSACTION_COORDINATOR_FENCED.
@@ -317,11 +325,15 @@ function checkVerifiedSequence(
   position: number,
 ): void {
   const firstSequence = batch.baseSequence(buffer, position)
-  const isUnknown = entry === undefined || entry.lastOffset < 0
-  const expected = guard.addsPartition && isUnknown ? 0 : guard.lowestSequence
+  const expected = verifiedSequenceMax(entry, guard)
   if (firstSequence <= expected) return
   const text = `Out of order sequence number for producer ${batch.producerId(buffer, position)}: ${firstSequence}`
   throw new LogError('OUT_OF_ORDER_SEQUENCE_NUMBER', `${text} (incoming), ${expected} (first in this transaction)`)
+}
+
+function verifiedSequenceMax(entry: ProducerEntry | undefined, guard: VerificationGuard): number {
+  const isUnknown = entry === undefined || entry.lastOffset < 0
+  return guard.addsPartition && isUnknown ? 0 : guard.lowestSequence
 }
 
 function checkData(entry: ProducerEntry, buffer: Uint8Array, position: number, origin: AppendOrigin): void {

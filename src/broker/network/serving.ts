@@ -6,7 +6,7 @@ import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { Turn } from '../../runtime/turn.js'
 import type { ClientQuotas } from '../../security/quota/client-quotas.js'
 import type { ConnectionRates } from '../../security/quota/connection-rates.js'
-import { Dispatcher } from '../../server/dispatcher.js'
+import { Dispatcher, type TappedNode } from '../../server/dispatcher.js'
 import { Server, type ServerLimits } from '../../server/server.js'
 import type { BrokerPorts } from '../ports.js'
 import type { AddressOverrides } from './address-overrides.js'
@@ -33,6 +33,7 @@ export interface ServingParts {
   readonly quotas: ClientQuotas
   readonly rates: ConnectionRates
   readonly writeGathered: () => void
+  readonly noteRefusal: TappedNode['noteRefusal']
   readonly isMetadataOutdated: () => boolean
 }
 
@@ -48,7 +49,7 @@ export function withinMemory(config: BrokerConfig, { requestBytesMax, logger }: 
 
 /** Creates the server and its dispatcher. New connections wait until `updateLimits` admits them. */
 export function openServer(parts: ServingParts): { server: Server; dispatcher: Dispatcher<NodeServices> } {
-  const { ports, turn, pool, budget, services, config } = parts
+  const { ports, turn, pool, budget, services, config, noteRefusal } = parts
   const { clock, logger, network } = ports
   const { roles } = config.node
 
@@ -73,7 +74,7 @@ export function openServer(parts: ServingParts): { server: Server; dispatcher: D
     turn,
     pool,
     budget,
-    frames: ports.tap?.({ frames, turn, image: () => services.metadata.image }) ?? frames,
+    frames: ports.tap?.({ frames, turn, image: () => services.metadata.image, noteRefusal }) ?? frames,
     limits,
     rates: parts.rates,
   })

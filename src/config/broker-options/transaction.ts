@@ -30,8 +30,8 @@ export const transactionOptions = {
   ),
   'producer.first.sequence.check.enable': boolean(
     true,
-    'Whether an idempotent producer must begin with sequence 0 in a partition that has never had a record. Without ' +
-      'this check, a second batch can overtake a refused first one, which is then lost. Not in Kafka.',
+    "Whether a broker that has refused an idempotent producer's first batch for a partition makes it retry the " +
+      'batches in flight too. Otherwise they can overtake the first batch, which is then lost. Not in Kafka.',
     { importance: 'LOW', internal: true },
   ),
   'producer.id.expiration.ms': int(86_400_000, 'Idle time after which a partition removes a producer id.', {

@@ -125,8 +125,8 @@ export class LeaderAppender {
     validateBatch(buffer, start, this.policy, context as AppendContext, validated, checked)
     if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
     const { log, topic, index } = this.#partition
-    if (log.logEndOffset === 0 && log.gatheredBytes === 0)
-      this.#host.firstSequences.admit(topic.name, index, buffer, start)
+    const { firstSequences } = this.#host
+    if (firstSequences.size > 0 && log.beginsProducer(buffer, start)) firstSequences.admit(topic, index, buffer, start)
 
     const options = this.#options
     options.leaderEpoch = this.#partition.leaderEpoch

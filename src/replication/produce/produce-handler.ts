@@ -16,7 +16,7 @@ import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { ProduceChecks } from '../permission-checks.js'
 import { apiError, errorCodeOf, isExpectedError } from '../replication-error.js'
-import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
+import { absenceCode, type HostedTopic, NAME_BYTES_MAX, type TopicIndex, UUID_BYTES } from '../topic-index.js'
 import type { Acknowledgements } from './acknowledgements.js'
 import { DelayedProduce, lostLeadershipCode } from './delayed-produce.js'
 import { DirectoryWait, prepareAppend } from './directory-wait.js'
@@ -118,6 +118,7 @@ export class ProduceHandler {
       if (pending.need !== null || pending.skipped !== null) return this.#continueLater(raw, i)
     }
 
+    if (pending.hasErrors) this.#noteRefusals(raw)
     if (acks === ACKS_NONE) this.#respondNothing(raw)
     else if (pending.mustWait) this.#respondLater(raw)
     else this.#respond(raw)
@@ -363,16 +364,26 @@ export class ProduceHandler {
       pending.fail(i, code, -1, message === null ? null : { recordErrors: [], message })
       if (code === ErrorCode.NOT_LEADER_OR_FOLLOWER) this.#addLeaderHint(raw, i, topic!)
     }
-    if (pending.hasErrors && pending.need === null) this.#noteRefusal(raw, i, topic)
   }
 
-  /** Tells FirstSequences about a refused batch, unless the batch's partition is known to have records. */
-  #noteRefusal({ buffer }: RawRequest, i: number, topic: HostedTopic | undefined): void {
-    const { partitionIndex, recordsAt, recordsBytes } = this.#request
-    const [index, at, code] = [partitionIndex[i]!, recordsAt[i]!, this.#pending.results.errorCode[i]!]
-    if (code === ErrorCode.NONE || (topic?.hosted[index]?.log.logEndOffset ?? 0) > 0) return
-    if (recordsBytes[i]! < batch.BATCH_HEADER_BYTES || batch.magic(buffer, at) !== batch.CURRENT_MAGIC) return
-    this.#options.firstSequences.noteRefusal(topic?.name, index, buffer, at, code)
+  /** Tells FirstSequences about the refused batches. Call this before the connection's next request starts. */
+  #noteRefusals(raw: RawRequest): void {
+    const { partitionCount, partitionIndex, recordsAt, recordsBytes } = this.#request
+    for (let i = 0; i < partitionCount; i++) {
+      const code = this.#pending.results.errorCode[i]!
+      if (code === ErrorCode.NONE || recordsBytes[i]! <= 0) continue
+      const topic = this.#topicOf(raw, i)?.name ?? this.#readUnknownTopic(raw, i)
+      const records = raw.buffer.subarray(recordsAt[i]!, recordsAt[i]! + recordsBytes[i]!)
+      this.#options.firstSequences.noteRefusal(topic, partitionIndex[i]!, records, code)
+    }
+  }
+
+  /** Returns the name or the id by which the request refers to a topic that this broker does not know. */
+  #readUnknownTopic({ buffer, apiVersion }: RawRequest, i: number): string {
+    const topic = this.#request.partitionTopic[i]!
+    const at = this.#request.topicAt[topic]!
+    if (apiVersion >= TOPIC_IDS_FROM) return buffer.toString('base64url', at, at + UUID_BYTES)
+    return buffer.toString('latin1', at, at + Math.min(this.#request.topicBytes[topic]!, NAME_BYTES_MAX))
   }
 
   #refuseCopy(i: number, partition: Partition): void {
@@ -599,6 +610,7 @@ export class ProduceHandler {
       else if (partition.leader !== pending.findings!.leaders[i])
         pending.fail(i, lostLeadershipCode(this.#request.acks === ACKS_ALL), -1, null)
     }
+    if (pending.hasErrors) this.#noteRefusals(raw)
     response.allowNext?.()
     if (this.#request.acks === ACKS_NONE) {
       this.#respondNothing(raw)

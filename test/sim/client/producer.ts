@@ -250,8 +250,8 @@ export class SimProducer {
     // format has no room for more. It may have forgotten an older batch.
     const isForgotten = wasInDoubt && batch.starts !== this.#world.starts
     if (isForgotten) this.#world.coverage.count('producer state forgotten at a restart')
-    // Like Kafka, a leader accepts any first sequence number of an unknown producer. If it learnt of the topic while
-    // the first batches were in flight, it rejects the first one. Then the client must start again.
+    // Like Kafka, a leader accepts any first sequence number of an unknown producer. If another broker has refused the
+    // first batch, a later one can overtake it. Then the client must start again.
     const isOvertaken = batch.sequence < this.#leastAcknowledged && this.#leastAcknowledged !== Infinity
     if (isOvertaken) this.#world.coverage.count('first batch of a producer overtaken')
     if (!isIdempotent || !isLost || (this.#history.disasters === 0 && !isForgotten && !isOvertaken)) {

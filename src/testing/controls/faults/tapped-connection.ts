@@ -11,6 +11,8 @@ import {
   readRequestBody,
   readResponseBody,
 } from '../../../services/trace/client-request.js'
+import { itemKey, type TopicNames, visitItems } from '../../../services/trace/items.js'
+import { layoutOf } from '../../../services/trace/layouts.js'
 import type { RequestEntry, TraceLog } from '../../../services/trace/trace-log.js'
 import type { ActiveFault, FaultList } from './fault-list.js'
 import { type FaultPlan, NEW_SESSION, planFaults } from './fault-plan.js'
@@ -122,11 +124,27 @@ export class TappedConnection implements ResponseOutput {
     else if (effect === 'disconnect') connection.closeAfterResponses()
     else {
       const hasResponse = expectsResponse(request, frame)
+      if (request.api.name === 'Produce') this.#noteRefusals(request, frame, plan)
       if (plan.response === undefined) this.#dispatch(plan.request ? requestFrame(request, plan.request) : frame)
       else if (hasResponse) connection.responses.send([responseFrame(request, plan.response)])
       // With acks=0, a closed connection is the only way to report an error.
       if (effect === 'loseResponse' || (effect === 'error' && !hasResponse)) connection.closeAfterResponses()
     }
+  }
+
+  /** Tells the broker about the batches that get an injected error, because it never sees them. */
+  #noteRefusals(request: ClientRequest, frame: Buffer, plan: FaultPlan): void {
+    const response = plan.response ?? plan.amend?.({})
+    if (response === undefined) return
+    const { image, noteRefusal } = this.#parts
+    const layout = layoutOf(request.api, request.version)
+    const nameOf: TopicNames = id => image().topics.byId(id)?.name
+    const errorCodes = new Map<string, number>()
+    visitItems(response, layout.response, {}, nameOf, (item, { errorCode }) => errorCodes.set(itemKey(item), errorCode))
+    visitItems(readRequestBody(request, frame)!, layout.request, {}, nameOf, (item, { records }) => {
+      const errorCode = errorCodes.get(itemKey(item))
+      if (records != null && errorCode !== undefined) noteRefusal(item.topic!, item.partition!, records, errorCode)
+    })
   }
 
   #fallSilent(cause: ActiveFault): void {

@@ -25,8 +25,6 @@ export type Until = (what: string, holds: () => boolean | Promise<boolean>) => P
 export class Continuity {
   #nextProducerId = 0
   #leaderEpoch = 0
-  /** Producers with lower ids may have written records that a restore has discarded. */
-  #restoredProducerId = 0
 
   /** Records the highest producer id and leader epoch that clients may have seen. */
   remember(image: MetadataImage): void {
@@ -34,14 +32,6 @@ export class Continuity {
     for (const { partitions } of image.topics.all()) {
       for (const { leaderEpoch } of partitions) this.#leaderEpoch = Math.max(this.#leaderEpoch, leaderEpoch)
     }
-  }
-
-  /**
-   * Lets producers from before the last restore write to an empty partition with any sequence number, because the
-   * restore may have discarded their earlier records.
-   */
-  admitOldProducers({ broker }: NodeParts): void {
-    if (broker !== null) broker.replicas.firstSequences.exemptIdsBelow = this.#restoredProducerId
   }
 
   /** Prepares nodes that have started from a snapshot, before clients reach them. */
@@ -58,8 +48,6 @@ export class Continuity {
       nodes.every(({ broker, image }) => broker === null || !image().cluster.broker(broker.replicas.nodeId)?.fenced),
     )
     await run(this.#skipProducerIds)
-    this.#restoredProducerId = this.#nextProducerId
-    for (const node of nodes) this.admitOldProducers(node)
     const all = [...saved].flatMap(([topicId, partitions]) => partitions.map((was, index) => ({ topicId, index, was })))
     for (const some of batches(all, USER_RECORDS_MAX)) await run(this.#electAgain(some))
     await until('the metadata', () => nodes.every(({ publisher }) => publisher.publishedOffset >= offset))

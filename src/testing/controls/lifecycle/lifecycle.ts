@@ -99,7 +99,6 @@ export class Lifecycle implements LifecycleControls {
     const previous = this.#images.get(nodeId)
     if (previous !== undefined) this.#continuity.remember(previous())
     this.#images.set(nodeId, parts.image)
-    this.#continuity.admitOldProducers(parts)
     if (this.#isRestoring) endOldSessions(parts, () => this.#isRestoring)
     return started
   }

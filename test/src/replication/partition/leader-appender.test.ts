@@ -48,14 +48,9 @@ test('the traffic of a topic counts the records of clients, coordinators and cop
   assert.deepEqual([traffic.recordsIn, traffic.bytesIn, partition.highWatermark], [6, partition.log.size, 12])
 })
 
-test('only the very first batch of a partition must have sequence 0', () => {
+test('an unknown producer may begin an empty partition with any sequence', () => {
   const replica = new TestReplica().elect(1)
-  const late = (producerId: number) => refusalOf(() => replica.gather({ ...producer, producerId, baseSequence: 5 }))
-  assert.equal(late(7), 'OUT_OF_ORDER_SEQUENCE_NUMBER')
-  replica.gather()
-  assert.equal(late(8), 'NONE')
-  replica.partition.appender.write()
-  assert.equal(late(9), 'NONE')
+  assert.equal(replica.gather({ ...producer, baseSequence: 5 }).baseOffset, 0)
 })
 
 test('the expected offset of a conditional batch includes the gathered batches', () => {

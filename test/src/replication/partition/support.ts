@@ -12,6 +12,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { type BatchSpec, batchOf, configOf, put, rig, startMs, topicId } from '../../../storage/support.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../../support/disks/stalling-disk.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 
 /** A fake broker 1 with only the interface that a partition uses. It counts the partition's calls. */
@@ -20,7 +21,11 @@ class TestHost implements PartitionHost {
   readonly replicaLagMsMax = 30_000
   readonly brokers = { liveEpochOf: () => 7, isActive: () => true, hasDirectory: () => true }
   readonly verification = { transactionVerification: true }
-  readonly firstSequences = new FirstSequences({ checksFirstSequence: true })
+  readonly firstSequences = new FirstSequences({
+    config: { checksFirstSequence: true },
+    clock: new VirtualClock(),
+    logger: keepingLogger(),
+  })
   readonly asked = { writes: 0, wakeUps: 0, checkpoints: 0, pauseChecks: 0 }
   readonly syncFailures: string[] = []
   tier: Pick<Tier, 'reader'> | null = null
