@@ -16,7 +16,7 @@ const KAFKA_FLAGS = [
   '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
   '-Dorg.slf4j.simpleLogger.log.org.apache.kafka.raft=warn',
 ]
-const CLUSTER_ID = 'b3R0bGEtdXBzdHJlYW0tMQ'
+export const CLUSTER_ID = 'b3R0bGEtdXBzdHJlYW0tMQ'
 
 /** The option that turns ACLs on. */
 export const AUTHORIZER = 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
@@ -49,6 +49,15 @@ export interface GroupPlan extends Access {
   readonly nodes: readonly GroupNode[]
   /** Options of all nodes as `name=value`. */
   readonly options: readonly string[]
+  /** Default: the Ottla of this working directory, and Apache Kafka if a node needs it. */
+  readonly programs?: Programs
+}
+
+/** What one start of a node adds to its command. */
+export interface Launch {
+  /** Both Ottla and Kafka accept `--override name=value`. */
+  readonly args?: readonly string[]
+  readonly env?: Readonly<Record<string, string>>
 }
 
 /** Nodes with several listeners on free ports. Ottla and Apache Kafka get the same properties files. */
@@ -70,7 +79,8 @@ export class NodeGroup {
 
   /** Formats all nodes, and starts those with these ids. */
   static async start(plan: GroupPlan, ids = plan.nodes.map(node => node.id)): Promise<NodeGroup> {
-    const programs = plan.nodes.some(({ kind }) => kind === 'kafka') ? await installPrograms() : withoutJava()
+    const hasKafka = plan.nodes.some(({ kind }) => kind === 'kafka')
+    const programs = plan.programs ?? (hasKafka ? await installPrograms() : withoutJava())
     const port = await freePort(plan.nodes.length * (Object.keys(plan.listeners).length + 1))
     const group = new NodeGroup(plan, programs, port, 'OAUTH' in plan.listeners ? await IdentityProvider.start() : null)
     try {
@@ -80,7 +90,8 @@ export class NodeGroup {
           plan.nodes.map(({ id }) => `node-${id}`),
           plan.clients ?? [],
         )
-      await Promise.all(plan.nodes.map(node => group.#format(node)))
+      for (const { id } of plan.nodes) rmSync(group.logFile(id), { force: true })
+      await Promise.all(plan.nodes.map(({ id }) => group.format(id)))
       await Promise.all(ids.map(id => group.startNode(id)))
     } catch (error) {
       await group.remove()
@@ -116,15 +127,24 @@ export class NodeGroup {
     return logPath(`${this.plan.name}-${id}`)
   }
 
+  dataFolder(id: number): string {
+    return join(this.folder, `data-${id}`)
+  }
+
+  /** Returns the latest process of a node, unless `kill` has ended it. */
+  program(id: number): Program | undefined {
+    return this.#running.get(id)
+  }
+
   /** Resolves when the node responds. */
-  async startNode(id: number): Promise<void> {
+  async startNode(id: number, { args = [], env = {} }: Launch = {}): Promise<void> {
     const { kind, roles } = this.plan.nodes.find(node => node.id === id)!
     const flags = this.provider === null ? [] : [allowUrls([this.provider.keysUrl])]
     const command =
       kind === 'kafka'
         ? this.#programs.kafkaServer(this.#file(id), [...KAFKA_FLAGS, ...flags])
         : ['env', `KAFKA_OPTS=${flags.join(' ')}`, process.execPath, this.#programs.ottla, 'start', this.#file(id)]
-    const program = new Program(`${this.plan.name}-${id}`, command)
+    const program = new Program(`${this.plan.name}-${id}`, [...command, ...args], { env })
     this.#running.set(id, program)
     const [listener, protocol] = Object.entries(this.plan.listeners)[0]!
     const address = this.address(roles === 'controller' ? 'CONTROLLER' : listener, id)
@@ -152,11 +172,12 @@ export class NodeGroup {
     return join(this.folder, `node-${id}.properties`)
   }
 
-  async #format(node: GroupNode): Promise<void> {
-    rmSync(this.logFile(node.id), { force: true })
+  /** Writes the properties file of a node, and formats its empty data folder. */
+  async format(id: number, clusterId = CLUSTER_ID): Promise<void> {
+    const node = this.plan.nodes.find(node => node.id === id)!
     writeFileSync(this.#file(node.id), `${this.#optionsOf(node).join('\n')}\n`)
     const users = node.roles === 'broker' ? [] : (this.plan.scram ?? [])
-    const args = [this.#file(node.id), '--cluster-id', CLUSTER_ID, ...users.flatMap(user => ['--add-scram', user])]
+    const args = [this.#file(node.id), '--cluster-id', clusterId, ...users.flatMap(user => ['--add-scram', user])]
     if (node.kind === 'ottla') await runOrThrow(process.execPath, [this.#programs.ottla, 'format', ...args])
     else await runOrThrow(...this.#programs.kafkaTool('kafka.tools.StorageTool', ['format', '--config', ...args]))
   }
@@ -188,7 +209,7 @@ export class NodeGroup {
       `inter.broker.listener.name=${names[0]}`,
       'controller.listener.names=CONTROLLER',
       `listener.security.protocol.map=${protocols.map(pair => pair.join(':')).join()}`,
-      `log.dirs=${join(this.folder, `data-${id}`)}`,
+      `log.dirs=${this.dataFolder(id)}`,
       'offsets.topic.num.partitions=5',
       `offsets.topic.replication.factor=${replicas}`,
       'transaction.state.log.num.partitions=5',

@@ -6,9 +6,14 @@ import { watchOutputs } from './program.js'
 const ALARM = /^.*(found damage in|repaired a replica|the replicas differ|no replica has these records).*$/gm
 const SHOWN_MAX = 5
 
+/** Returns the lines in the output of nodes that report damage or a repair. */
+export function findAlarms(output: string): string[] {
+  return output.match(ALARM) ?? []
+}
+
 /** Throws if the output of the nodes reports damage or a repair. */
 export function expectNoAlarm(output: string): void {
-  assert.deepEqual(output.match(ALARM)?.slice(0, SHOWN_MAX) ?? [], [], 'a node has found damage')
+  assert.deepEqual(findAlarms(output).slice(0, SHOWN_MAX), [], 'a node has found damage')
 }
 
 /** Adds a final check to a part: no program that ends after this call may have logged damage or a repair. */
@@ -17,7 +22,7 @@ export function forbidRepairs(context: SuiteContext): void {
   let count = 0
   const stop = watchOutputs(output => {
     count++
-    alarms.push(...(output.match(ALARM) ?? []))
+    alarms.push(...findAlarms(output))
   })
   context.defer(() => {
     stop()

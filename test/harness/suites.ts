@@ -201,6 +201,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
   },
   clusters: {
     cluster: { question: 'Do three nodes work with real clients while nodes fail?', load: 'cpu' },
+    ordinary: {
+      question: 'Do running applications fare at least as well as with Kafka on an ordinary day?',
+      short: [''],
+      long: ['--long'],
+      budget: 200,
+      load: 'cpu',
+    },
     mistakes: {
       question: "Do committed records survive an operator's mistakes, and upgrades from each release?",
       short: [''],

@@ -15,6 +15,8 @@ const EXITED_IN_ORDER = '0'
 export interface ComposedCluster extends StartedCluster {
   /** The name of the Docker network. */
   readonly network: string
+  /** Removes the containers and their data with `docker compose down -v`. */
+  removeAll(): Promise<unknown>
 }
 
 /** Starts the nodes of docker-compose.yml. With a `base` image, Compose builds the image first. */
@@ -48,8 +50,10 @@ export async function startComposed(context: SuiteContext, docker: Docker, base?
     await compose('up', '-d', '--no-build')
     await Promise.all(SERVICES.map(untilHealthy))
   }
+  const saveLogs = async (name: string) =>
+    writeFileSync(logPath(name), await compose('logs', '--no-color').catch(String))
   context.defer(async () => {
-    writeFileSync(logPath('compose'), await compose('logs', '--no-color').catch(String))
+    await saveLogs('compose')
     await compose('down', '-v', '--remove-orphans')
   })
   if (base !== undefined) await compose('build')
@@ -80,5 +84,9 @@ export async function startComposed(context: SuiteContext, docker: Docker, base?
       }
     },
     startAll,
+    removeAll: async () => {
+      await saveLogs('compose-before-down')
+      await compose('down', '-v')
+    },
   }
 }

@@ -4,11 +4,13 @@ import { toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { clusterChecks, contextOf, installClients, shortClusterChecks } from '../cluster/checks.js'
 import { imageChecks } from '../image/checks.js'
+import { installLibraries } from '../ordinary/clients/application.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
 import { kcatSuite } from '../suites/kcat.js'
 import { startComposed } from './compose.js'
 import { containerChecks } from './containers.js'
 import { type Docker, NoDaemonError, startDocker } from './daemon.js'
+import { downAndUp } from './down-and-up.js'
 import { httpChecks } from './http.js'
 import { baseImage, buildImage, IMAGE } from './images.js'
 import { secureChecks } from './secure.js'
@@ -28,9 +30,9 @@ machine. If none runs, it installs and starts one, which needs root.`,
     'no-pull': toggle('do not pull a base image: use a local one, or make one with debootstrap'),
   },
   async install({ flags }) {
+    await installLibraries()
     if (flags.short) {
       await kcatSuite.install()
-      await kafkajsPackages()
     } else {
       if (!flags.containers) await installClients()
       await installTestcontainers()
@@ -53,6 +55,7 @@ machine. If none runs, it installs and starts one, which needs root.`,
       const context = contextOf(own, cluster)
       await inside(context, docker, cluster.network)
       await (flags.short ? shortClusterChecks : clusterChecks)(context, cluster)
+      await downAndUp(context, cluster)
     })
     if (flags.short) return
     await part(parent, '', context => singleContainers(context, docker))

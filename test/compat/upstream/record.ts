@@ -180,7 +180,7 @@ export function brokerName(kind: BrokerKind): string {
   return `Ottla ${version}`
 }
 
-function oracleVersion(): string {
+export function oracleVersion(): string {
   const pom = readFileSync(join(compatDirectory, 'oracle', 'pom-core.xml'), 'utf8')
   const version = /<artifactId>kafka_[\d.]+<\/artifactId><version>([^<]+)<\/version>/.exec(pom)?.[1]
   if (version === undefined) throw new Error('oracle/pom-core.xml does not contain the version of Kafka')

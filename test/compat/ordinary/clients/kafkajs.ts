@@ -1,0 +1,78 @@
+/** An application with two producers and a group consumer of kafkajs. It runs in the folder that has that package. */
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { ClientEvent, ClientSetup, Command, Message } from './commands.js'
+
+interface KafkaError extends Error {
+  readonly type?: string
+  readonly cause?: KafkaError
+}
+
+interface Producer {
+  connect(): Promise<void>
+  send(request: { topic: string; messages: readonly Message[]; acks?: number }): Promise<unknown>
+  disconnect(): Promise<void>
+}
+
+interface Consumer {
+  subscribe(subscription: { topic: string; fromBeginning: boolean }): Promise<void>
+  run(handlers: { eachBatch(payload: { batch: { messages: { key: Buffer }[] } }): Promise<void> }): Promise<void>
+  on(event: 'consumer.crash', listener: (event: { payload: { error: KafkaError } }) => void): void
+}
+
+interface Library {
+  Kafka: new (config: object) => { producer(config?: object): Producer; consumer(config: object): Consumer }
+}
+
+const { Kafka }: Library = createRequire(join(process.cwd(), 'index.js'))('kafkajs')
+const setup: ClientSetup = JSON.parse(process.argv[2]!)
+const kafka = new Kafka({
+  brokers: setup.bootstrap.split(','),
+  ssl: setup.ca !== null && { ca: readFileSync(setup.ca) },
+  // A busy machine can miss the default of one second.
+  connectionTimeout: 30_000,
+  logCreator: () => (entry: { log: object }) => console.error(JSON.stringify(entry.log)),
+})
+
+function emit(event: ClientEvent): void {
+  console.log(JSON.stringify(event))
+}
+
+function nameOf(error: KafkaError): string {
+  return error.cause ? nameOf(error.cause) : (error.type ?? `${error.name}: ${error.message.replace(/\d+/g, 'N')}`)
+}
+
+async function execute(command: Command): Promise<void> {
+  const { topic } = command
+  if (command.do === 'send') {
+    await (command.isIdempotent ? idempotent : plain).send({ topic, messages: command.messages })
+  } else if (command.do === 'send-and-exit') {
+    const job = kafka.producer()
+    await job.connect()
+    for (const messages of command.requests) await job.send({ topic, messages, acks: 0 })
+    await job.disconnect()
+  } else {
+    throw new Error(`there is no command ${command.do}`)
+  }
+}
+
+const plain = kafka.producer()
+const idempotent = kafka.producer({ idempotent: true })
+const consumer = kafka.consumer({ groupId: 'kafkajs' })
+consumer.on('consumer.crash', ({ payload }) => emit({ event: 'consumer-error', error: nameOf(payload.error) }))
+await Promise.all([plain.connect(), idempotent.connect()])
+await consumer.subscribe({ topic: setup.topic, fromBeginning: true })
+void consumer.run({
+  eachBatch: async ({ batch }) => emit({ event: 'delivered', keys: batch.messages.map(({ key }) => String(key)) }),
+})
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const { id, ...command }: Command & { id: number } = JSON.parse(line)
+  execute(command).then(
+    () => emit({ event: 'reply', id }),
+    error => emit({ event: 'reply', id, error: nameOf(error) }),
+  )
+}
+process.exit(0)

@@ -1,0 +1,154 @@
+import assert from 'node:assert/strict'
+import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { SuiteContext } from '../../harness/checks.js'
+import { freePort } from '../../harness/ports.js'
+import type { Kind } from '../mixed/node.js'
+import type { Programs } from '../mixed/programs.js'
+import { CLUSTER_ID, type Launch, NodeGroup } from '../node-group.js'
+import { brokerConfigsOf, type Story } from './story.js'
+
+/** The broker on which a story runs. */
+export interface Target {
+  readonly kind: Kind
+  readonly programs: Programs
+}
+
+const LISTENER = 'CLIENTS'
+/** A node that has not stopped after this time is killed, as with docker-compose.yml. */
+const STOP_GRACE_MS = 30_000
+
+/** The nodes of one story, and what an operator does with them. Methods that take ids default to all nodes. */
+export class Nodes {
+  readonly kind: Kind
+  readonly ids: readonly number[]
+  readonly group: NodeGroup
+  readonly bootstrap: string
+  /** The path of the CA's certificate, or null without TLS. */
+  readonly ca: string | null
+  /** The properties file for `--command-config`. */
+  readonly commandConfig: string
+  readonly #story: Story
+  readonly #httpPort: number
+  #clusterId = CLUSTER_ID
+
+  private constructor(story: Story, kind: Kind, group: NodeGroup, httpPort: number) {
+    this.kind = kind
+    this.ids = group.plan.nodes.map(({ id }) => id)
+    this.group = group
+    this.bootstrap = this.ids.map(id => this.address(id)).join()
+    this.ca = story.tls ? group.ca : null
+    this.commandConfig = join(group.folder, 'client.properties')
+    this.#story = story
+    this.#httpPort = httpPort
+  }
+
+  /** Formats the nodes. They are removed when the current part of the suite ends. */
+  static async create(context: SuiteContext, story: Story, { kind, programs }: Target): Promise<Nodes> {
+    const plan = {
+      name: `ordinary/${story.name}/${kind}`,
+      nodes: Array.from({ length: story.nodes }, (_, at) => ({
+        kind,
+        id: at + 1,
+        roles: 'broker,controller' as const,
+      })),
+      listeners: { [LISTENER]: story.tls ? 'SSL' : 'PLAINTEXT' } as const,
+      options: Object.entries(brokerConfigsOf(story)).map(pair => pair.join('=')),
+      programs,
+    }
+    const group = await NodeGroup.start(plan, [])
+    context.defer(() => group.remove())
+    const nodes = new Nodes(story, kind, group, await freePort(story.nodes))
+    const tls = `security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=${group.ca}\n`
+    writeFileSync(nodes.commandConfig, story.tls ? tls : '')
+    return nodes
+  }
+
+  get running(): number[] {
+    return this.ids.filter(id => this.group.program(id)?.isRunning)
+  }
+
+  address(id: number): string {
+    return this.group.address(LISTENER, id)
+  }
+
+  httpAddress(id: number): string {
+    return `127.0.0.1:${this.#httpPort + id - 1}`
+  }
+
+  dataFolder(id: number): string {
+    return this.group.dataFolder(id)
+  }
+
+  /** Resolves when the nodes respond. */
+  async start(ids = this.ids, { args = [], env = {} }: Launch = {}): Promise<void> {
+    const start = (id: number) => {
+      const own = ['--cluster-id', this.#clusterId, '--http', this.httpAddress(id), ...(this.#story.ottlaFlags ?? [])]
+      // With this TMPDIR, the data of `--ephemeral` is measured and removed like any other.
+      const TMPDIR = `${this.dataFolder(id)}-tmp`
+      mkdirSync(TMPDIR, { recursive: true })
+      return this.group.startNode(id, {
+        args: this.kind === 'ottla' ? [...own, ...args] : args,
+        env: { TMPDIR, ...env },
+      })
+    }
+    await Promise.all(ids.map(start))
+  }
+
+  /** Stops nodes. Throws if one has already ended by itself. */
+  async stop(ids = this.ids, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
+    this.assertAlive()
+    const stop = async (id: number) => {
+      await this.group.program(id)?.stop(signal, STOP_GRACE_MS)
+      await this.group.kill(id)
+    }
+    await Promise.all(ids.map(stop))
+  }
+
+  async restart(ids = this.ids): Promise<void> {
+    await this.stop(ids)
+    await this.start(ids)
+  }
+
+  /** Empties the data folders of stopped nodes. Kafka's are formatted again, which Ottla does by itself. */
+  async wipe(ids = this.ids, clusterId = this.#clusterId): Promise<void> {
+    this.#clusterId = clusterId
+    for (const id of ids) {
+      assert.ok(!this.running.includes(id), `node ${id} is running`)
+      rmSync(this.dataFolder(id), { recursive: true })
+      mkdirSync(this.dataFolder(id))
+    }
+    if (this.kind === 'kafka') await Promise.all(ids.map(id => this.group.format(id, clusterId)))
+  }
+
+  signal(signal: NodeJS.Signals, ids = this.ids): void {
+    for (const id of ids) this.group.program(id)?.signal(signal)
+  }
+
+  /** Throws if a node has ended that the story did not stop. */
+  assertAlive(): void {
+    for (const id of this.ids) this.group.program(id)?.assertRunning()
+  }
+
+  /** Returns the disk use of the fullest node. It includes each folder whose path begins with `dataFolder(id)`. */
+  diskKib(ids = this.ids): number {
+    const paths = readdirSync(this.group.folder).map(name => join(this.group.folder, name))
+    const sizes = ids.map(id => bytesOf(paths.filter(path => path.startsWith(this.dataFolder(id)))))
+    return Math.ceil(Math.max(...sizes) / 1024)
+  }
+}
+
+/** Adds up files and folders that may vanish meanwhile. Holes, as in Kafka's index files, do not count. */
+function bytesOf(paths: readonly string[]): number {
+  let bytes = 0
+  for (const path of paths) {
+    try {
+      const stats = statSync(path)
+      if (stats.isDirectory()) bytes += bytesOf(readdirSync(path).map(name => join(path, name)))
+      else bytes += Math.min(stats.size, stats.blocks * 512)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
+  }
+  return bytes
+}

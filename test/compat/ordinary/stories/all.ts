@@ -1,0 +1,7 @@
+import type { Story } from '../story.js'
+import { JOB_STORIES } from './jobs.js'
+import { RESTART_STORIES } from './restarts.js'
+import { TOPIC_STORIES } from './topics.js'
+import { WIPE_STORIES } from './wipes.js'
+
+export const STORIES: readonly Story[] = [WIPE_STORIES, RESTART_STORIES, TOPIC_STORIES, JOB_STORIES].flat()
