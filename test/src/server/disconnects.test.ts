@@ -53,7 +53,8 @@ function assertStored(kafka: EmbeddedBroker, topic: string, values: readonly str
 
 for (const [protocol, security] of Object.entries(LISTENERS)) {
   test(`${protocol}: all records of a job that has disconnected are stored`, async t => {
-    await using kafka = await startBroker({ topics: ['unused', 'large', 'throttled'], ...security })
+    const options = { 'log.dir.io.mode': 'queued' }
+    await using kafka = await startBroker({ topics: ['unused', 'large'], options, ...security })
 
     await t.test('in a partition that is unused since the start', async () => {
       await kafka.produce('unused', 'old')
@@ -73,10 +74,16 @@ for (const [protocol, security] of Object.entries(LISTENERS)) {
     await t.test('if it exceeds its quota', async () => {
       const socket = await connect(kafka, protocol)
       const entity = [{ entityType: 'client-id', entityName: 'job' }]
-      const ops = [{ key: 'producer_byte_rate', value: 125, remove: false }]
+      const ops = [{ key: 'producer_byte_rate', value: 1000, remove: false }]
       await ask(socket, frameOf(AlterClientQuotas, 1, { entries: [{ entity, ops }], validateOnly: false }))
-      await sendAndDisconnect(socket, 'throttled', VALUES)
-      await assertStored(kafka, 'throttled', VALUES)
+      // Once the broker knows this later topic, it knows the quota too.
+      await kafka.createTopics(['throttled'])
+      // The quota is measured over ten seconds, so the first record exceeds it a little.
+      const first = 'x'.repeat(10_200)
+      const batch = batchOf([first], { timestamp: Date.now() })
+      await ask(socket, frameOf(Produce, 9, produceRequest(batch, { topic: 'throttled', acks: 1 })))
+      await sendAndDisconnect(socket, 'throttled', ['second', 'third'])
+      await assertStored(kafka, 'throttled', [first, 'second', 'third'])
     })
   })
 }
