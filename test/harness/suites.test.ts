@@ -68,3 +68,8 @@ test('an unknown name is refused, and so is a suite without a short form', () =>
   assert.throws(() => commandsOf({ names: ['system'] }), /system has no short form/)
   assert.throws(() => commandsOf({ names: ['connect'] }), /connect has no short form: add --long/)
 })
+
+test('no command relies on brace expansion, which sh lacks', () => {
+  for (const command of [false, true].flatMap(isLong => commandsOf({ isLong })))
+    assert.doesNotMatch(command, /\{.*,.*\}/)
+})

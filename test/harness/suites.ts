@@ -8,7 +8,7 @@ export interface SuiteRow {
   readonly folder?: string
   readonly question: string
   /**
-   * The shell arguments of each command in the suite's short form. $SEED expands to the first seed. $NEW_SEEDS and
+   * The `sh` arguments of each command in the suite's short form. $SEED expands to the first seed. $NEW_SEEDS and
    * $NO_PULL expand to the flags with those names if they were given. A suite without a short form runs only with
    * --long.
    */
@@ -75,7 +75,8 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     manual: {
       question: "Do the examples for test runners and for Confluent's client work, and 200 test files in parallel?",
       short: [
-        'docs/testing/{runners,brokers,schemas,faults,check,speed}.md docs/reference/errors.md docs/use/transactions.md',
+        'docs/testing/runners.md docs/testing/brokers.md docs/testing/schemas.md docs/testing/faults.md ' +
+          'docs/testing/check.md docs/testing/speed.md docs/reference/errors.md docs/use/transactions.md',
       ],
       budget: 50,
       load: 'cpu',
@@ -311,7 +312,8 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     platforms: {
       question: "Does the package work on Bun, Deno and Windows' Node.js, and in bundled programs?",
       short: [
-        "--match={round-trip,restart,tls,command-start,'test with',permissions,'import.mjs esm','webpack require','Node.js 24'}",
+        "--match=round-trip --match=restart --match=tls --match=command-start --match='test with' " +
+          "--match=permissions --match='import.mjs esm' --match='webpack require' --match='Node.js 24'",
       ],
       budget: 120,
       load: 'cpu',

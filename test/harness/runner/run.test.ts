@@ -9,7 +9,7 @@ import { Run } from './run.js'
 import type { Step } from './steps.js'
 
 function stepOf(name: string, script: string, more: Partial<Step> = {}): Step {
-  return { name, part: 'all', command: `npm run ${name}`, shellLine: `bash -c '${script}'`, load: 'cpu', ...more }
+  return { name, part: 'all', command: `npm run ${name}`, shellLine: `sh -c '${script}'`, load: 'cpu', ...more }
 }
 
 function setUp(t: TestContext) {
@@ -64,7 +64,7 @@ test('a failure of a first step ends the run', async t => {
 
 test('a suite has folders of its own, and its temporary one is removed', async t => {
   const { folder, start } = setUp(t)
-  await start([stepOf('one', 'touch $TMPDIR/file; echo -n $TMPDIR > $OTTLA_TEST_LOGS/node.log')])
+  await start([stepOf('one', 'touch $TMPDIR/file; printf %s $TMPDIR > $OTTLA_TEST_LOGS/node.log')])
   const temporary = readFileSync(join(folder, 'one', 'node.log'), 'utf8')
   assert.match(temporary, /ci-\w+$/)
   assert(!existsSync(temporary))

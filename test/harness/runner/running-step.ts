@@ -47,7 +47,7 @@ export class RunningStep {
     // With the trap, the shell waits for an interrupted suite to clean up.
     const script = `trap : TERM; ${step.shellLine} < /dev/null; status=$?; times > "$0"; exit $status`
     this.#timesFile = join(logs, 'times.txt')
-    this.#program = new Program(step.name, ['bash', '-c', script, this.#timesFile], {
+    this.#program = new Program(step.name, ['sh', '-c', script, this.#timesFile], {
       logFile: join(logs, 'output.txt'),
       env: { PATH, TMPDIR: temporary, OTTLA_TEST_LOGS: logs },
       niceness: 0,
