@@ -1,8 +1,9 @@
 /** The rules of the house that a program can check. Every message names the remedy. */
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { posix } from 'node:path'
 import { test } from 'node:test'
+import { visibleNames } from './support/system/visible-names.js'
 
 const LINE_LENGTH_MAX = 120
 const FUNCTION_LINES_MAX = 70
@@ -434,7 +435,7 @@ function listFolders(sources: readonly Source[]): string[] {
 }
 
 function listFiles(folder: string): string[] {
-  return readdirSync(folder, { withFileTypes: true }).flatMap(entry => (entry.isFile() ? [entry.name] : []))
+  return visibleNames(folder).filter(name => statSync(`${folder}/${name}`).isFile())
 }
 
 test('folders are small enough to see, except the tables of messages and handlers', () => {

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { UsageError } from '../harness/flags.js'
+import { visibleNames } from '../support/system/visible-names.js'
 import { hashOf, type Mutant } from './mutants.js'
 
 export const PRODUCT_FOLDERS = ['protocol', 'storage', 'src']
@@ -73,6 +74,6 @@ export function parseEquivalents(name: string, text: string): string[] {
 }
 
 export function readEquivalents(): Set<string> {
-  const paths = readdirSync(EQUIVALENT_FOLDER).map(name => `${EQUIVALENT_FOLDER}/${name}`)
+  const paths = visibleNames(EQUIVALENT_FOLDER).map(name => `${EQUIVALENT_FOLDER}/${name}`)
   return new Set(paths.flatMap(path => parseEquivalents(path, readFileSync(path, 'utf8'))))
 }

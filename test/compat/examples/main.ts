@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { check, temporaryFolder } from '../../harness/checks.js'
 import { toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { projectIn } from '../../install/package.js'
+import { visibleNames } from '../../support/system/visible-names.js'
 import { newNode } from '../cache.js'
 import { installPackage, PACKAGES } from '../manual/project.js'
 import { followPage } from '../tutorials/follow.js'
@@ -20,7 +21,7 @@ export const suite = defineSuite({
     install: toggle("run the README's install commands, instead of using cached packages of the same versions"),
   },
   async run(context, { flags, operands }) {
-    const names = operands.length > 0 ? operands : readdirSync('examples').filter(name => name !== 'README.md')
+    const names = operands.length > 0 ? operands : visibleNames('examples').filter(name => name !== 'README.md')
     const node = await newNode()
     const root = temporaryFolder(context, 'examples')
     await (flags.install ? buildWheel('dist') : installPackage(root))

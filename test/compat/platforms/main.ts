@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { part, temporaryFolder } from '../../harness/checks.js'
@@ -8,6 +8,7 @@ import { matchesAny, requireMatches } from '../../harness/selection.js'
 import { defineSuite } from '../../harness/suite.js'
 import { installInto, OFFLINE, packedPackage, projectIn } from '../../install/package.js'
 import { runSteps, type Step } from '../../install/steps.js'
+import { visibleNames } from '../../support/system/visible-names.js'
 import { compatDirectory } from '../broker.js'
 import { versions } from '../versions.js'
 import { bun } from './bun.js'
@@ -74,7 +75,7 @@ function stepsOf(runtimeName: string, runtime: InstalledRuntime, cwd: string): S
     SCENARIO_CHILD_ARGUMENTS: JSON.stringify(runtime.childArguments ?? []),
   }
   const { run } = runtime
-  const files = readdirSync(join(TEMPLATES, 'scenarios'))
+  const files = visibleNames(join(TEMPLATES, 'scenarios'))
   const scenarios = run === undefined ? [] : files.map(file => scenario(run, file))
   return [...scenarios, ...(runtime.checks ?? [])].map(check => ({
     name: `${runtimeName}: ${check.name}`,

@@ -13,7 +13,7 @@
  * - After an unknown leader recovery state Kafka's controller resigns; here the request is invalid.
  */
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { ApiError, errorName } from '#protocol/errors.js'
@@ -24,6 +24,7 @@ import { ResourceType } from '#src/metadata/image.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { errorResponse } from '#src/request/error-response.js'
 import type { Handler } from '#src/request/handler.js'
+import { visibleNames } from '../../support/system/visible-names.js'
 import { sourceFolder } from '../../support/transcript.js'
 import { call, TestCluster } from '../handlers/admin-support.js'
 import {
@@ -58,7 +59,7 @@ const formats: readonly (readonly [suffix: string, metadataVersion: number, elr:
   ['', 33, 1],
 ]
 
-for (const name of readdirSync(folder).sort()) {
+for (const name of visibleNames(folder).sort()) {
   const about = name.replace(/\.jsonl\.gz$/, '')
   const [, metadataVersion, elr] = formats.find(([suffix]) => about.endsWith(suffix))!
   test(`the responses and records are those of Kafka's controller: ${about.replaceAll('-', ' ')}`, async () => {

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import * as batch from '#protocol/records/batch.js'
 import { decodeMetadataRecords } from '#src/metadata/snapshot-file.js'
 import { readQuorumState } from '#src/raft/log/quorum-state.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
+import { visibleNames } from '../../support/system/visible-names.js'
 import { directoryPath, openNode, partitionPath, type RaftNode, staticVoters } from './support/rig.js'
 
 const fixtures = fileURLToPath(new URL('../../../../test/src/raft/fixtures/', import.meta.url))
@@ -14,7 +15,7 @@ const fixtures = fileURLToPath(new URL('../../../../test/src/raft/fixtures/', im
 function kafkaDisk(name: 'static' | 'dynamic', without: readonly string[] = []): SimDisk {
   const disk = new SimDisk()
   disk.makeDirectory(partitionPath)
-  for (const file of readdirSync(`${fixtures}${name}`)) {
+  for (const file of visibleNames(`${fixtures}${name}`)) {
     if (without.includes(file)) continue
     const folder = file === 'meta.properties' ? directoryPath : partitionPath
     const opened = disk.open(`${folder}/${file}`, { create: true })
@@ -67,7 +68,7 @@ function finalized(node: RaftNode): { readonly features: Map<string, number> } {
 for (const name of ['static', 'dynamic'] as const) {
   test(`in a directory formatted by Kafka (${name} voters), the first batch equals Kafka's`, async () => {
     const written = '00000000000000000000.log'
-    const others = readdirSync(`${fixtures}${name}`).filter(file => /^0.*(13|40)-/.test(file))
+    const others = visibleNames(`${fixtures}${name}`).filter(file => /^0.*(13|40)-/.test(file))
     const node = open(name, kafkaDisk(name, [written, 'quorum-state', ...others]))
     node.driver.start()
     await node.clock.settle()
