@@ -1,11 +1,20 @@
-"""The fixtures, the marker and the report section. Nothing starts until a test asks for a fixture."""
+"""The fixtures, the marker and the report section. Nothing starts until a test asks for a fixture.
 
-from collections.abc import Generator, Iterator
+pytest imports this module in every run, so it must load in old versions too. Those lack most of the annotated types.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator, Mapping
 from contextlib import suppress
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from . import Broker, OttlaError, StartOptions
+
+if TYPE_CHECKING:
+    from pluggy import Result
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -28,8 +37,8 @@ def ottla_session(ottla_options: StartOptions) -> Iterator[Broker]:
 @pytest.fixture
 def ottla(request: pytest.FixtureRequest, ottla_options: StartOptions) -> Iterator[Broker]:
     """A Kafka broker in the state right after its start."""
-    if marker := request.node.get_closest_marker("ottla"):
-        with Broker(*marker.args, **{**ottla_options, **marker.kwargs}) as broker:
+    if markers := list(request.node.iter_markers("ottla")):
+        with Broker(**{**ottla_options, **_merge_markers(markers)}) as broker:
             yield broker
     else:
         shared: Broker = request.getfixturevalue("ottla_session")
@@ -37,12 +46,30 @@ def ottla(request: pytest.FixtureRequest, ottla_options: StartOptions) -> Iterat
         yield shared
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    report = yield
+def _merge_markers(closest_first: list[pytest.Mark]) -> dict[str, Any]:
+    """Merges the markers of a test, its class and its module. The closest wins, and dictionaries merge by key."""
+    merged: dict[str, Any] = {}
+    for marker in reversed(closest_first):
+        if marker.args:
+            raise TypeError("pytest.mark.ottla takes only keyword arguments, such as brokers=3")
+        for name, value in marker.kwargs.items():
+            outer = merged.get(name)
+            if name == "topics" and isinstance(value, list | tuple):
+                # A name alone does not override the definition in an outer marker.
+                value = {topic: {} for topic in value if topic not in (outer or ())}
+            merged[name] = {**outer, **value} if isinstance(outer, Mapping) and isinstance(value, Mapping) else value
+    return merged
+
+
+# With `wrapper=True`, the import would fail before pluggy 1.1.
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Result[pytest.TestReport], None]:
+    outcome = yield
+    if outcome.excinfo:
+        return
+    report = outcome.get_result()
     values = getattr(item, "funcargs", None) if report.failed and report.when != "teardown" else None
     # A project may have its own fixture of the same name, so look for the type.
     for broker in {value for value in (values or {}).values() if isinstance(value, Broker)}:
         with suppress(OttlaError, OSError):
             report.sections.append(("End of Ottla's trace", "\n".join(broker.trace_text().splitlines()[-200:])))
-    return report

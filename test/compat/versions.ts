@@ -30,6 +30,8 @@ export const versions = {
   duckdb: '2.0.1',
   openpyxl: '3.1.5',
   pytest: '9.2.0',
+  oldPytest: '6.2.5',
+  oldPluggy: '0.13.1',
   pytestXdist: '3.9.0',
   nodejsWheel: '24.19.0',
   pip: '26.3.1',

@@ -8,7 +8,7 @@ import { freePort } from '../../harness/ports.js'
 import { type RunOptions, runOrThrow } from '../../harness/process.js'
 import { defineSuite } from '../../harness/suite.js'
 import { OFFLINE } from '../../install/package.js'
-import { buildWheel, createEnvironment, downloadedWheels, toolsPython } from './environment.js'
+import { buildWheel, createEnvironment, downloadedWheels, OLD_PYTEST, toolsPython } from './environment.js'
 
 const JOBS = 2
 const CLIENT = ['pytest', 'confluent-kafka']
@@ -24,6 +24,7 @@ export const suite = defineSuite({
     const checks = {
       'with Node.js on the PATH': () => testWithNode(wheel, join(root, 'plain')),
       'with the extra and an empty PATH': () => testWithExtra(wheel, join(root, 'extra')),
+      'with an old pytest': () => testWithOldPytest(wheel, join(root, 'old-pytest')),
       ruff: async () => {
         await runOrThrow(tools, ['-m', 'ruff', 'check', '--no-cache'])
         await runOrThrow(tools, ['-m', 'ruff', 'format', '--no-cache', '--diff', 'python', 'examples'])
@@ -56,6 +57,15 @@ async function testWithNode(wheel: string, folder: string): Promise<string> {
   // Keep npm offline, so that npx runs the linked `ottla` command and never downloads a package.
   assert.match(await pytest(python, [], { cwd: project, env: { PATH, npm_config_offline: 'true' } }), /^4 passed/)
   return summary
+}
+
+async function testWithOldPytest(wheel: string, folder: string): Promise<string> {
+  const python = await createEnvironment(join(folder, '.venv'), [wheel, ...OLD_PYTEST, 'confluent-kafka'])
+  cpSync('python/tests', join(folder, 'tests'), { recursive: true })
+  const PATH = dirname(process.execPath) + delimiter + process.env.PATH
+  // This pytest rewrites assertions with classes that Python 3.12 has deprecated.
+  const env = { PATH, PYTEST_ADDOPTS: '--assert=plain' }
+  return pytest(python, ['tests/test_plugin.py', 'tests/test_markers.py'], { cwd: folder, env })
 }
 
 /** Runs the tests of the guide, in a project without a conftest.py. */
