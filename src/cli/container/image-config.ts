@@ -21,9 +21,11 @@ export function loadImageConfig(
   const options = readImageOptions(environment, assignments, { read: readIfThere })
   if (!options.ok) return options
   // As in the apache/kafka image, the image's defaults apply only if the user sets no Kafka option at all.
-  const profile = options.sources.every(isOnlyForServers) ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
+  const usesDefaults = options.sources.every(isOnlyForServers) && options.bitnamiWarnings.length === 0
+  const profile = usesDefaults ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
   const loaded = buildConfig(options.sources, options.dev ? { ...profile, ...devProfile } : profile)
-  return loaded.ok ? { ok: true, config: { options, loaded } } : loaded
+  if (!loaded.ok) return { ok: false, lines: [...options.bitnamiWarnings, ...loaded.lines] }
+  return { ok: true, config: { options, loaded } }
 }
 
 /**

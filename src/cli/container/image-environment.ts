@@ -67,6 +67,8 @@ export type ImageOptions =
       readonly clock: 'real' | 'virtual'
       /** Messages about ignored variables. */
       readonly warnings: readonly string[]
+      /** The warnings about variables of Bitnami's image. If the config is invalid, they are the likely cause. */
+      readonly bitnamiWarnings: readonly string[]
     }
   | { readonly ok: false; readonly lines: readonly string[] }
 
@@ -88,9 +90,11 @@ export function readImageOptions(
   assignments: readonly string[],
   files: ImageFiles,
 ): ImageOptions {
+  let bitnamiWarnings: readonly string[] = []
   try {
     const variables = variablesOf(environment, assignments)
-    const warnings: string[] = []
+    bitnamiWarnings = removeBitnamiVariables(variables)
+    const warnings = [...bitnamiWarnings]
     checkController(variables)
     deriveListeners(variables)
     readSecrets(variables, files, warnings)
@@ -102,11 +106,28 @@ export function readImageOptions(
       warnings.push(`${MOUNTED_DIRECTORY}/log4j2.yaml is ignored: set the log level with KAFKA_LOG4J_ROOT_LOGLEVEL`)
     }
     const own = readOwnVariables(variables, warnings)
-    return { ok: true, sources: sourcesOf(variables, files), logLevel, javaVariables, warnings, ...cluster, ...own }
+    const sources = sourcesOf(variables, files)
+    return { ok: true, sources, logLevel, javaVariables, warnings, bitnamiWarnings, ...cluster, ...own }
   } catch (error) {
-    if (error instanceof ImageError) return { ok: false, lines: error.message.split('\n') }
+    if (error instanceof ImageError) return { ok: false, lines: [...bitnamiWarnings, ...error.message.split('\n')] }
     throw error
   }
+}
+
+/**
+ * Removes the variables that are named as in Bitnami's image, and returns a warning for each. They are not translated:
+ * apache/kafka ignores them too, and a forgotten one could give a working node another id or data directory.
+ */
+function removeBitnamiVariables(variables: Variables): string[] {
+  const warnings: string[] = []
+  for (const name of [...variables.keys()].sort()) {
+    const ownName = name === 'KAFKA_KRAFT_CLUSTER_ID' ? 'CLUSTER_ID' : name.replace(/^KAFKA_CFG_(?=.)/, 'KAFKA_')
+    if (ownName === name) continue
+    variables.delete(name)
+    const remedy = variables.has(ownName) ? `${ownName} applies instead` : `rename it to ${ownName}`
+    warnings.push(printable(`${name} is for Bitnami's image and is ignored: ${remedy}`))
+  }
+  return warnings
 }
 
 /** Collects the environment variables that hold JVM options, and warns about those that Ottla ignores. */

@@ -103,3 +103,40 @@ test("the variables of Aiven's plugin name the store of tiered storage", () => {
   assert.deepEqual([location, metadataTopic.minInsyncReplicas], [{ kind: 'folder', path: '/store', prefix: '' }, 1])
   assert.deepEqual(loaded.warnings, [])
 })
+
+test("a node with only Bitnami's variables does not start, and first names the right ones", () => {
+  const read = loadImageConfig({ KAFKA_CFG_PROCESS_ROLES: 'broker,controller', KAFKA_KRAFT_CLUSTER_ID: 'abc' }, [])
+  assert.ok(!read.ok)
+  assert.deepEqual(read.lines.slice(0, 2), [
+    "KAFKA_CFG_PROCESS_ROLES is for Bitnami's image and is ignored: rename it to KAFKA_PROCESS_ROLES",
+    "KAFKA_KRAFT_CLUSTER_ID is for Bitnami's image and is ignored: rename it to CLUSTER_ID",
+  ])
+})
+
+test("Bitnami's variable is named if a TLS listener lacks its key store because of it", () => {
+  const environment = { KAFKA_ADVERTISED_LISTENERS: 'SSL://localhost:9092', KAFKA_CFG_SSL_KEYSTORE_FILENAME: 'a.jks' }
+  const read = loadImageConfig(environment, [])
+  assert.ok(!read.ok)
+  assert.match(read.lines[0]!, /rename it to KAFKA_SSL_KEYSTORE_FILENAME$/)
+})
+
+test("beside a valid config, each of Bitnami's variables has no effect and gets one warning", () => {
+  const { options, loaded } = load({
+    KAFKA_NODE_ID: '1',
+    KAFKA_PROCESS_ROLES: 'broker,controller',
+    KAFKA_LISTENERS: 'PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093',
+    KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+    KAFKA_CONTROLLER_QUORUM_VOTERS: '1@localhost:9093',
+    KAFKA_CFG_NODE_ID: '7',
+    KAFKA_CFG_NUM_PARTITIONS: '3',
+  })
+  assert.equal(loaded.config.node.nodeId, 1)
+  assert.equal(loaded.config.get('num.partitions'), 1)
+  assert.deepEqual(
+    [...options.warnings, ...loaded.warnings],
+    [
+      "KAFKA_CFG_NODE_ID is for Bitnami's image and is ignored: KAFKA_NODE_ID applies instead",
+      "KAFKA_CFG_NUM_PARTITIONS is for Bitnami's image and is ignored: rename it to KAFKA_NUM_PARTITIONS",
+    ],
+  )
+})
