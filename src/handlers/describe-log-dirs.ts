@@ -8,13 +8,17 @@ import type { DirectoryWatches } from '../replication/health/directory-watches.j
 import type { Partition } from '../replication/partition/partition.js'
 import { HEALTH_TAG, summarizeSetAside, summarizeUncleanable, TIER_TAG } from '../replication/private-tags.js'
 import { ANSWER_TAG, QUESTION_TAG } from '../replication/repair/peer-tag.js'
-import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG } from '../replication/repair/scrub-tag.js'
+import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG, type ScrubRequest } from '../replication/repair/scrub-tag.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
+import { errorCodeOf } from '../replication/replication-error.js'
+import type { AuditServices } from '../request/audit/request-audit.js'
 import { handler, requireCluster } from '../request/handler.js'
+import type { RequestContext } from '../request/request-context.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
+import type { Permissions } from '../security/acl/authorizer.js'
 
-export interface DescribeLogDirsServices {
+export interface DescribeLogDirsServices extends AuditServices {
   readonly replicas: ReplicaManager
   readonly watches?: Pick<DirectoryWatches, 'stateOf'>
   /** All log directories, including the directory of the metadata log. */
@@ -46,7 +50,7 @@ interface DescribedPartition {
  */
 export const describeLogDirs = handler(
   DescribeLogDirs,
-  (services: DescribeLogDirsServices, request, _, permissions) => {
+  (services: DescribeLogDirsServices, request, context, permissions) => {
     const { replicas, watches, clock } = services
     const question = QUESTION_TAG.read(request)
     if (question !== null) {
@@ -57,9 +61,8 @@ export const describeLogDirs = handler(
       }))
     }
     const scrub = SCRUB_REQUEST_TAG.read(request)
-    const isChange = scrub !== null && scrub.action !== 'status'
-    requireCluster(permissions, DescribeLogDirs, isChange ? 'ALTER' : 'DESCRIBE')
-    if (isChange) replicas.repairs.perform(scrub)
+    if (scrub !== null && scrub.action !== 'status') performAudited(services, scrub, context, permissions)
+    else requireCluster(permissions, DescribeLogDirs, 'DESCRIBE')
     if (scrub !== null) return { results: [], ...SCRUB_STATUS_TAG.write(replicas.repairs.status()) }
 
     const measuring = replicas.directories
@@ -70,6 +73,31 @@ export const describeLogDirs = handler(
     return pauseUntil(clock, clock.now() + MEASURING_MS_MAX, measured).then(() => buildResponse(services, request))
   },
 )
+
+/** Starts a scrub or gives up records, and writes the outcome to the audit log. Throws ApiError. */
+function performAudited(
+  { replicas, audit }: DescribeLogDirsServices,
+  scrub: ScrubRequest,
+  context: RequestContext,
+  permissions: Permissions,
+): void {
+  let errorCode: ErrorCode = ErrorCode.NONE
+  try {
+    requireCluster(permissions, DescribeLogDirs, 'ALTER')
+    replicas.repairs.perform(scrub)
+  } catch (error) {
+    errorCode = errorCodeOf(error)
+    throw error
+  } finally {
+    const { action, topic, partition, ranges, unreachable } = scrub
+    const object = topic === null ? `broker ${replicas.nodeId}` : `topic ${topic}`
+    const details = [
+      ...ranges.map(({ fromOffset, toOffset }) => `partition ${partition} offsets ${fromOffset} to ${toOffset - 1}`),
+      ...unreachable.map(nodeId => `ignore unreachable broker ${nodeId}`),
+    ]
+    audit?.writeTagged(action === 'give-up' ? 'GiveUpDamaged' : 'Scrub', [{ object, details, errorCode }], context)
+  }
+}
 
 function buildResponse(
   { replicas, watches, allDirectories = [] }: DescribeLogDirsServices,

@@ -3,7 +3,7 @@ import type { Tagged } from '../base/private-tag.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { Logger } from '../runtime/ports.js'
 import type { ServedApi } from './api-table.js'
-import type { RequestAudit } from './audit/request-audit.js'
+import type { AuditServices } from './audit/request-audit.js'
 import { applyCopyFence, COPY_FENCE_TAG } from './copy-fence.js'
 import { errorResponse } from './error-response.js'
 import { authorizerOf, type Handler, permissionsOf } from './handler.js'
@@ -12,11 +12,6 @@ import type { RequestContext } from './request-context.js'
 /** Counts the requests whose handler failed. */
 export interface ErrorCounter {
   errors: number
-}
-
-/** The part of a node's services that the runner needs for audit logging. */
-interface AuditServices {
-  readonly audit?: RequestAudit
 }
 
 /**

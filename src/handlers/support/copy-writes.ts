@@ -20,12 +20,15 @@ import type { Partition } from '../../replication/partition/partition.js'
 import { KeptRequest } from '../../replication/produce/kept-request.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'
 import { apiError, errorCodeOf } from '../../replication/replication-error.js'
+import type { Change } from '../../request/audit/audited-apis.js'
+import type { AuditServices } from '../../request/audit/request-audit.js'
 import { permissionsOf, type RawVariant } from '../../request/handler.js'
 import type { RawRequest } from '../../request/raw-handler.js'
+import type { RequestContext } from '../../request/request-context.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
 
-export interface CopyWritesServices {
+export interface CopyWritesServices extends AuditServices {
   readonly replicas: ReplicaManager
   readonly clock: Clock
 }
@@ -44,6 +47,7 @@ export const copyWrites: RawVariant<CopyWritesServices> = {
     const kept = new KeptRequest(raw)
     const request = decode(kept)
     const response = channel.responses.defer('serial', kept.copiedBytes)
+    const finishAudit = beginAudit(services, request, kept.context())
     void appendAll(services, kept, request)
       .finally(() => {
         kept.release()
@@ -54,8 +58,36 @@ export const copyWrites: RawVariant<CopyWritesServices> = {
         (results): CopiesResponse => ({ ...NO_ERROR, results }),
         (error): CopiesResponse => ({ ...describeError(error), results: [] }),
       )
-      .then(copies => response.send(encodeResponse(WriteCopies, VERSION, correlationId, { markers: [], copies })))
+      .then(copies => {
+        finishAudit(copies)
+        response.send(encodeResponse(WriteCopies, VERSION, correlationId, { markers: [], copies }))
+      })
   },
+}
+
+/**
+ * Notes which writes delete records or abort transactions, and returns a function that logs them with their results.
+ * Appends are not audited, as with Produce. The config change that gives a topic its copy writer is.
+ */
+function beginAudit({ replicas, audit }: CopyWritesServices, { writes }: CopiesRequest, context: RequestContext) {
+  const requested = writes.flatMap(({ topicId, partition, startOffset, abortsOpen }, index) => {
+    const hosted = replicas.topics.byId(topicId)?.hosted[partition]
+    if (hosted === undefined) return []
+    const details: string[] = []
+    if (startOffset > hosted.log.logStartOffset)
+      details.push(`partition ${partition} delete before offset ${startOffset}`)
+    if (abortsOpen) details.push(`partition ${partition} abort open transactions`)
+    return details.length === 0 ? [] : [{ object: `topic ${hosted.topic.name}`, details, index }]
+  })
+
+  return ({ errorCode, results }: CopiesResponse): void => {
+    const changes: Change[] = requested.map(one => ({ ...one, errorCode: results[one.index]?.errorCode ?? errorCode }))
+    // Tools give up if their first request, which has no writes, is denied. It is then the only trace of the attempt.
+    if (changes.length === 0 && errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
+      changes.push({ object: 'cluster', errorCode })
+    }
+    if (changes.length > 0) audit?.writeTagged('WriteCopies', changes, context)
+  }
 }
 
 function decode(kept: KeptRequest): CopiesRequest {

@@ -21,6 +21,13 @@ const GROUP_ID_LENGTH_MAX = 300
 /** The web console resets offsets on a connection that stays open, so its commits never count as routine. */
 const CONSOLE_CLIENT_ID = 'ottla-console'
 
+/** The names in the audit log of the changes that travel in private tagged fields. */
+export type TaggedAction = 'Scrub' | 'GiveUpDamaged' | 'WriteCopies'
+
+export interface AuditServices {
+  readonly audit?: RequestAudit
+}
+
 export interface RequestAuditParts {
   readonly log: AuditLog
   readonly image: () => MetadataImage
@@ -83,6 +90,14 @@ export class RequestAudit {
       }
     }
     return { context: { ...context, onForwarded }, finish }
+  }
+
+  /**
+   * Logs changes that were requested in a private tagged field. Its handler calls this, because the API that carries
+   * the field says nothing about the change.
+   */
+  writeTagged(action: TaggedAction, changes: readonly Change[], context: RequestContext): void {
+    this.#write(action, changes, {}, context, false)
   }
 
   #sceneOf({ name }: Pick<Api, 'name'>, request: unknown, context: RequestContext): AuditScene {

@@ -7,9 +7,11 @@ import { AlterConfigs } from '#protocol/messages/alter-configs.js'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { CreateAcls } from '#protocol/messages/create-acls.js'
 import { CreateDelegationToken } from '#protocol/messages/create-delegation-token.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteAcls } from '#protocol/messages/delete-acls.js'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { ExpireDelegationToken } from '#protocol/messages/expire-delegation-token.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
@@ -17,16 +19,22 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
+import { COPY_WRITER_OPTION, formatCopyWriter } from '#src/config/copy-writer.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
+import { type PartitionWrite, WriteCopies } from '#src/replication/copies/write-copies.js'
+import { SCRUB_REQUEST_TAG } from '#src/replication/repair/scrub-tag.js'
 import { ALL_ACLS, allow } from '../../../support/acls.js'
 import { connectTo } from '../../../support/cluster-client.js'
+import { sourceBatches } from '../../../support/copied-batches.js'
 import { guardedRequests, servedAs } from '../../../support/guarded-requests.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
+import { until } from '../../../support/wait.js'
 import { bearer, webCall } from '../../../support/web-call.js'
 import { commandsFor } from '../../cli/admin/run.js'
+import { WRITER } from '../../replication/copies/support.js'
 
 type Logger = ReturnType<typeof keepingLogger>
 
@@ -140,6 +148,53 @@ test('a token is named by its id, and a deleted ACL by itself instead of its fil
       `DeleteAcls ${acl}`,
     ],
   )
+})
+
+test('giving up damaged records is logged with its offsets, also if it is denied', async () => {
+  await kafka.createTopics({ damaged: { replicationFactor: 2 } })
+  const loss = { topic: 'damaged', partition: 0, ranges: [{ fromOffset: 5, toOffset: 9 }], unreachable: [3] }
+  const request = { topics: [], ...SCRUB_REQUEST_TAG.write({ action: 'give-up', ...loss }) }
+  takeAudit(logger)
+  for (const client of [guest, admin]) await client.toBroker(2, DescribeLogDirs, request)
+  const change = 'GiveUpDamaged topic damaged [partition 0 offsets 5 to 8,ignore unreachable broker 3]'
+  assert.deepEqual(takeAudit(logger), [
+    `${change} User:guest 127.0.0.1 CLUSTER_AUTHORIZATION_FAILED`,
+    `${change} User:admin 127.0.0.1 OK`,
+  ])
+})
+
+test('the start of a scrub is logged, and a request for its status is not', async () => {
+  takeAudit(logger)
+  for (const action of ['scrub', 'status']) {
+    const tag = SCRUB_REQUEST_TAG.write({ action, ranges: [], unreachable: [] })
+    await admin.toBroker(2, DescribeLogDirs, { topics: [], ...tag })
+  }
+  assert.deepEqual(takeAudit(logger), ['Scrub broker 2 User:admin 127.0.0.1 OK'])
+})
+
+test('a copy writer is logged when it deletes, aborts or is denied, but not when it appends', async () => {
+  const writer = formatCopyWriter(WRITER)
+  const placement = { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [2] }] }
+  const topics = [{ name: 'copy', ...placement, configs: [{ name: COPY_WRITER_OPTION, value: writer }] }]
+  const { topicId } = (await admin.toBroker(2, CreateTopics, { topics, timeoutMs: 30_000 })).topics[0]!
+  const write = async (client: Client, fields: Partial<PartitionWrite>) => {
+    const place = { topicId, partition: 0, leaderEpochMin: 0, afterOffset: 0 }
+    const writes = [{ ...place, startOffset: 0, abortsOpen: false, records: Buffer.alloc(0), ...fields }]
+    const copies = { writer, timeoutMs: 30_000, writes }
+    return (await client.toBroker(2, WriteCopies, { markers: [], copies })).copies!.results[0]
+  }
+  takeAudit(logger)
+
+  await until(async () => (await write(admin, { records: sourceBatches([0, 1, 2]) }))?.endOffset === 3)
+  await write(admin, { startOffset: 2 })
+  await write(admin, { startOffset: 2, abortsOpen: true })
+  await write(guest, {})
+
+  assert.deepEqual(takeAudit(logger), [
+    'WriteCopies topic copy [partition 0 delete before offset 2] User:admin 127.0.0.1 OK',
+    'WriteCopies topic copy [partition 0 abort open transactions] User:admin 127.0.0.1 OK',
+    'WriteCopies cluster User:guest 127.0.0.1 CLUSTER_AUTHORIZATION_FAILED',
+  ])
 })
 
 test('the refusal of every administrative API is logged with its error, and other requests log nothing', async () => {
