@@ -1,6 +1,7 @@
 import type { Disk } from '#storage/disk.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { SystemProperties } from '../config/system-properties.js'
+import type { FormerTopics } from '../controller/command.js'
 import type { RebalanceListener } from '../coordinator/group/group-turn.js'
 import type { BrokerLoggers } from '../handlers/support/broker-loggers.js'
 import type { ObjectStore } from '../object-store/object-store.js'
@@ -32,6 +33,8 @@ export interface BrokerPorts {
   readonly tap?: RequestTap
   /** Called for group rebalances, so that the test controls can trace them. */
   readonly onRebalance?: RebalanceListener
+  /** Lets the test controls keep the ids of topics across a reset. */
+  readonly formerTopics?: FormerTopics
   /** The HTTP client for requests to an OAuth provider. Only nodes with SASL need it. */
   readonly web?: Web
   /** Opens the configured object store for tiered storage. Sends no request to the store. */

@@ -17,6 +17,14 @@ export interface ControllerIdentity {
   readonly ignoresCase?: boolean
 }
 
+/** What running clients know of topics that a reset has discarded. Only nodes with test controls have this. */
+export interface FormerTopics {
+  /** Returns the id that a topic had before the reset. Each id is returned only once. */
+  takeId(name: string): string | undefined
+  /** The first leader epoch for a partition that clients may know from before the reset. */
+  readonly leaderEpoch: number
+}
+
 /** Everything that a command can read. */
 export interface ControllerContext {
   readonly identity: ControllerIdentity
@@ -28,6 +36,7 @@ export interface ControllerContext {
   readonly config: BrokerConfig
   readonly kraftVersion: number
   readonly random: Random
+  readonly formerTopics?: FormerTopics | undefined
   readonly now: Millis
   /** The offset of this command's first record. */
   readonly nextOffset: number

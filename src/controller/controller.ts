@@ -6,7 +6,7 @@ import type { MetadataState } from '../metadata/state/metadata-state.js'
 import type { Clock, Millis, Random } from '../runtime/ports.js'
 import { tokenSecretOf } from '../security/delegation-token.js'
 import { sweepTokens } from './access/delegation-tokens.js'
-import type { Command, CommandResult, ControllerContext, ControllerIdentity } from './command.js'
+import type { Command, CommandResult, ControllerContext, ControllerIdentity, FormerTopics } from './command.js'
 import { fenceBroker } from './nodes/broker-changes.js'
 import { BrokerSessions } from './nodes/broker-sessions.js'
 import { balanceLeaders, electUncleanLeaders } from './partitions/elect-leaders.js'
@@ -26,6 +26,7 @@ export interface ControllerParts {
   readonly state: MetadataState
   readonly kraftVersion: () => number
   readonly random: Random
+  readonly formerTopics?: FormerTopics | undefined
   /** The clock for the expiry of delegation tokens. */
   readonly clock: Pick<Clock, 'wallTime'>
 }
@@ -150,7 +151,7 @@ export class Controller {
   }
 
   #context(now: Millis, nextOffset: number): ControllerContext {
-    const { identity, kraftVersion, random } = this.#parts
+    const { identity, kraftVersion, random, formerTopics } = this.#parts
     return {
       identity,
       image: this.#state,
@@ -159,6 +160,7 @@ export class Controller {
       config: this.#config,
       kraftVersion: kraftVersion(),
       random,
+      formerTopics,
       now,
       nextOffset,
     }

@@ -66,6 +66,7 @@ export class ControllerRole {
       staticConfig: config,
       kraftVersion: () => quorum.kraftVersion,
       random,
+      formerTopics: ports.formerTopics,
       log: quorum,
       published: publisher,
       clock,

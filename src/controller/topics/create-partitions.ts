@@ -152,7 +152,8 @@ function newPartitions(
         'All brokers are currently fenced or in controlled shutdown.'
       throw new ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
     }
-    return partitionRecord(topic.id, present + i, newPartition(cluster, replicas), features.metadataVersion)
+    const partition = { ...newPartition(cluster, replicas), leaderEpoch: context.formerTopics?.leaderEpoch ?? 0 }
+    return partitionRecord(topic.id, present + i, partition, features.metadataVersion)
   })
 }
 

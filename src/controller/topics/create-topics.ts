@@ -62,7 +62,7 @@ export function createTopics(
     const topics = valid.map(topic => {
       try {
         checkName(context, topic.name, cases)
-        const created = createTopic(context, topic, permissions, quota)
+        const created = createTopic(context, topic, permissions, quota, request.validateOnly)
         cases?.add(topic.name)
         records.push(...created.records)
         const mayDescribe = permissions.allowsQuietly('DESCRIBE_CONFIGS', 'TOPIC', topic.name)
@@ -136,8 +136,9 @@ function createTopic(
   topic: RequestTopic,
   permissions: Permissions,
   quota: MutationQuota,
+  isDryRun: boolean,
 ): NewTopic {
-  const { image, config, random } = context
+  const { image, config, random, formerTopics } = context
   const { name } = topic
   const altered = configsOfNewTopic(config, topic.configs)
   if (!altered.ok) throw new ApiError(ErrorCode[altered.error.name], altered.error.message ?? '')
@@ -146,13 +147,15 @@ function createTopic(
   checkRegistryOptions(context, name, altered.config)
   checkNewCopy(image, name, altered.config, permissions)
   quota.take(partitions.length, context.now)
-  const topicId = random.uuid()
+  const formerId = isDryRun ? undefined : formerTopics?.takeId(name)
+  const topicId = formerId ?? random.uuid()
+  const leaderEpoch = formerId === undefined ? 0 : formerTopics!.leaderEpoch
   const { metadataVersion } = image.features
   const records: MetadataRecord[] = [{ type: 'TopicRecord', version: 0, value: { name, topicId } }]
   for (const { name: key, value } of altered.changes) records.push(configRecord(ResourceType.TOPIC, name, key, value))
   if (isElrEnabled(image)) records.push(...clearElrRecords(records))
   for (const [number, partition] of partitions.entries()) {
-    records.push(partitionRecord(topicId, number, partition, metadataVersion))
+    records.push(partitionRecord(topicId, number, { ...partition, leaderEpoch }, metadataVersion))
   }
   return { records, response: createdTopic(context, name, topicId, partitions, altered.config) }
 }

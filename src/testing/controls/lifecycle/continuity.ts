@@ -61,6 +61,11 @@ export class Continuity {
     }
   }
 
+  /** A leader epoch above any that clients have seen. */
+  get nextLeaderEpoch(): number {
+    return this.#leaderEpoch + 1
+  }
+
   readonly #skipProducerIds: Command<number> = ({ image, nextOffset }) => {
     const nextProducerId = this.#nextProducerId
     if (nextProducerId <= image.producerIds.nextProducerId) return { records: [], response: nextOffset - 1 }

@@ -11,6 +11,7 @@ import { whileAlive } from '../../../runtime/node/real-next-tick.js'
 import type { Logger } from '../../../runtime/ports.js'
 import { printable } from '../../../runtime/text.js'
 import { Continuity, endOldSessions, type SavedPartitions, savePartitions, type Until } from './continuity.js'
+import { DiscardedTopics } from './discarded-topics.js'
 import type { LifecycleControls, Snapshot } from './lifecycle-types.js'
 import type { NodeSet } from './node-set.js'
 import { RestartGate } from './restart-gate.js'
@@ -23,6 +24,7 @@ import { VirtualTime } from './virtual-time.js'
 const STEP_MS_MAX = 60_000
 
 interface SavedState {
+  readonly number: number
   readonly files: SavedFiles
   readonly objects: SavedObjects
   readonly partitions: SavedPartitions
@@ -51,6 +53,7 @@ export class Lifecycle implements LifecycleControls {
   readonly #time: VirtualTime
   readonly #gate = new RestartGate()
   readonly #continuity = new Continuity()
+  readonly #discardedTopics = new DiscardedTopics()
   readonly #snapshots = new WeakMap<Snapshot, SavedState>()
   /** Maps each node id to a getter for the node's latest metadata. The getter still works after the node stops. */
   readonly #images = new Map<number, () => MetadataImage>()
@@ -85,6 +88,7 @@ export class Lifecycle implements LifecycleControls {
     const isPlaintext = node.listeners.every(({ securityProtocol }) => securityProtocol === 'PLAINTEXT')
     return {
       ...ports,
+      formerTopics: this.#discardedTopics,
       network: this.#gate.networkOf(node.nodeId, ports.network, isPlaintext),
       logger: restoreLogger(ports.logger, () => this.#gate.isShut),
       ...(this.#options.isVirtual ? { dataClock: this.#time.clock } : {}),
@@ -233,6 +237,7 @@ export class Lifecycle implements LifecycleControls {
     const open = this.#serving.flatMap(({ directories }) => directories.all)
     const files = saveFiles(withQueuedWrites(disk, open), nodes.directories())
     return {
+      number: this.#discardedTopics.noteSnapshot(image),
       files,
       objects: temporaryStore === undefined ? new Map() : saveObjects(disk, temporaryStore, files.bytes),
       partitions: savePartitions(image),
@@ -250,7 +255,9 @@ export class Lifecycle implements LifecycleControls {
       await nodes.kill()
       // Wait one turn of the event loop, in which the killed nodes close their connections and finish scheduled work.
       await nextTurn(clock)
-      for (const image of this.#images.values()) this.#continuity.remember(image())
+      const images = [...this.#images.values()].map(image => image())
+      for (const image of images) this.#continuity.remember(image)
+      this.#discardedTopics.noteRestore(state.number, images, this.#continuity.nextLeaderEpoch)
       this.#images.clear()
       restoreFiles(disk, nodes.directories(), state.files)
       if (temporaryStore !== undefined) await restoreObjects(disk, temporaryStore, state.objects)
