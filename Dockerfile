@@ -18,6 +18,7 @@ COPY storage storage
 COPY src src
 COPY web web
 RUN npm run bundle && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
+RUN node dist/src/cli/packaging/make-image-sbom.js
 COPY config config
 COPY docker docker
 

@@ -75,8 +75,9 @@ if (target !== 'package') {
 await step('bundle', source + fingerprint('web', 'rolldown.config.mjs'), 'dist/bundle', async () => {
   if (target === 'package') tsc('-p', 'tsconfig.package.json', '--noCheck')
   const { build } = await import('rolldown')
-  const { default: bundles } = await import('./rolldown.config.mjs')
+  const { default: bundles, describePackages } = await import('./rolldown.config.mjs')
   for (const options of bundles) for (const output of [options.output].flat()) await build({ ...options, output })
+  describePackages()
 })
 // Bytecode is used only by the build of Node.js that has compiled it.
 await step('code-cache', fingerprint('dist/.bundle.stamp', process.execPath), 'dist/bundle', () =>

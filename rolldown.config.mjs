@@ -1,6 +1,9 @@
 import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync, rmSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { collectLicenses } from './dist/src/cli/packaging/licenses.js'
+import { findBundledPackages, findInstalledPackages, readManifest } from './dist/src/cli/packaging/packages.js'
+import { buildSbom, SBOM_PATH } from './dist/src/cli/packaging/sbom.js'
 import { consolePage } from './web/build.mjs'
 
 /*
@@ -10,7 +13,7 @@ import { consolePage } from './web/build.mjs'
  *   index.js, index.cjs, library.cjs  the library for `import` and `require`
  *   index.d.ts, index.d.cts           its types
  *   jest.*, vitest.*                  ottla/jest and ottla/vitest, with their types
- *   licenses.txt                      of the packages in the scripts
+ *   licenses.txt, sbom.cdx.json       the bundled and installed packages: src/cli/packaging/
  *   program.cjs, broker.cjs, …        scripts that all of them load: src/cli/compiled-scripts.ts
  *   batch-worker.cjs                  the script of the threads for large batches
  *   schema-worker.cjs                 the script of the thread for large schemas
@@ -132,27 +135,26 @@ export const { ${names.join(', ')} } = loadLibrary(modules.createRequire, ownPat
 
 ${loadLibrary}`
 
-/** The licenses of the packages that became part of the scripts. */
-function licensesOf(moduleIds) {
-  const folderOf = id => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(slashed(id))?.[0]
-  const folders = new Set([...moduleIds].map(folderOf))
-  folders.delete(undefined)
-  const textOf = folder => {
-    const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-    const file = readdirSync(folder).find(entry => /^licen[cs]e/i.test(entry))
-    return `${name} ${version} (${license})\n\n${file === undefined ? '' : readFileSync(join(folder, file), 'utf8')}`
-  }
-  return [...folders]
-    .sort()
-    .map(textOf)
-    .join(`\n${'-'.repeat(80)}\n\n`)
+/** The modules of all bundles that were built so far. */
+const moduleIds = new Set()
+const collectModules = {
+  name: 'collect-modules',
+  generateBundle() {
+    for (const id of this.getModuleIds()) moduleIds.add(id)
+  },
+}
+
+/** Writes the licenses and the SBOM. Call it after all bundles are built. */
+export function describePackages() {
+  const packages = [...findBundledPackages(moduleIds), ...findInstalledPackages()]
+  writeFileSync(`${dir}/licenses.txt`, collectLicenses(packages))
+  writeFileSync(SBOM_PATH, buildSbom(readManifest('.'), packages))
 }
 
 /** Writes the files that package.json names under `exports`. */
 const entries = {
   name: 'entries',
   generateBundle(_options, bundle) {
-    this.emitFile({ type: 'asset', fileName: 'licenses.txt', source: licensesOf(this.getModuleIds()) })
     const types = bundleTypes('dist/src/index.d.ts')
     this.emitFile({ type: 'asset', fileName: 'index.cjs', source: requireEntry })
     this.emitFile({ type: 'asset', fileName: 'index.js', source: importEntry(bundle['library.cjs'].exports) })
@@ -233,8 +235,8 @@ function runnerEntry(name, extension) {
   }
 }
 
-export default [
-  consolePage(`${dir}/console`, licensesOf),
+const bundles = [
+  consolePage(`${dir}/console`, ids => collectLicenses(findBundledPackages(ids))),
   runnerEntry('jest', 'js'),
   runnerEntry('jest', 'cjs'),
   // Vitest can only be imported.
@@ -288,3 +290,5 @@ export default [
     ],
   },
 ]
+
+export default bundles.map(options => ({ ...options, plugins: [...(options.plugins ?? []), collectModules] }))

@@ -10,6 +10,18 @@ from zipfile import ZIP_DEFLATED, ZipFile
 # Node.js before 22.15 has no zstd. The other dependencies are native code, which the broker can do without.
 ZSTD = [f"node_modules/@bokuweb/zstd-wasm/{name}" for name in ("package.json", "README.md", "dist/common/**/*")]
 NPM_FILES = ["package.json", "dist/bundle/**/*", "config/*.properties", *ZSTD]
+SBOM = "dist/bundle/sbom.cdx.json"
+
+
+def narrow_sbom(packed: list[Path]) -> bytes:
+    """Returns the SBOM of the npm package without the packages that the wheel lacks."""
+    folders = {folder.as_posix() for path in packed for folder in path.parents}
+    sbom = json.loads(Path(SBOM).read_bytes())
+    kept = [one for one in sbom["components"] if any(folder["value"] in folders for folder in one["properties"])]
+    sbom["components"] = kept
+    sbom["dependencies"][0]["dependsOn"] = [one["bom-ref"] for one in kept]
+    return f"{json.dumps(sbom, indent=2)}\n".encode()
+
 
 package = json.loads(Path("package.json").read_bytes())
 name = f"ottla-{package['version']}"
@@ -23,7 +35,10 @@ metadata = {
 }
 paths = {f"ottla/{path.name}": path for path in Path("python/ottla").glob("*.*")}
 paths |= {f"ottla/_npm/{path.as_posix()}": path for pattern in NPM_FILES for path in Path().glob(pattern)}
-files = {target: path.read_bytes() for target, path in sorted(paths.items()) if path.is_file()}
+paths = {target: path for target, path in paths.items() if path.is_file() and not path.name.startswith(".")}
+files = {target: path.read_bytes() for target, path in sorted(paths.items())}
+# Scanners look for the SBOM of a wheel in .dist-info/sboms.
+files[f"ottla/_npm/{SBOM}"] = files[f"{name}.dist-info/sboms/ottla.cdx.json"] = narrow_sbom(list(paths.values()))
 files |= {f"{name}.dist-info/{file}": text.encode() for file, text in metadata.items()}
 
 wheel = Path(sys.argv[1] if sys.argv[1:] else "dist", f"{name}-py3-none-any.whl").resolve()

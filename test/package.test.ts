@@ -4,6 +4,7 @@ import { execFileSync, execSync } from 'node:child_process'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import type { Sbom } from '#src/cli/packaging/sbom.js'
 import { scratchFolder } from './support/system/scratch-folder.js'
 
 function packedPaths(): string[] {
@@ -52,6 +53,7 @@ test('the package has the program, the types of the library, options, deployment
     'dist/bundle/jest.d.cts',
     'dist/bundle/jest.d.ts',
     'dist/bundle/licenses.txt',
+    'dist/bundle/sbom.cdx.json',
     'dist/bundle/vitest.d.cts',
     'dist/bundle/vitest.d.ts',
     'docker-compose.secure.yml',
@@ -59,6 +61,31 @@ test('the package has the program, the types of the library, options, deployment
     'package.json',
     'test/bench/RESULTS.md',
   ])
+})
+
+test("the licenses have the Apache text and Google's BSD notice for @bufbuild/protobuf", () => {
+  const entries = readFileSync('dist/bundle/licenses.txt', 'utf8').split(/^-{80}\n\n/m)
+  const protobuf = entries.find(entry => entry.startsWith('@bufbuild/protobuf '))!
+  assert.match(protobuf, /TERMS AND CONDITIONS FOR USE/)
+  assert.match(protobuf, /Copyright 2008 Google Inc.*Redistributions in binary form/s)
+})
+
+test('the SBOM lists the packages in the scripts, those in the console and the installed ones, but no tools', () => {
+  const { components }: Sbom = JSON.parse(readFileSync('dist/bundle/sbom.cdx.json', 'utf8'))
+  const listed = components.map(({ name }) => name)
+  const inScripts = packed
+    .filter(path => /^dist\/bundle\/.*js$/.test(path))
+    .flatMap(path => [...readFileSync(path, 'utf8').matchAll(/#region .*node_modules\/((?:@[^/]+\/)?[^/]+)/g)])
+    .map(([, name]) => name!)
+  const { dependencies, optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
+  const shipped = [...inScripts, 'preact', 'uplot', ...Object.keys({ ...dependencies, ...optionalDependencies })]
+
+  assert.ok(inScripts.includes('commander'))
+  assert.deepEqual(
+    shipped.filter(name => !listed.includes(name)),
+    [],
+  )
+  assert.ok(!listed.includes('typescript'))
 })
 
 const folderOf = (context: TestContext) => scratchFolder(context, join('dist', 'package-'))

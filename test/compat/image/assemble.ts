@@ -31,6 +31,7 @@ export async function assembleImage(root: string, base?: string): Promise<ImageC
   const options = { cwd: stage, env: { PATH: `${dirname(node)}:${process.env.PATH}`, IMAGE: root } }
   // The code cache is only valid for the version of Node.js that made it.
   await runOrThrow(node, [join(projectDirectory, 'dist/src/cli/make-code-cache.js'), 'dist/bundle'], options)
+  await runOrThrow(node, [join(projectDirectory, 'dist/src/cli/packaging/make-image-sbom.js')], options)
   const step = assemble.slice('RUN '.length).replaceAll(/ \/image\b/g, ' "$IMAGE"')
   if (base === undefined) await runOrThrow('sh', ['-c', step], options)
   else {
