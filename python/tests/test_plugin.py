@@ -46,7 +46,7 @@ def test_a_session_with_options_and_a_failure(pytester, monkeypatch):
             ottla.close()
             ottla.reset()
     """)
-    result = pytester.runpytest_subprocess("-W", "error", "--strict-markers", "-p", "no:xdist")
+    result = pytester.runpytest_subprocess("-W", "error", "--strict-markers", "-p", "no:xdist", "--assert=plain")
 
     result.assert_outcomes(passed=2, failed=2)
     result.stdout.fnmatch_lines(["*OttlaTimeoutError*", "*- End of Ottla's trace -*", "*Produce*MESSAGE_TOO_LARGE*"])

@@ -64,8 +64,8 @@ async function testWithOldPytest(wheel: string, folder: string): Promise<string>
   cpSync('python/tests', join(folder, 'tests'), { recursive: true })
   const PATH = dirname(process.execPath) + delimiter + process.env.PATH
   // This pytest rewrites assertions with classes that Python 3.12 has deprecated.
-  const env = { PATH, PYTEST_ADDOPTS: '--assert=plain' }
-  return pytest(python, ['tests/test_plugin.py', 'tests/test_markers.py'], { cwd: folder, env })
+  const args = ['--assert=plain', 'tests/test_plugin.py', 'tests/test_markers.py']
+  return pytest(python, args, { cwd: folder, env: { PATH } })
 }
 
 /** Runs the tests of the guide, in a project without a conftest.py. */
