@@ -218,6 +218,7 @@ export class BrokerRole {
     return {
       clusterId,
       telemetry: this.telemetry,
+      hasJustJoined: () => this.lifecycle.hasJustJoined,
       topicMaker: this.#topicMaker,
       producerIds: this.#producerIds,
       replicas: this.replicas,

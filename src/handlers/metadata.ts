@@ -26,11 +26,14 @@ export interface MetadataServices {
   readonly metadata: PublishedMetadata
   readonly config: () => BrokerConfig
   readonly topicMaker: Pick<TopicMaker, 'autoCreate'>
+  readonly hasJustJoined: () => boolean
 }
 
 type ResponseTopic = MetadataResponse['topics'][number]
 
 const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+/** The software names of librdkafka and its bindings. */
+const LIBRDKAFKA = /^confluent-kafka-|rdkafka/
 
 /**
  * Metadata 0-13.
@@ -38,7 +41,7 @@ const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
  *            replicas and ISR. An unknown name is created if broker and client allow it, and the response contains the
  *            new topic (Kafka returns UNKNOWN_TOPIC_OR_PARTITION and the client retries). The reported controller is a
  *            broker, which forwards admin requests. If all brokers are fenced, the response contains this one: see
- *            `brokersFor`.
+ *            `brokersFor`. librdkafka may get the leader epoch -1 instead of 0: see `clearCachedEpochs`.
  * Needs:     DESCRIBE on the topic; a request for all topics omits unauthorized ones. Auto-creation needs CREATE on the
  *            cluster or the topic.
  * Versions:  0 empty list = all topics, REPLICA_NOT_AVAILABLE for offline replicas, 1 null = all topics, racks,
@@ -52,6 +55,7 @@ export const metadata = handler(Metadata, async (services: MetadataServices, req
   checkTopics(request, apiVersion)
   const wanted = request.topics === null || (apiVersion === 0 && request.topics.length === 0) ? null : request.topics
   const topics = await describeTopics(services, request, wanted, context, permissions)
+  if (services.hasJustJoined()) clearCachedEpochs(topics, context)
   if (request.includeTopicAuthorizedOperations) {
     for (const topic of topics) {
       if (topic.name === null || topic.errorCode === DENIED) continue
@@ -85,6 +89,24 @@ function brokersFor(cluster: ClusterImage, listenerName: string, brokerId: numbe
   if (reachable.length > 0) return reachable
   const own = cluster.broker(brokerId)
   return own !== undefined && endpointOf(own, listenerName) !== undefined ? [own] : []
+}
+
+/**
+ * Replaces the leader epoch 0 with -1 (unknown), which makes librdkafka forget the epoch that it has cached.
+ *
+ * librdkafka ignores a leader whose epoch is below the cached one, even if the topic id has changed
+ * (confluentinc/librdkafka#4898). If a topic is created again, as after a restart with empty data, the client can be
+ * left without a leader for good. With Kafka it usually recovers, because it first gets UNKNOWN_TOPIC_OR_PARTITION and
+ * drops its cache. Ottla creates topics too quickly for that.
+ *
+ * The cached epoch protects the client from stale metadata. So we clear it only for a topic that this request has
+ * created, or while clients reconnect to a broker that has just joined and is in touch with the controller.
+ */
+function clearCachedEpochs(topics: readonly Mutable<ResponseTopic>[], { connection }: RequestContext): void {
+  if (!LIBRDKAFKA.test(connection?.software?.name ?? '')) return
+  for (const topic of topics) {
+    topic.partitions = topic.partitions.map(one => (one.leaderEpoch === 0 ? { ...one, leaderEpoch: -1 } : one))
+  }
 }
 
 function checkTopics({ topics }: MetadataRequest, apiVersion: number): void {
@@ -139,6 +161,7 @@ async function describeTopics(
   const needsEach = mayCreate && !permissions.allowsQuietly('CREATE', 'CLUSTER')
   const { allowed, denied } = splitAllowed(missing, name => !needsEach || permissions.allows('CREATE', 'TOPIC', name))
   const others = await missingTopics(services, inHashOrder(allowed), mayCreate, context)
+  clearCachedEpochs(others, context)
   return [...found, ...others, ...denied.map(name => failure(name, DENIED)), ...hidden]
 }
 

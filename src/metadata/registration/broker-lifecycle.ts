@@ -53,6 +53,8 @@ const BACK_OFF = doubling(10)
 const registrationRetryMsMax: Millis = 1000
 /** The backoff between heartbeats during a controlled shutdown. */
 const STOP_BACK_OFF = doubling(20)
+/** Clients that have waited for a broker to start reconnect within this time. */
+const JUST_JOINED_MS: Millis = 60_000
 
 /**
  * The broker's side of registration, heartbeats and controlled shutdown. Only one request is in flight. After a change
@@ -79,6 +81,8 @@ export class BrokerLifecycle {
   readonly #backOff = new BackOff(BACK_OFF)
   #stopAttempts = 0
   #giveUpAt: Millis = Number.POSITIVE_INFINITY
+  /** When the first and the latest heartbeat were sent that found this broker unfenced. */
+  #unfencedAt: { readonly first: Millis; readonly latest: Millis } | null = null
   #onRunning: (() => void)[] = []
   readonly #onRenewed: (() => void)[] = []
   #onStopped: ((released: boolean) => void)[] = []
@@ -94,6 +98,17 @@ export class BrokerLifecycle {
   /** The epoch of this broker's registration; -1 before it is registered. */
   get epoch(): number {
     return this.#epoch
+  }
+
+  /**
+   * True in the broker's first minute in the cluster, as long as the controller answers its heartbeats. A broker that
+   * is cut off returns false before its session expires and its partitions get other leaders.
+   */
+  get hasJustJoined(): boolean {
+    if (this.#state !== 'running' || this.#unfencedAt === null) return false
+    const { first, latest } = this.#unfencedAt
+    const now = this.#parts.clock.now()
+    return now - first < JUST_JOINED_MS && now - latest < 2 * this.#parts.heartbeatIntervalMs
   }
 
   start(): void {
@@ -283,6 +298,7 @@ export class BrokerLifecycle {
     const wantFence = !this.#isReady || this.#isWithdrawn || logs.damaged.length > 0
     const wantsUnfence = !wantFence && !this.#wantsStop
     const renewals = this.#onRenewed.length
+    const sentAt = this.#parts.clock.now()
 
     const response = await controller.heartbeat({
       brokerId: this.#parts.registration().brokerId,
@@ -306,6 +322,7 @@ export class BrokerLifecycle {
 
     if (this.#state !== 'fenced' && this.#state !== 'running') return heartbeatIntervalMs
     if (!response.isFenced) {
+      this.#unfencedAt = { first: this.#unfencedAt?.first ?? sentAt, latest: sentAt }
       this.#becomeRunning()
       return logEnds?.hasNews === true ? 0 : heartbeatIntervalMs
     }

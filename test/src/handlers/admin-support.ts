@@ -18,6 +18,8 @@ export interface CallOptions {
   readonly apiVersion?: number
   readonly listenerName?: string
   readonly listenerKind?: 'broker' | 'controller'
+  /** The name that the client has sent in ApiVersions. */
+  readonly software?: string
 }
 
 /** Sends a request and returns the response as a client of that version sees it. Rejects with the handler's error. */
@@ -26,7 +28,7 @@ export async function call<Q extends Fields, R extends Fields, Services>(
   handler: Handler<Services>,
   services: Services,
   request: RequestInputOf<Api<Q, R>>,
-  { apiVersion = api.versions.to, listenerName = 'PLAINTEXT', listenerKind = 'broker' }: CallOptions = {},
+  { apiVersion = api.versions.to, listenerName = 'PLAINTEXT', listenerKind = 'broker', software }: CallOptions = {},
 ): Promise<ResponseOutputOf<Api<Q, R>>> {
   if (handler.api !== (api as unknown)) throw new Error(`that is not the handler of ${api.name}`)
   const asked = new Writer()
@@ -40,6 +42,7 @@ export async function call<Q extends Fields, R extends Fields, Services>(
     listenerKind,
     clientAddress: '127.0.0.1',
     session: anonymousSession('127.0.0.1'),
+    ...(software === undefined ? {} : { connection: { clientPort: 1, software: { name: software, version: '1' } } }),
     isForwarded: false,
     connectionId: 1,
     onClose: () => () => {},

@@ -18,7 +18,14 @@ function begin(options: Readonly<Record<string, string>> = {}, brokers: readonly
     config: cluster.config,
     timeoutMs: 1,
   })
-  const services = { brokerId: 1, clusterId: 'cluster', metadata: cluster, config: cluster.config, topicMaker }
+  const services = {
+    brokerId: 1,
+    clusterId: 'cluster',
+    metadata: cluster,
+    config: cluster.config,
+    topicMaker,
+    hasJustJoined: (): boolean => false,
+  }
   const ask = (request: Request, callOptions?: CallOptions) => call(Metadata, metadata, services, request, callOptions)
   return { cluster, services, ask }
 }
@@ -251,4 +258,31 @@ test('very many illegal names are checked in one pass', async () => {
     assert.equal(topics.length, names.length)
     assert.ok(topics.every(({ errorCode }) => errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION))
   }
+})
+
+async function leaderEpochFor(software: string, ask: ReturnType<typeof begin>['ask']): Promise<number> {
+  const { topics } = await ask({ topics: byName('t'), allowAutoTopicCreation: true }, { software })
+  return topics[0]!.partitions[0]!.leaderEpoch
+}
+
+test('librdkafka gets no leader epoch in the response that creates a topic, and gets it in the next', async () => {
+  const { ask } = begin()
+  assert.equal(await leaderEpochFor('librdkafka', ask), -1)
+  assert.equal(await leaderEpochFor('librdkafka', ask), 0)
+})
+
+test('a broker that has just joined hides the first leader epoch only from librdkafka', async () => {
+  const { cluster, services, ask } = begin()
+  cluster.createTopic('t', 1)
+  services.hasJustJoined = () => true
+  assert.equal(await leaderEpochFor('confluent-kafka-python', ask), -1)
+  assert.equal(await leaderEpochFor('apache-kafka-java', ask), 0)
+})
+
+test('a leader epoch above 0 is never hidden', async () => {
+  const { cluster, services, ask } = begin()
+  cluster.createTopic('t', 1)
+  cluster.controller.heartbeat(1, { wantFence: true })
+  services.hasJustJoined = () => true
+  assert.equal(await leaderEpochFor('librdkafka', ask), 1)
 })

@@ -286,3 +286,18 @@ test('the response to an earlier heartbeat does not count as a renewal of the se
   await clock.advance(2000)
   assert.equal(isRenewed, true)
 })
+
+test('a broker has just joined for one minute', async () => {
+  const { clock, lifecycle } = await running()
+  await clock.advance(59_000)
+  assert.equal(lifecycle.hasJustJoined, true)
+  await clock.advance(1000)
+  assert.equal(lifecycle.hasJustJoined, false)
+})
+
+test('a broker no longer counts as just joined when a heartbeat is overdue', async () => {
+  const { clock, controller, lifecycle } = await running()
+  controller.hangs = true
+  await clock.advance(4000)
+  assert.equal(lifecycle.hasJustJoined, false)
+})
