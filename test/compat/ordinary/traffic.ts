@@ -97,7 +97,13 @@ export class Traffic {
     this.noteError(`${library} writing ${topic}`, error)
   }
 
-  /** Connects a new producer, which sends each list of records with `acks=0` and disconnects normally. */
+  /** Connects the producer for the next `sendAndExit`, which sends its first records with `acks=0`. */
+  async startJob(library: Library, topic: string, messages: readonly Message[]): Promise<void> {
+    const command = { do: 'start-job', topic, messages } as const
+    this.noteError(`${library} job`, (await this.applications[library].ask(command, this.#plan.patienceMs)).error)
+  }
+
+  /** A short-lived producer sends each list of records with `acks=0`, and disconnects normally. */
   async sendAndExit(library: Library, topic: string, requests: readonly (readonly Message[])[]): Promise<void> {
     const command = { do: 'send-and-exit', topic, requests } as const
     this.noteError(`${library} job`, (await this.applications[library].ask(command, this.#plan.patienceMs)).error)

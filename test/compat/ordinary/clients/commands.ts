@@ -24,7 +24,9 @@ export type Command =
       readonly isIdempotent: boolean
       readonly messages: readonly Message[]
     }
-  /** Connects a new producer, sends each list of records with `acks=0`, and disconnects. */
+  /** Connects the producer for the next `send-and-exit`, and sends its first records. */
+  | { readonly do: 'start-job'; readonly topic: string; readonly messages: readonly Message[] }
+  /** Sends each list of records with `acks=0`, and disconnects. Without `start-job`, it connects a new producer. */
   | { readonly do: 'send-and-exit'; readonly topic: string; readonly requests: readonly (readonly Message[])[] }
   /** Reads a whole topic with a new `read_committed` consumer. Only librdkafka.py has this command. */
   | { readonly do: 'read'; readonly topic: string }

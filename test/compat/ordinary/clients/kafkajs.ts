@@ -48,8 +48,13 @@ async function execute(command: Command): Promise<void> {
   const { topic } = command
   if (command.do === 'send') {
     await (command.isIdempotent ? idempotent : plain).send({ topic, messages: command.messages })
+  } else if (command.do === 'start-job') {
+    startedJob = kafka.producer()
+    await startedJob.connect()
+    await startedJob.send({ topic, messages: command.messages, acks: 0 })
   } else if (command.do === 'send-and-exit') {
-    const job = kafka.producer()
+    const job = startedJob ?? kafka.producer()
+    startedJob = null
     await job.connect()
     for (const messages of command.requests) await job.send({ topic, messages, acks: 0 })
     await job.disconnect()
@@ -58,6 +63,7 @@ async function execute(command: Command): Promise<void> {
   }
 }
 
+let startedJob: Producer | null = null
 const plain = kafka.producer()
 const idempotent = kafka.producer({ idempotent: true })
 const consumer = kafka.consumer({ groupId: 'kafkajs' })

@@ -17,6 +17,7 @@ if setup["ca"] is not None:
 if "LIBRDKAFKA_DEBUG" in os.environ:
     config["debug"] = os.environ["LIBRDKAFKA_DEBUG"]
 producers = {False: Producer(config), True: Producer(config | {"enable.idempotence": True})}
+started_jobs: list[Producer] = []
 output_lock = threading.Lock()
 
 
@@ -65,9 +66,13 @@ def execute(command: Json) -> None:
     try:
         if command["do"] == "send":
             send(producers[command["isIdempotent"]], command["topic"], command["messages"])
+        elif command["do"] == "start-job":
+            started_jobs.append(Producer(config | {"acks": 0}))
+            send(started_jobs[-1], command["topic"], command["messages"])
         elif command["do"] == "send-and-exit":
-            job = Producer(config | {"acks": 0, "batch.num.messages": len(command["requests"][0])})
-            send(job, command["topic"], [message for request in command["requests"] for message in request])
+            job = started_jobs.pop() if started_jobs else Producer(config | {"acks": 0})
+            for messages in command["requests"]:
+                send(job, command["topic"], messages)
             del job
         else:
             reply["keys"] = read(command["topic"])

@@ -1,21 +1,34 @@
 /** Short-lived producers, which send with `acks=0` and disconnect. */
+import { LATEST, listOffsets } from '#src/kafka-client/offsets.js'
+import { nameOf } from '#src/kafka-client/partitions.js'
 import { LIBRARIES } from '../clients/application.js'
 import type { Day } from '../day.js'
 import type { Story } from '../story.js'
 import { messagesOf } from './messages.js'
 
 const REQUESTS = Array.from({ length: 10 }, (_, request) => messagesOf(`request-${request}`, 20))
+const GREETING = { partition: 1, key: 'greeting', value: null }
 
 /** Each library writes to a partition that nobody has used since the node started. */
 async function sendAndExit(day: Day): Promise<void> {
-  for (const library of LIBRARIES) await day.createTopic(`${library}-job`, {}, [[1]])
-  await day.nodes.restart()
+  const { nodes, traffic } = day
+  for (const library of LIBRARIES) await day.createTopic(`${library}-job`, {}, [[1], [1]])
+  await nodes.restart()
   await day.untilInSync()
-  await day.traffic.resume('after the restart')
+  await traffic.resume('after the restart')
 
   for (const library of LIBRARIES) {
-    await day.traffic.sendAndExit(library, `${library}-job`, REQUESTS)
-    await day.observeRecords(`${library}-job`, REQUESTS.flat().length)
+    const topic = `${library}-job`
+    await traffic.startJob(library, topic, [GREETING])
+    const greeted = { topic, partition: GREETING.partition }
+    await day.holds(async () => (await listOffsets(day.admin, [greeted], LATEST)).get(nameOf(greeted)) === 1)
+
+    // The job is over before the node gets the CPU. Without the signals, that would be left to chance.
+    nodes.signal('SIGSTOP')
+    await traffic.sendAndExit(library, topic, REQUESTS)
+    nodes.signal('SIGCONT')
+    await traffic.flow(`after the ${library} job`)
+    await day.observeRecords(topic, [GREETING, ...REQUESTS.flat()].length)
   }
 }
 

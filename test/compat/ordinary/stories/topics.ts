@@ -103,6 +103,8 @@ export const TOPIC_STORIES: readonly Story[] = [
   {
     name: 'throttled-reassignment',
     about: 'partitions move to other nodes with a throttle',
+    // A partition that can move among three nodes has only two replicas.
+    trueAlarms: /^doctor: min-isr:/,
     nodes: 3,
     configs: QUICK_CLEANUP,
     async run(day) {

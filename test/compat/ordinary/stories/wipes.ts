@@ -52,5 +52,17 @@ export const WIPE_STORIES: readonly Story[] = [
     ottlaFlags: ['--dev', '--ephemeral'],
     run: day => startAfresh(day, OTHER_CLUSTER_ID),
   },
+  {
+    name: 'wipe-used-tls',
+    about: 'a node with TLS is wiped after a restart has raised its leader epochs',
+    nodes: 1,
+    tls: true,
+    async run(day) {
+      await day.nodes.restart()
+      await day.untilInSync()
+      await day.traffic.resume('after the restart')
+      await startAfresh(day)
+    },
+  },
   WIPE_COMPOSE,
 ]
