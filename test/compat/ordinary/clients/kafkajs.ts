@@ -26,7 +26,21 @@ interface Library {
   Kafka: new (config: object) => { producer(config?: object): Producer; consumer(config: object): Consumer }
 }
 
-const { Kafka }: Library = createRequire(join(process.cwd(), 'index.js'))('kafkajs')
+interface RequestQueue {
+  readonly pending: readonly unknown[]
+  scheduleCheckPendingRequests(): void
+}
+
+const load = createRequire(join(process.cwd(), 'index.js'))
+const { Kafka }: Library = load('kafkajs')
+
+// kafkajs 2.2.4 checks the empty queue of each connection every millisecond. That only costs CPU time.
+const queue: RequestQueue = load('kafkajs/src/network/requestQueue').prototype
+const { scheduleCheckPendingRequests } = queue
+queue.scheduleCheckPendingRequests = function () {
+  if (this.pending.length > 0) scheduleCheckPendingRequests.call(this)
+}
+
 const setup: ClientSetup = JSON.parse(process.argv[2]!)
 const kafka = new Kafka({
   brokers: setup.bootstrap.split(','),
