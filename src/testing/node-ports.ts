@@ -13,7 +13,8 @@ import { createNodeRandom } from '../runtime/node/random.js'
 import { processProperties } from '../runtime/node/system-properties.js'
 import { createNodeWeb } from '../runtime/node/web.js'
 
-const PROCESS_ID = `${process.pid} ${performance.timeOrigin}`
+/** Tells this process from all others, even from those with the same pid in other containers. */
+let processId: string | undefined
 
 /** Creates the clock, network, disk and other system interfaces of an embedded broker. */
 export function embeddedPorts(keepAlive: boolean): Omit<BrokerPorts, 'logger'> {
@@ -24,7 +25,7 @@ export function embeddedPorts(keepAlive: boolean): Omit<BrokerPorts, 'logger'> {
     network: createNodeNetwork({ keepAlive }),
     disk: nodeDisk(),
     // A test kills a node but not its process. We assume that nobody unmounts the test's folder in between.
-    pageCacheId: files => pageCacheId(files, PROCESS_ID),
+    pageCacheId: files => pageCacheId(files, (processId ??= createNodeRandom().uuid())),
     batchThreads: processBatchThreads(),
     web: createNodeWeb(),
     openObjectStore: openConfiguredStore,
