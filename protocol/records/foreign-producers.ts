@@ -41,7 +41,10 @@ export function stampForeignProducer(bytes: Uint8Array, at: number): void {
   batch.stampCrc(bytes, at)
 }
 
-/** Builds a batch that takes up one offset and that consumers skip: an ABORT marker of a reserved producer. */
+/**
+ * Builds a batch that takes up one offset: an ABORT marker of a reserved producer. A few clients deliver markers as
+ * records. But a batch without records would stop these clients, and KafkaJS too (docs/internals/copies.md).
+ */
 export function buildFiller(offset: number): Buffer {
   return buildEndTransactionMarker({
     type: 'ABORT',
