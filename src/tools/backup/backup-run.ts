@@ -126,7 +126,7 @@ export class BackupRun {
       ...(options.allowGaps && { allowGaps: options.allowGaps }),
       refusedTopics,
       ...groupsAndOptions,
-      hasExactOffsets: snapshot.hasExactOffsets && partitions.unavailable.size === 0,
+      hasExactOffsets: snapshot.hasExactOffsets,
       ...security,
       problems: report.problems,
       problemDetails: report.details,

@@ -109,6 +109,7 @@ export class SourceSnapshotter {
     const { partitions } = this.#parts
     const report = new Report()
     const known = partitions.logs
+    const existing = partitions.topics.flatMap(topic => topic.logs)
     await this.#copier.catchUp()
     const timeMs = await this.#copier.beginCut(known)
     const commits = new OffsetCommits()
@@ -135,11 +136,12 @@ export class SourceSnapshotter {
     const groups = hasCommits ? commits.appliedTo(found.groups, cut.late) : found.groups
     const hasAllCommits = hasCommits && found.isComplete && (offsetLogs.length > 0 || found.groups.length === 0)
     const kept = new Set(partitions.topics.flatMap(topic => topic.logs).filter(log => partitions.isListed(log)))
-    const deleted = [...known, ...added].filter(log => !kept.has(log) && !partitions.forbidden.has(log.topic))
+    const deleted = [...existing, ...added].filter(log => !kept.has(log) && !partitions.forbidden.has(log.topic))
     const losses = describeLosses([...logs, ...added.filter(isUsable)], deleted, missing, groups)
     report.add(losses)
     reportCut(cut, coordinators, report)
-    const hasExactOffsets = hasAllCommits && cut.isCausal
+    // Only the partitions of this snapshot count. `unavailable` also has those of deleted topics and earlier attempts.
+    const hasExactOffsets = hasAllCommits && cut.isCausal && [...kept].every(isUsable)
     // A partition created during this attempt has only one high-watermark sample, too few to find transaction
     // boundaries. So the attempt is valid only if that partition has no transactions.
     const fitsIn = (log: SavedLog) => log.sampleCount > 0 && log.isDone && !log.hasCommits && log.parts.length === 0

@@ -225,3 +225,29 @@ test('a user who may not describe all groups or topics has a problem, unless the
   handlers.DescribeLogDirs = () => ({ errorCode: 0, results: [{ errorCode: 0, logDir: '/', topics: onDisk }] })
   assert.deepEqual([await kinds(), await kinds({ topics: ['t*'] })], [['topic-not-copied secret'], []])
 })
+
+/** Sets up a cluster whose topic `scratch` has no leader. */
+function setUpOffline() {
+  const { cluster, store } = setUp('ab')
+  cluster.create('scratch')
+  cluster.errorOf = (_, topic) => (topic === 'scratch' ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.NONE)
+  return { cluster, store }
+}
+
+test('offsets are inexact if a saved partition is unreadable', async () => {
+  const { cluster, store } = setUpOffline()
+  assert.equal((await cluster.backUp(store)).hasExactOffsets, false)
+})
+
+test('offsets are exact if the unreadable topic is deleted during the backup', async () => {
+  const { cluster, store } = setUpOffline()
+  cluster.before = api => api === 'ListGroups' && cluster.topics.delete('scratch')
+  const { hasExactOffsets, problems } = await cluster.backUp(store)
+  assert.deepEqual({ hasExactOffsets, problems }, { hasExactOffsets: true, problems: [] })
+})
+
+test('a backup without a deleted unreadable topic is dated after the deletion', async () => {
+  const { cluster, store } = setUpOffline()
+  cluster.before = api => api === 'ListGroups' && cluster.topics.delete('scratch') && cluster.nowMs++
+  assert.equal((await cluster.backUp(store)).timeMs, cluster.nowMs)
+})
