@@ -23,6 +23,7 @@ import { QueuedIo } from '../queue/queued-io.js'
 import { setAllAside } from '../set-aside/dropped-records.js'
 import { type SetAsideCause, setAsideName } from '../set-aside/entry.js'
 import type { SetAsideStore } from '../set-aside/store.js'
+import { listContent } from '../system-entries.js'
 import { readPartitionMetadata } from './checkpoint.js'
 import { type CleanShutdown, readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './clean-shutdown.js'
 import { DirectoryCheckpoints } from './directory-checkpoints.js'
@@ -233,7 +234,7 @@ export class LogDirectory {
       this.#checkpoints.load(notes, lineage)
       const resumePoints = this.#resumeCheckpoint.load(this.wasCleanShutdown)
 
-      for (const { name, isDirectory } of this.#disk.list(this.path)) {
+      for (const { name, isDirectory } of listContent(this.#disk, this.path)) {
         if (!isDirectory || name === remoteIndexCacheName || name === setAsideName) continue
         const folder = parseFolderName(name)
         if (folder?.state === 'delete') this.removals.add(`${this.path}/${name}`, nowMs, true)

@@ -1,6 +1,7 @@
 import { parentOf } from '../directory/durable-directory.js'
 import { type Disk, isDiskError, isMissing } from '../disk.js'
 import { done, type FileCalls, type FileSteps, runJobNow } from '../file-job.js'
+import { listContent } from '../system-entries.js'
 import {
   formatManifest,
   manifestName,
@@ -58,8 +59,7 @@ export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<stri
 
 /** Synchronously sets aside a copy of a log that is not open. The caller must have locked the log directory. */
 export function setFolderAside(disk: Disk, folder: string, manifest: SetAsideManifest): SetAsideEntry {
-  const files = disk
-    .list(folder)
+  const files = listContent(disk, folder)
     .filter(({ isDirectory }) => !isDirectory)
     .map(({ name }) => ({ name, copy: { position: 0, as: name } }))
   return runJobNow(disk, calls =>

@@ -8,6 +8,7 @@ import { logStartCheckpointName, readOffsetCheckpoint } from '#storage/directory
 import type { Disk } from '#storage/disk.js'
 import { folderName, logSuffix, offsetOfName, parseFolderName } from '#storage/file-names.js'
 import { LogError } from '#storage/log/log-error.js'
+import { listContent } from '#storage/system-entries.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { tieringSettingsOf, whyNoStore } from '../../config/tiering/tiering-settings.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
@@ -36,7 +37,7 @@ export function expectNoTieredLogs(config: BrokerConfig, disk: Disk): void {
   if (suspects.length === 0) return
   const image = readStoredImage(disk, `${node.metadataLogDir}/${folderName(METADATA_TOPIC, 0)}`)
   for (const path of suspects) {
-    const folders = disk.list(path).flatMap(({ name }) => parseFolderName(name) ?? [])
+    const folders = listContent(disk, path).flatMap(({ name }) => parseFolderName(name) ?? [])
     const topics = new Set(
       folders.filter(({ state }) => state === null || state === 'future').map(({ topic }) => topic),
     )
@@ -53,7 +54,7 @@ function hasSignsOfTiering(disk: Disk, path: string): boolean {
   try {
     if (disk.list(path).some(({ name }) => TIERING_FOLDER.test(name))) return true
     return [...readOffsetCheckpoint(disk, `${path}/${logStartCheckpointName}`)].some(([folder, startOffset]) => {
-      const segments = disk.exists(`${path}/${folder}`) ? disk.list(`${path}/${folder}`) : []
+      const segments = disk.exists(`${path}/${folder}`) ? listContent(disk, `${path}/${folder}`) : []
       const offsets = segments.filter(({ name }) => name.endsWith(logSuffix)).map(({ name }) => offsetOfName(name))
       return offsets.length > 0 && offsets.every(offset => offset >= startOffset)
     })

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { expectOwner, metaPropertiesName, readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { parseFolderName } from '#storage/file-names.js'
+import { listContent } from '#storage/system-entries.js'
 import { decodeText } from '../../config/text-file.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
 import { readStoredMetadata, type StoredMetadataLog } from '../recovery/stored-metadata.js'
@@ -89,7 +90,7 @@ export function checkedStart(disk: Disk, directory: string, kept: NodesFile, lay
   }
   for (const index of members) {
     const folder = expectFolder(disk, directory, kept, index)
-    const replica = disk.list(folder).find(({ name }) => isReplica(name))
+    const replica = listContent(disk, folder).find(({ name }) => isReplica(name))
     if (replica === undefined) continue
     throw new Error(`--nodes ${nodes} would leave out ${folder}, which has replicas such as ${replica.name}. ${remedy}`)
   }

@@ -2,6 +2,7 @@ import { lockName } from '#storage/directory/log-directory.js'
 import { metaPropertiesName, readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { logSuffix } from '#storage/file-names.js'
+import { listContent } from '#storage/system-entries.js'
 import { withMethods } from '../../base/objects.js'
 import { directoriesOf, type NodeConfig } from '../../config/broker-config.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
@@ -103,7 +104,7 @@ export class ProvisionalFormat {
   }
 
   #logFiles(): string[] {
-    return this.#real.exists(this.#logFolder) ? this.#real.list(this.#logFolder).map(({ name }) => name) : []
+    return this.#real.exists(this.#logFolder) ? listContent(this.#real, this.#logFolder).map(({ name }) => name) : []
   }
 
   #hasRecords(): boolean {

@@ -1,5 +1,6 @@
 import type { Disk } from '#storage/disk.js'
 import { logSuffix, parseFolderName } from '#storage/file-names.js'
+import { listContent } from '#storage/system-entries.js'
 import { type BrokerConfig, directoriesOf } from '../../config/broker-config.js'
 import type { InitialQuorum, StorageFormatOptions } from './bootstrap.js'
 import { StorageFormatError, unusableDirectory } from './format-error.js'
@@ -54,7 +55,8 @@ export function expectNeverRan(disk: Disk, directories: readonly string[]): void
 /** Returns the name of any folder in `directory` that contains a log; undefined if there is none. */
 function logIn(disk: Disk, directory: string): string | undefined {
   const isLog = (folder: string): boolean =>
-    parseFolderName(folder) !== null && disk.list(`${directory}/${folder}`).some(({ name }) => name.endsWith(logSuffix))
+    parseFolderName(folder) !== null &&
+    listContent(disk, `${directory}/${folder}`).some(({ name }) => name.endsWith(logSuffix))
   try {
     return disk.list(directory).find(({ name, isDirectory }) => isDirectory && isLog(name))?.name
   } catch (error) {

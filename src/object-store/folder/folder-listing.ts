@@ -1,5 +1,6 @@
 import { constants } from 'node:fs'
 import { join } from 'node:path'
+import { isSystemEntry } from '#storage/system-entries.js'
 import { mapConcurrently } from '../../base/concurrency.js'
 import { compareKeys } from '../keys.js'
 import type { StoredObject } from '../object-store.js'
@@ -35,12 +36,14 @@ export class FolderListing {
   async #expand(calls: FolderIo, prefix: string): Promise<void> {
     const folder = prefix.slice(0, prefix.lastIndexOf('/') + 1)
     const names = (await unlessAbsent(calls.run('readdir', join(this.#root, folder)))) ?? []
-    // Skip lost+found at the top of a file system, which only root may read.
-    const keys = names.map(name => folder + name).filter(key => key.startsWith(prefix) && key !== 'lost+found')
+    // Skip the folders of the system before any call on them, because often only root may read them.
+    const own = names.filter(name => !isSystemEntry({ name, isDirectory: true }))
+    const keys = own.map(name => folder + name).filter(key => key.startsWith(prefix))
     const entries = await mapConcurrently(keys, async key => {
       const found = await unlessAbsent(calls.run('lstat', join(this.#root, key)))
       const type = (found?.mode ?? 0) & constants.S_IFMT
       if (type === constants.S_IFDIR) return [{ key: `${key}/`, size: 0, modifiedMs: 0 }]
+      if (isSystemEntry({ name: key.slice(folder.length), isDirectory: false })) return []
       return type === constants.S_IFREG ? [{ key, size: found!.size, modifiedMs: Math.floor(found!.mtimeMs) }] : []
     })
     for (const entry of entries.flat().sort((a, b) => compareKeys(b.key, a.key))) this.#stack.push(entry)

@@ -1,6 +1,7 @@
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { isWindows } from '#storage/system/node-descriptors.js'
+import { isSystemEntry } from '#storage/system-entries.js'
 import { StoreFailure } from '../object-store.js'
 import { codeOf, type FolderIo, unlessAbsent } from './file-calls.js'
 
@@ -29,7 +30,7 @@ export class RootFolder {
     const found = await unlessAbsent(calls.run('stat', this.path))
     if (found === null && !wasSeen) return false
     const isOther = found !== null && wasSeen && found.dev !== this.#device
-    if (found === null || (isOther && (await calls.run('readdir', this.path)).length === 0)) {
+    if (found === null || (isOther && (await isEmpty(calls, this.path)))) {
       throw new StoreFailure('unavailable', `${this.path}: the folder has vanished; is its file system mounted?`)
     }
     if ((found.mode & constants.S_IFMT) !== constants.S_IFDIR)
@@ -70,6 +71,10 @@ export class RootFolder {
     while (at.length > this.path.length && (await isRemoved())) at = dirname(at)
     await syncFolder(calls, at)
   }
+}
+
+async function isEmpty(calls: FolderIo, path: string): Promise<boolean> {
+  return (await calls.run('readdir', path)).every(name => isSystemEntry({ name, isDirectory: false }))
 }
 
 async function makeFolder(calls: FolderIo, path: string, root: string | null): Promise<void> {

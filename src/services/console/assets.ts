@@ -2,6 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { gunzipSync } from 'node:zlib'
+import { isSystemEntry } from '#storage/system-entries.js'
 import { HttpError } from '../../base/http.js'
 import type { HttpRequest, HttpResponse, Route } from '../http/route.js'
 
@@ -69,7 +70,7 @@ function builtFolder(): URL {
 }
 
 async function readAll(folder: URL): Promise<Map<string, Buffer>> {
-  const names = await readdir(folder)
+  const names = (await readdir(folder)).filter(name => !isSystemEntry({ name, isDirectory: false }))
   return new Map(await Promise.all(names.map(async name => [name, await readFile(new URL(name, folder))] as const)))
 }
 

@@ -184,7 +184,7 @@ test('folders that are no logs are left alone, and those marked for deletion go'
     disk.makeDirectory(`/data/${name}`)
   }
   const { directory, report } = rig({}, disk)
-  assert.deepEqual(report.ignored, [marked[1], 'lost+found', 'nodash'])
+  assert.deepEqual(report.ignored, [marked[1], 'nodash'])
   assert.equal(directory.getFuture('events', 1)?.logEndOffset, 0)
   assert.equal(directory.get('events', 1), undefined)
   assert.equal(directory.get('__cluster_metadata', 0), undefined)

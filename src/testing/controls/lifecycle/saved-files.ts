@@ -11,6 +11,7 @@ import { epochCheckpointName, parseFolderName, partitionMetadataName } from '#st
 import { integrityName } from '#storage/integrity/record-format.js'
 import { generationName } from '#storage/log/log-generation.js'
 import { moveTargetName } from '#storage/log/move-target.js'
+import { listContent } from '#storage/system-entries.js'
 import { RefusedError } from '../../../base/errors.js'
 import { COMMITTED_NAME, HISTORY_NAME, SYNCED_NAME } from '../../../raft/history/history-files.js'
 import { ABSTAINS_NAME } from '../../../raft/repair/folder-check.js'
@@ -102,7 +103,7 @@ export function restoreFiles(disk: Disk, directories: readonly string[], saved: 
   const { folders, paths } = listOwn(disk, directories, { withDeleted: true })
   for (const path of paths) if (!saved.files.has(path)) disk.remove(path)
   for (const folder of folders) {
-    if (!saved.folders.has(folder) && disk.list(folder).length === 0) disk.removeDirectory(folder)
+    if (!saved.folders.has(folder) && listContent(disk, folder).length === 0) disk.removeDirectory(folder)
   }
   for (const folder of saved.folders) if (!disk.exists(folder)) disk.makeDirectory(folder)
   for (const [path, content] of saved.files) restoreFile(disk, path, content)

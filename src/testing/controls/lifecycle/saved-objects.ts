@@ -1,5 +1,6 @@
 import { parentOf } from '#storage/directory/durable-directory.js'
 import { type Disk, isMissing } from '#storage/disk.js'
+import { listContent } from '#storage/system-entries.js'
 import { folderCallsEnded } from '../../../runtime/node/folder-calls.js'
 import { expectSnapshotSize } from './saved-files.js'
 
@@ -38,7 +39,7 @@ export async function restoreObjects(disk: Disk, folder: string, saved: SavedObj
 }
 
 function filesIn(disk: Disk, folder: string): string[] {
-  return (unlessRemoved(() => disk.list(folder)) ?? []).flatMap(({ name, isDirectory }) =>
+  return (unlessRemoved(() => listContent(disk, folder)) ?? []).flatMap(({ name, isDirectory }) =>
     isDirectory ? filesIn(disk, `${folder}/${name}`) : [`${folder}/${name}`],
   )
 }

@@ -26,6 +26,7 @@ import {
 import type { Disk, Lock } from '#storage/disk.js'
 import { epochCheckpointName, offsetOfName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
 import { generationName } from '#storage/log/log-generation.js'
+import { listContent } from '#storage/system-entries.js'
 import { withMethods } from '../../../base/objects.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { HISTORY_NAME } from '../../../raft/history/history-files.js'
@@ -40,8 +41,8 @@ export interface ClusterFolder {
   writeFile(disk: Disk, clusterId: string): void
 }
 
-/** A directory with only these entries counts as empty. */
-const NO_DATA = [lockName, 'lost+found', `${metaPropertiesName}.tmp`]
+/** A directory with only these entries, and those that systems leave, counts as empty. */
+const NO_DATA = [lockName, `${metaPropertiesName}.tmp`]
 const RESTORED_FILES = [
   highWatermarkCheckpointName,
   logStartCheckpointName,
@@ -167,7 +168,7 @@ export class RestoreDirectories {
 
   #entriesOf(path: string) {
     try {
-      return this.#real.list(path).filter(({ name }) => !NO_DATA.includes(name))
+      return listContent(this.#real, path).filter(({ name }) => !NO_DATA.includes(name))
     } catch (error) {
       throw (error as NodeJS.ErrnoException).code === 'ENOTDIR' ? new Failure(`${path} is not a directory`) : error
     }

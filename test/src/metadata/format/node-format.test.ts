@@ -13,6 +13,7 @@ test('a directory with logs but without meta.properties is not formatted automat
   // Left by an interrupted formatting.
   disk.replaceFile('/new/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint', Buffer.from('x'))
   disk.replaceFile('/new/lost+found/a.log', Buffer.from('x'))
+  disk.replaceFile('/new/letters-0/._00000000000000000000.log', Buffer.from('x'))
   expectNeverRan(disk, paths)
   disk.replaceFile('/used/letters-0/00000000000000000000.log', Buffer.from('x'))
   assert.throws(

@@ -92,10 +92,20 @@ test('a folder that has vanished is unavailable, and is not made again', async c
   for (const call of calls) await failsAs(call(), 'unavailable', /vanished/)
   // An unmounted share leaves an empty folder on another device.
   mkdirSync(path)
+  writeFileSync(join(path, '.DS_Store'), '')
   wrap(context, 'stat', (_, done, real) => real((error, found) => done(error, { ...(found as object), dev: -1 })))
   for (const call of calls) await failsAs(call(), 'unavailable', /vanished/)
   renameSync(join(`${path}-away`, 'a'), join(path, 'a'))
   await failsAs(store.get('b', 1), 'missing')
+})
+
+test('the files that systems leave are no objects', async context => {
+  const { store, path } = newStore(context)
+  await store.put('._topic/a', ONE)
+  mkdirSync(join(path, '.Trashes'))
+  for (const name of ['.DS_Store', '._topic/._a', '._topic/Thumbs.db', '.Trashes/a'])
+    writeFileSync(join(path, name), '')
+  assert.deepEqual(await keysIn(store), ['._topic/a'])
 })
 
 test('a mount that hangs times out, leaves threads for logs, and never writes to the buffer later', async context => {

@@ -153,3 +153,21 @@ test('a folder beside an unfinished restore stays, even if its name is like that
     assert.ok(disk.exists(`${folder}/only-copy`))
   }
 })
+
+test('a directory counts as empty with the files that systems leave, and keeps them', async () => {
+  const disk = new SimDisk()
+  const files = ['.DS_Store', '._notes', 'Thumbs.db', 'Desktop.ini', '.Trashes/old'].map(name => `/data/${name}`)
+  disk.makeDirectory('/data/.Trashes')
+  for (const path of files) disk.writeFile(path, Buffer.from('x'))
+  await restore(disk)
+  assert.deepEqual(
+    files.filter(path => disk.exists(path)),
+    files,
+  )
+})
+
+test('a partition whose topic is named like a file of macOS is data', async () => {
+  const disk = new SimDisk()
+  disk.makeDirectory('/data/._orders-0')
+  await assert.rejects(restore(disk), /is not empty: it has \._orders-0/)
+})
