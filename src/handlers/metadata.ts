@@ -6,6 +6,7 @@ import { inHashOrder } from '../config/java-text.js'
 import { INTERNAL_TOPICS, type TopicMaker } from '../controller/internal-topics.js'
 import { topicNameProblem } from '../controller/topic-name.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
+import { FOUNDING_TAG } from '../metadata/founding-tag.js'
 import type { BrokerRegistration, ClusterImage, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
@@ -24,6 +25,7 @@ export interface MetadataServices {
   readonly brokerId: number
   readonly clusterId: string
   readonly metadata: PublishedMetadata
+  readonly quorum: { readonly foundedMs: number | null }
   readonly config: () => BrokerConfig
   readonly topicMaker: Pick<TopicMaker, 'autoCreate'>
   readonly hasJustJoined: () => boolean
@@ -42,6 +44,7 @@ const LIBRDKAFKA = /^confluent-kafka-|rdkafka/
  *            new topic (Kafka returns UNKNOWN_TOPIC_OR_PARTITION and the client retries). The reported controller is a
  *            broker, which forwards admin requests. If all brokers are fenced, the response contains this one: see
  *            `brokersFor`. librdkafka may get the leader epoch -1 instead of 0: see `clearCachedEpochs`.
+ *            On request, a tagged field has the cluster's founding time.
  * Needs:     DESCRIBE on the topic; a request for all topics omits unauthorized ones. Auto-creation needs CREATE on the
  *            cluster or the topic.
  * Versions:  0 empty list = all topics, REPLICA_NOT_AVAILABLE for offline replicas, 1 null = all topics, racks,
@@ -68,7 +71,7 @@ export const metadata = handler(Metadata, async (services: MetadataServices, req
     const { host, port } = endpointOf(broker, listenerName)!
     return { nodeId: broker.id, host, port, rack: broker.rack }
   })
-  return {
+  const response = {
     throttleTimeMs: 0,
     brokers,
     clusterId,
@@ -77,6 +80,8 @@ export const metadata = handler(Metadata, async (services: MetadataServices, req
     clusterAuthorizedOperations: clusterOperations(permissions, request.includeClusterAuthorizedOperations),
     errorCode: ErrorCode.NONE,
   }
+  const foundedMs = FOUNDING_TAG.isIn(request) ? services.quorum.foundedMs : null
+  return foundedMs === null ? response : { ...response, ...FOUNDING_TAG.write(foundedMs) }
 })
 
 /**

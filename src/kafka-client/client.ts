@@ -68,9 +68,9 @@ export class Client implements Transport {
   }
 
   /** Reads the metadata of the named topics, or of all if `names` is null. Never creates a topic. */
-  async metadata(names: readonly string[] | null): Promise<ClusterMetadata> {
+  async metadata(names: readonly string[] | null, tag?: Tagged): Promise<ClusterMetadata> {
     const topics = names?.map(name => ({ name })) ?? null
-    const metadata = await this.toAny(Metadata, { topics, allowAutoTopicCreation: false })
+    const metadata = await this.toAny(Metadata, { topics, allowAutoTopicCreation: false, ...tag })
     this.#routes.brokers = new Map(metadata.brokers.map(broker => [broker.nodeId, broker]))
     return metadata
   }

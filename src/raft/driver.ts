@@ -221,6 +221,13 @@ export class RaftDriver implements MetadataLog {
     return this.#refusals.isMajorityGone(this.#raft.voters)
   }
 
+  /** The timestamp of the first record of the metadata log. Null if it is uncommitted, or unknown to this node. */
+  get foundedMs(): number | null {
+    const { spans, committedOffset } = this.#history.current
+    const [first] = spans
+    return first?.startOffset === 0 && first.isFromStart && committedOffset > 0 ? first.timeMs : null
+  }
+
   get highWatermark(): number {
     return this.#raft.highWatermark
   }

@@ -5,6 +5,12 @@
  */
 
 import { HttpError } from '../../base/http.js'
+import {
+  type ClusterIdentity,
+  type ClusterTraits,
+  findOtherCluster,
+  isOtherCluster,
+} from '../../kafka-client/cluster-identity.js'
 import { pause } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { HttpRequest } from '../http/route.js'
@@ -20,24 +26,36 @@ export function expectClusterName(request: HttpRequest, name: string | null = nu
 }
 
 /**
- * Checks the id. `ottla console` asks its brokers each time, because they may have been replaced. If they do not
- * respond, a change fails and a read continues.
+ * Checks the id and the traits. `ottla console` asks its brokers each time, because they may have been replaced. If
+ * they do not respond, a change fails and a read continues.
  */
 export async function expectClusterId(request: HttpRequest, context: ConsoleContext, isReading: boolean) {
   const expected = readExpected(request, 'id')
   if (expected === null) return
-  const matches = readClusterId(context).then(id => id === expected)
+  const matches = servesCluster(context, { clusterId: expected, traits: readExpectedTraits(request) })
   const mayContinue = isReading
     ? Promise.race([matches.catch(() => true), pause(READ_WAIT_MS).then(() => true)])
     : matches
   if (!(await mayContinue)) throw otherCluster()
 }
 
-async function readClusterId({ node, client }: ConsoleContext): Promise<string | null> {
-  return node === null ? (await client.metadata([])).clusterId : node.clusterId
+async function servesCluster({ node, client }: ConsoleContext, expected: ClusterIdentity): Promise<boolean> {
+  if (node === null) return (await findOtherCluster(client, expected)) === null
+  return !isOtherCluster(expected, { clusterId: node.clusterId, traits: traitsOfNode(node) })
 }
 
-function readExpected(request: HttpRequest, field: 'name' | 'id'): string | null {
+export function traitsOfNode({ parts }: NonNullable<ConsoleContext['node']>): ClusterTraits {
+  const foundedMs = parts?.quorum.foundedMs ?? null
+  return foundedMs === null ? {} : { foundedMs }
+}
+
+function readExpectedTraits(request: HttpRequest): ClusterTraits {
+  const foundedMs = readExpected(request, 'foundedMs')
+  const offsetsTopicId = readExpected(request, 'offsetsTopicId')
+  return { ...(foundedMs && { foundedMs: Number(foundedMs) }), ...(offsetsTopicId && { offsetsTopicId }) }
+}
+
+function readExpected(request: HttpRequest, field: 'name' | 'id' | keyof ClusterTraits): string | null {
   return new URLSearchParams(request.header('ottla-cluster')).get(field)
 }
 

@@ -1,5 +1,6 @@
 /** Makes one backup. It builds on the newest backup in the destination, and on uploads of interrupted runs. */
 import type { Client } from '../../kafka-client/client.js'
+import { type ClusterIdentity, readIdentity } from '../../kafka-client/cluster-identity.js'
 import { Failure } from '../../kafka-client/failure.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
@@ -36,18 +37,18 @@ export interface BackupOptions extends SavedSelection, Acceptances {
 }
 
 interface RunOptions extends BackupOptions {
-  readonly clusterId: string
+  readonly cluster: ClusterIdentity
   /** Whether another lease already protects the objects of all backups. */
   readonly isGuarded: boolean
 }
 
 export async function backUp(client: Client, store: ObjectStore, options: BackupOptions): Promise<BackupManifest> {
-  const clusterId = (await client.metadata([])).clusterId ?? ''
+  const cluster = await readIdentity(client)
   for (let count = 1; count <= RUNS_MAX; count++) {
     // An attempt fails if a concurrent backup supersedes the backup that it builds on. After two such failures, take a
     // lease that protects all existing backups from pruning.
     const guard = count < GUARDED_RUN ? null : await Lease.take(store, options.signal, options.wallTime, GUARD_TERMS)
-    const running = runOnce(client, store, { ...options, clusterId, isGuarded: guard !== null })
+    const running = runOnce(client, store, { ...options, cluster, isGuarded: guard !== null })
     const { manifest, isBehind } = await running.finally(() => guard?.end())
     if (manifest === null) continue
     if (!isBehind) return manifest
@@ -59,10 +60,11 @@ export async function backUp(client: Client, store: ObjectStore, options: Backup
 
 /** Makes one attempt at a backup. The manifest is null if a concurrent backup has replaced its base. */
 async function runOnce(client: Client, store: ObjectStore, options: RunOptions) {
-  const { clusterId, isGuarded, topics, exclude, without, signal, wallTime } = options
+  const { cluster, isGuarded, topics, exclude, without, signal, wallTime } = options
   const selection = { topics, exclude, without }
-  const chain = new Chain(store, clusterId, options.takesOver, signal)
+  const chain = new Chain(store, cluster, options.takesOver, signal)
   const { sequence, base: previous, fullSequence, repairs, notes } = await chain.findHead(selection)
+  const clusterId = cluster.clusterId ?? ''
   const wanted = { clusterId, selection, fullSequence, base: options.isFull ? null : (previous?.id ?? null) }
   const progress = await findInterruptedRuns(store, wanted, signal)
   const base = progress.base === null ? null : previous
@@ -85,7 +87,19 @@ async function runOnce(client: Client, store: ObjectStore, options: RunOptions) 
     const { markName } = options
     const mark = base === null || markName === undefined ? 'unknown' : await findMark(client, markName, base)
     const generation = Math.max(previous?.fullSequence ?? 0, ...repairs.map(one => one.fullSequence))
-    const run = new BackupRun({ client, options, chain, lease, report, start, from, previous, generation, mark })
+    const run = new BackupRun({
+      client,
+      cluster,
+      options,
+      chain,
+      lease,
+      report,
+      start,
+      from,
+      previous,
+      generation,
+      mark,
+    })
     return { manifest: await run.complete(), isBehind: run.isBehind }
   } finally {
     await lease.end(progress.replaced)

@@ -3,6 +3,12 @@
 import { HttpError } from '../../base/http.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
+import {
+  type ClusterIdentity,
+  type ClusterTraits,
+  isOtherCluster,
+  readIdentity,
+} from '../../kafka-client/cluster-identity.js'
 import { Failure } from '../../kafka-client/failure.js'
 import type { Report } from '../transfer/report.js'
 import type { SavedTopic } from '../transfer/saved.js'
@@ -18,7 +24,7 @@ import { startOffsetsOf } from './format/read-batches.js'
 import type { RunStart } from './format/receipt.js'
 import { IndexWriter } from './index-writer.js'
 import type { Lease } from './lease.js'
-import type { MarkState } from './mark.js'
+import { fetchMarks, type MarkState } from './mark.js'
 import { OBJECT_BYTES, ObjectWriter } from './object-writer.js'
 import { addedTo, reportMirroredCommits, savedGroups, savedTopics } from './saved-state.js'
 import { reportAbsentTopics } from './source/absent-topics.js'
@@ -36,6 +42,8 @@ const SEQUENCE_LEADS = [2, 20, 200, 2000]
 
 export interface RunParts {
   readonly client: Client
+  /** The cluster as it was when the backup began. */
+  readonly cluster: ClusterIdentity
   readonly options: BackupOptions
   readonly chain: Chain
   readonly lease: Lease
@@ -158,15 +166,15 @@ export class BackupRun {
    * again afterwards: at least one of the two then sees the other.
    */
   async #publish(contents: Contents, firstSequence: number): Promise<BackupManifest | null> {
-    const { client, options, chain, lease, start, from } = this.#parts
+    const { options, chain, lease, from } = this.#parts
     const added = addedTo(contents.topics, [...from.objects, ...this.#writer.objects])
     const index = await new IndexWriter(lease, startOffsetsOf(contents.topics)).write(from.index, added)
     await from.expectObjects()
-    if (((await client.metadata([])).clusterId ?? '') !== start.clusterId) throw new Failure('the cluster was replaced')
+    const clusterTraits = await this.#confirmCluster()
     for (let count = 0, sequence = firstSequence; ; count++) {
       const fullSequence = options.isFull ? sequence : this.#parts.generation
       const place = { id: lease.idAt(sequence), completedMs: options.wallTime(), fullSequence }
-      const manifest = this.#withOmissions({ ...place, ...contents, ...index })
+      const manifest = this.#withOmissions({ ...place, ...contents, clusterTraits, ...index })
       await lease.publish(manifest)
       const concurrent = await chain.findConcurrent(sequence - 1, manifest.id)
       if (!options.isFull) return this.#isReplaced(concurrent) ? null : manifest
@@ -176,6 +184,18 @@ export class BackupRun {
       this.isBehind = true
       sequence = concurrent[0]!.sequence + lead
     }
+  }
+
+  /** Rejects if another cluster has taken the address during the backup. Resolves with the traits to save. */
+  async #confirmCluster(): Promise<ClusterTraits> {
+    const { client, cluster, options } = this.#parts
+    // A Kafka cluster is recognized by its `__consumer_offsets`. If our mark is going to create that topic, let the
+    // lookup of the mark create it now, so that the first manifest has its id too.
+    if (cluster.traits?.offsetsTopicId === null && options.markName !== undefined)
+      await fetchMarks(client, options.markName)
+    const current = await readIdentity(client)
+    if (isOtherCluster(cluster, current)) throw new Failure('the cluster was replaced')
+    return { ...cluster.traits, ...current.traits }
   }
 
   #withOmissions(manifest: BackupManifest): BackupManifest {

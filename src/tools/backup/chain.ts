@@ -10,11 +10,13 @@
  * a full backup covers only some topics, the next backup with more topics copies those topics again.
  */
 import { sortedBy } from '../../base/lists.js'
+import { type ClusterIdentity, isOtherCluster, nameOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { type ObjectStore, StoreFailure } from '../../object-store/object-store.js'
 import { covers, selectionOf } from './coverage.js'
 import { isDamage } from './format/document.js'
 import { type BackupName, sequenceOf } from './format/keys.js'
 import { type BackupManifest, findBackup, listSequences, readManifest, type SavedSelection } from './format/manifest.js'
+import { savedIdentityOf } from './saved-identity.js'
 
 /** The maximum number of manifests to read when searching for a backup that covers more topics. */
 export const SEARCHED_BACKUPS_MAX = 1000
@@ -79,13 +81,13 @@ export async function readEntries(
 /** Searches the backups of a destination. Searches reject if the newest backup is of another cluster. */
 export class Chain {
   readonly #store: ObjectStore
-  readonly #clusterId: string
+  readonly #cluster: ClusterIdentity
   readonly #takesOver: boolean
   readonly #signal: AbortSignal
 
-  constructor(store: ObjectStore, clusterId: string, takesOver: boolean, signal: AbortSignal) {
+  constructor(store: ObjectStore, cluster: ClusterIdentity, takesOver: boolean, signal: AbortSignal) {
     this.#store = store
-    this.#clusterId = clusterId
+    this.#cluster = cluster
     this.#takesOver = takesOver
     this.#signal = signal
   }
@@ -107,7 +109,7 @@ export class Chain {
       if (newest === null) this.#expectOwn(manifest)
       // Do not look past a damaged manifest (`notes` is then not empty). It may belong to a `--full` backup, and we
       // must not build on backups from before that.
-      if (manifest.clusterId !== this.#clusterId || notes.length > 0 || passed.length === SEARCHED_BACKUPS_MAX) break
+      if (!this.#isOwn(manifest) || notes.length > 0 || passed.length === SEARCHED_BACKUPS_MAX) break
       if (covers(selectionOf(manifest), selection)) {
         return { sequence, base: manifest, fullSequence: manifest.fullSequence ?? 0, repairs: after(manifest), notes }
       }
@@ -130,17 +132,22 @@ export class Chain {
     for await (const { name, manifest } of readChain(this.#store, this.#signal, filter)) {
       const found = manifest instanceof StoreFailure ? null : manifest
       if (found !== null && concurrent.length === 0) this.#expectOwn(found)
-      const isOwn = found?.clusterId === this.#clusterId
+      const isOwn = found !== null && this.#isOwn(found)
       const fullSequence = isOwn ? (found.fullSequence ?? 0) : -1
       concurrent.push({ sequence: sequenceOf(name.id), timeMs: name.timeMs, fullSequence })
     }
     return concurrent
   }
 
-  #expectOwn({ clusterId }: BackupManifest): void {
-    if (clusterId === this.#clusterId || this.#takesOver) return
+  #isOwn(manifest: BackupManifest): boolean {
+    return !isOtherCluster(savedIdentityOf(manifest), this.#cluster)
+  }
+
+  #expectOwn(manifest: BackupManifest): void {
+    if (this.#takesOver || this.#isOwn(manifest)) return
+    const own = nameOtherCluster(manifest, this.#cluster)
     throw new OtherClusterError(
-      `${this.#store.url} has the backups of cluster ${clusterId}, but this is cluster ${this.#clusterId}. ` +
+      `${this.#store.url} has the backups of cluster ${manifest.clusterId}, but this is cluster ${own}. ` +
         'Choose another destination, or add --take-over if this cluster replaces that one',
     )
   }

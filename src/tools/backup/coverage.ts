@@ -6,6 +6,7 @@ import { abridged } from '../../runtime/text.js'
 import type { SavedGroup, SavedPartition } from '../transfer/saved.js'
 import { isSelected, matches } from '../transfer/source/selection.js'
 import type { BackupManifest, SavedSelection } from './format/manifest.js'
+import { areOfDifferentClusters } from './saved-identity.js'
 
 const NAMES_SHOWN_MAX = 10
 const EVERYTHING: SavedSelection = { topics: [], exclude: [], without: [] }
@@ -80,9 +81,10 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
     newer.selection === undefined
       ? newer.notes.includes(`Topic '${name}' was deleted.`)
       : isSelected(selection, name) && !refused.has(name) && !mayLackTopic(name)
+  const isOfOtherCluster = areOfDifferentClusters(older, newer)
   const ofTopics = older.topics.flatMap(({ name, id, partitions }) => {
     const topic = newerTopics.get(name)
-    if (newer.clusterId !== older.clusterId) {
+    if (isOfOtherCluster) {
       // The backups are from different clusters. The newer one has all of this topic's data only if each partition
       // reaches at least the old end offset.
       const isShorter = partitions.some((old, at) => (topic?.partitions[at]?.endOffset ?? -1) < old.endOffset)

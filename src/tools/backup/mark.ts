@@ -39,8 +39,13 @@ export type MarkState = 'found' | 'missing' | 'unknown'
 
 /** Looks for the group offsets ("mark") that a backup committed. Finding them rules out a cluster rollback. */
 export async function findMark(client: Client, name: string, { completedMs }: BackupManifest): Promise<MarkState> {
-  const group = await fetchOffsets(client, backupGroupOf(name)).catch(nullIfFailure)
+  const group = await fetchMarks(client, name)
   if (group === null) return 'unknown'
   const texts = unique(group.topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
   return texts.some(text => decodeBackupMark(text)?.completedMs === completedMs) ? 'found' : 'missing'
+}
+
+/** Reads the offsets of a backup's group. Resolves with null if they cannot be read. */
+export function fetchMarks(client: Client, name: string) {
+  return fetchOffsets(client, backupGroupOf(name)).catch(nullIfFailure)
 }

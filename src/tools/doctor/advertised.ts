@@ -3,6 +3,7 @@
 import type { MetadataResponse } from '#protocol/messages/metadata.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { isLocal } from '../../kafka-client/address.js'
+import { identityOf, isOtherCluster, nameOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { addressText } from '../../runtime/host-addresses.js'
 import { datesFinding } from './certificate.js'
 import type { Visit } from './client.js'
@@ -42,9 +43,10 @@ export async function visitBroker(broker: Advertised, bootstrap: BrokerLink, vis
     if (id !== undefined) return misdirected(broker, bootstrap, id, link.problem)
     return { nodeId, link: null, options: null, findings: [{ ...link, problem: `${says(broker)} ${link.problem}` }] }
   }
-  const { clusterId, brokers } = bootstrap.metadata
-  if (link.metadata.clusterId !== clusterId) {
-    const why = `That address leads to another cluster, ${link.metadata.clusterId}.`
+  const { brokers } = bootstrap.metadata
+  const [known, reached] = [identityOf(bootstrap.metadata), identityOf(link.metadata)]
+  if (isOtherCluster(known, reached)) {
+    const why = `That address leads to another cluster, ${nameOtherCluster(known, reached)}.`
     return misdirected(broker, bootstrap, 'advertised-elsewhere', why)
   }
   const read = await brokerOptions(link, nodeId)

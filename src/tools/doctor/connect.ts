@@ -1,6 +1,8 @@
 /** Connects as a client does, step by step, and explains the step that fails. */
 
-import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
+import { Metadata } from '#protocol/messages/metadata.js'
+import type { ClusterMetadata } from '../../kafka-client/client.js'
+import { FOUNDING_TAG } from '../../metadata/founding-tag.js'
 import { SaslConnection } from '../../peers/sasl-connection.js'
 import { UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'
@@ -17,7 +19,7 @@ import type { Resolved } from './probe.js'
 export interface BrokerLink extends Resolved {
   readonly peer: VersionedPeer
   /** The broker's Metadata response, without topics. */
-  readonly metadata: MetadataResponse
+  readonly metadata: ClusterMetadata
 }
 
 /** The first Metadata version that can disable automatic topic creation. */
@@ -72,7 +74,8 @@ async function logIn(
     const options = { ...target, clientId, connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs }
     const peer = await VersionedPeer.connect({ ...network, connect: async () => connection }, clock, options)
     stage = 'metadata'
-    const metadata = await peer.send(Metadata, METADATA_VERSION_MIN, { topics: [], allowAutoTopicCreation: false })
+    const request = { topics: [], allowAutoTopicCreation: false, ...FOUNDING_TAG.request }
+    const metadata = await peer.send(Metadata, METADATA_VERSION_MIN, request)
     return { ...target, peer, metadata }
   } catch (error) {
     connection.destroy()

@@ -4,6 +4,7 @@ import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { batches, sortedBy } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { Client } from '../../kafka-client/client.js'
+import { identityOf, isOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import { HEALTH_TAG } from '../../replication/private-tags.js'
@@ -163,7 +164,7 @@ class Examination {
     if (first === undefined) return abridged(addresses.map(addressText))
     this.#bootstrap = first
     const { clusterId } = first.metadata
-    const same = links.filter(({ metadata }) => metadata.clusterId === clusterId)
+    const same = links.filter(({ metadata }) => !isOtherCluster(identityOf(first.metadata), identityOf(metadata)))
     if (same.length < links.length) {
       const targets = links.map(link => `${addressText(link)} to ${link.metadata.clusterId}`)
       this.findings.push(

@@ -1,8 +1,10 @@
 import { setMaxListeners } from 'node:events'
+import { findOtherCluster, nameOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { Failure, isOutage } from '../../kafka-client/failure.js'
 import { runMirror } from './mirror.js'
+import { sourceIdentityOf } from './source-identity.js'
 import { describeStatus, getWriter } from './status.js'
-import type { MirrorOrigin } from './target/state.js'
+import type { MirrorState } from './target/state.js'
 import type { StateReader } from './target/state-log.js'
 import type { MirrorSource, PromotionJob } from './types.js'
 
@@ -35,7 +37,7 @@ export async function catchUp(job: PromotionJob, reader: StateReader, waitMs: nu
       const isCutOff =
         heard.number !== (own?.afterHeartbeat ?? heartbeat?.number) && !values.heartbeat?.isSourceReachable
       if (isCutOff || (isSilent && own === null)) {
-        const source = await reachSource(job, origin, isCutOff)
+        const source = await reachSource(job, reader.state, isCutOff)
         if (source === null) return false
         if (own === null) {
           if (origin.readsRegistry && source.registry === null) {
@@ -58,17 +60,17 @@ export async function catchUp(job: PromotionJob, reader: StateReader, waitMs: nu
 }
 
 /** Connects to the source. Resolves with null if it is gone. Rejects if it may only be that the login is missing. */
-async function reachSource(job: PromotionJob, origin: MirrorOrigin, isCutOff: boolean): Promise<MirrorSource | null> {
-  const source = await job.openSource(origin.settings.source)
+async function reachSource(job: PromotionJob, state: MirrorState, isCutOff: boolean): Promise<MirrorSource | null> {
+  const source = await job.openSource(state.values.origin!.settings.source)
+  const known = sourceIdentityOf(state)
   const answered = new AbortController()
   try {
     // A source that hangs would take the whole timeout, although the mirror has given it up already.
-    const answer = source.client.metadata([])
-    const metadata = await (isCutOff ? Promise.race([answer, job.clock.pause(SILENCE_MS, answered.signal)]) : answer)
-    if (metadata === undefined) throw new Failure(`no response within ${SILENCE_MS / 1000} s`)
-    const { clusterId } = metadata
-    if (clusterId === origin.clusterId) return source
-    job.say('note', `Another cluster (${clusterId}) answers at ${source.client.address}.`)
+    const answer = findOtherCluster(source.client, known)
+    const other = await (isCutOff ? Promise.race([answer, job.clock.pause(SILENCE_MS, answered.signal)]) : answer)
+    if (other === undefined) throw new Failure(`no response within ${SILENCE_MS / 1000} s`)
+    if (other === null) return source
+    job.say('note', `Another cluster (${nameOtherCluster(known, other)}) answers at ${source.client.address}.`)
   } catch (error) {
     if (!(error instanceof Failure)) throw error
     const [reason, loginHint] = error.message.split('. If the listener')

@@ -5,8 +5,9 @@ import { sharedRuns } from '../../base/waits.js'
 import type { CopyWriter } from '../../config/copy-writer.js'
 import { mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
+import type { ClusterIdentity } from '../../kafka-client/cluster-identity.js'
 import { claimCopies, createCopy, newCopyWriter, requireCopySupport } from '../../kafka-client/copies/copy-topics.js'
-import { Failure, hasCode, isOutage, nullIfFailure, Status, usage } from '../../kafka-client/failure.js'
+import { Failure, hasCode, isOutage, nullIfFailure, Status } from '../../kafka-client/failure.js'
 import { isSelected } from '../transfer/source/selection.js'
 import { describeTarget } from '../transfer/topic-options.js'
 import { Checkpointer } from './checkpoints.js'
@@ -15,6 +16,7 @@ import { commitMark, reportStatus } from './reporter.js'
 import { SchemaFollower } from './schema-follower.js'
 import { MirrorSession } from './session.js'
 import { followAcls, SettingsFollower } from './settings-follower.js'
+import { chooseSchemaLabel, expectSource, expectTwoClusters, identifySource } from './source-identity.js'
 import { findWriter } from './status.js'
 import { GroupWriter } from './target/group-writer.js'
 import { findCopies, MirrorTarget } from './target/mirror-target.js'
@@ -41,30 +43,15 @@ const STATE_TOPIC_OPTIONS = new Map([
 
 /** Mirrors until the job's signal aborts. Rejects if another writer takes over, or if the job cannot work. */
 export async function runMirror(job: MirrorJob): Promise<void> {
-  await requireCopySupport(job.target)
-  await new Mirror(job, await identifySource(job)).run()
-}
+  const { name, source, target } = job
+  await requireCopySupport(target)
 
-/** Resolves with the id of the source. It checks that before the claim, so that a mistake stops no running mirror. */
-async function identifySource({ name, source, target }: MirrorJob): Promise<string | null> {
+  // Check the source before the claim, so that a mistake stops no running mirror.
   const writer = await findWriter(target, name)
   expectNotPromoted(name, writer)
-  const { clusterId } = await source.client.metadata([])
-  if (clusterId === (await target.metadata([])).clusterId && (await sharesBroker(source.client, target))) {
-    throw usage('the source and the target are the same cluster')
-  }
-  const origin = writer && (await new StateReader(target, name).catchUp()).values.origin
-  if (!origin || origin.clusterId === clusterId) return clusterId
-  throw new Failure(
-    `mirror '${name}' follows cluster ${origin.clusterId} (${origin.settings.source}), but this source is cluster ` +
-      `${clusterId}. Give a second mirror its own --name`,
-  )
-}
-
-/** Images and test brokers have fixed cluster ids, so an equal id alone does not show that two clusters are one. */
-async function sharesBroker(...clients: MirrorJob['target'][]): Promise<boolean> {
-  const [first, second] = await Promise.all(clients.map(async client => (await client.metadata([])).brokers))
-  return first!.some(({ host, port }) => second!.some(other => other.host === host && other.port === port))
+  await expectTwoClusters(source.client, target)
+  const state = writer ? await new StateReader(target, name).catchUp() : null
+  await new Mirror(job, await identifySource(job, state)).run()
 }
 
 function expectNotPromoted(name: string, writer: CopyWriter | null | undefined): void {
@@ -86,15 +73,15 @@ function fenced(message: string): Failure {
 
 class Mirror {
   readonly #job: MirrorJob
-  readonly #clusterId: string | null
+  readonly #source: ClusterIdentity
   readonly #toldProblems = new Set<string>()
   /** The last claim that has succeeded. All claims of this process have the same nonce. */
   #writer: CopyWriter | null = null
   readonly #nonce: string
 
-  constructor(job: MirrorJob, clusterId: string | null) {
+  constructor(job: MirrorJob, source: ClusterIdentity) {
     this.#job = job
-    this.#clusterId = clusterId
+    this.#source = source
     this.#nonce = newCopyWriter('mirror', job.name, null).nonce
   }
 
@@ -180,8 +167,13 @@ class Mirror {
 
   async #startTasks(session: MirrorSession): Promise<void> {
     const { job, target } = session
-    const { startedMs = job.clock.wallTime(), clusterId = this.#clusterId } = target.state.values.origin ?? {}
-    const origin = { clusterId, settings: job.settings, startedMs, readsRegistry: job.source.registry !== null }
+    const first = target.state.values.origin ?? {
+      clusterId: this.#source.clusterId,
+      traits: this.#source.traits,
+      schemaLabel: await chooseSchemaLabel(job, this.#source),
+      startedMs: job.clock.wallTime(),
+    }
+    const origin = { ...first, settings: job.settings, readsRegistry: job.source.registry !== null }
     await target.update(() => ({ origin }))
     await release(target, 'wait')
     // Ask the target again which transactions are open. `release` has just appended batches to the mirrored topics, and
@@ -201,8 +193,9 @@ class Mirror {
     const settings = new SettingsFollower(session, topics, syncAcls)
     const copiesSchemas = job.settings.copiesSchemas && isSelected(job.settings.selection, SCHEMAS_TOPIC)
     const note = (text: string) => job.say('note', text)
+    const confirmLabel = () => expectSource(session).then(() => origin.schemaLabel ?? origin.clusterId)
     const schemas = copiesSchemas
-      ? new SchemaFollower(job.source, target.client, session.signal, job.clock, note)
+      ? new SchemaFollower(job.source, target.client, session.signal, job.clock, note, confirmLabel)
       : null
     const syncSchemas = sharedRuns(async () =>
       session.report('schemas', 'schemas-not-copied', (await schemas?.sync()) ?? []),
@@ -222,8 +215,8 @@ class Mirror {
     session.repeat('Old records are not deleted', 1000, () => target.followStartOffsets().then(() => target.trim()))
     // The other tasks also wait for the target, so their silence says nothing about the source.
     session.repeat('The source is not watched', 1000, async () => {
-      const answer = await job.source.client.metadata([]).catch(nullIfFailure)
-      if (answer?.clusterId === clusterId) session.sourceSeenAt = job.clock.now()
+      const isSeen = await expectSource(session).then(() => true, nullIfFailure)
+      if (isSeen) session.sourceSeenAt = job.clock.now()
     })
     session.repeat('The target is not watched', 1000, () => session.endOnFailure(watch.check()))
     session.repeat('The status is not stored', 500, report)

@@ -27,7 +27,8 @@ export class SchemaFollower {
   readonly #reader: SchemasReader
   readonly #poller: RegistryPoller | null
   #writer: SchemasWriter | null = null
-  #origin: string | null = null
+  /** Resolves with the label of this source's schemas in the target. Rejects if the source was replaced. */
+  readonly #confirmLabel: () => Promise<string | null>
   /** The source's last refusal to serve `_schemas`. The reason is null if the user has never been able to see it. */
   #refusal: { readonly reason: string | null; readonly atMs: number } | null = null
   /** The state of the source at the last merge. */
@@ -44,7 +45,9 @@ export class SchemaFollower {
     signal: AbortSignal,
     clock: JobClock,
     note: (text: string) => void = () => {},
+    confirmLabel = async () => (await source.client.metadata([])).clusterId,
   ) {
+    this.#confirmLabel = confirmLabel
     this.#clock = clock
     this.#note = note
     this.#source = source.client
@@ -114,20 +117,20 @@ export class SchemaFollower {
   }
 
   async #write(state: RegistryState): Promise<void> {
-    this.#origin ??= (await this.#source.metadata([])).clusterId ?? 'unknown'
+    const origin = (await this.#confirmLabel()) ?? 'unknown'
     this.#writer ??= await openSchemasWriter(this.#target, this.#clock, this.#signal)
     const { reader } = this.#writer
     // `write` calls the callback below again after each batch, so the same note can come up several times.
     const notes = new Set<string>()
     await this.#writer.write(() => {
       if (reader.revision === this.#settledRevision) return []
-      const isMirrored = (record: RegistryRecord) => reader.findOrigin(record) === this.#origin
+      const isMirrored = (record: RegistryRecord) => reader.findOrigin(record) === origin
       const changes = planSchemaChanges(state, reader.log.state, isMirrored, state === this.#reader.log.state)
       this.#problems = limitProblems(changes.problems, 'schemas')
       for (const note of changes.notes) notes.add(note)
       if (changes.records.length === 0) this.#settledRevision = reader.revision
       return changes.records
-    }, this.#origin)
+    }, origin)
     for (const note of notes) this.#note(note)
   }
 }

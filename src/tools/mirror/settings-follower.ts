@@ -3,6 +3,7 @@ import type { JobClock } from '../transfer/clock.js'
 import { syncAcls } from './acl-follower.js'
 import { findEarlyDeletions } from './retention-check.js'
 import type { MirrorSession } from './session.js'
+import { expectSource } from './source-identity.js'
 import { syncGroupOptions } from './target/options.js'
 import type { TopicFollower } from './topic-follower.js'
 
@@ -48,6 +49,7 @@ export class SettingsFollower {
     await this.#topics.syncOptions()
     this.#session.problems.set('retention', await findEarlyDeletions(this.#session))
     if (job.settings.copiesGroups) {
+      await expectSource(this.#session)
       this.#session.report('group options', 'configs-not-copied', await syncGroupOptions(job.source.client, target))
     }
     await this.#syncAcls()
@@ -59,6 +61,8 @@ export class SettingsFollower {
 export async function followAcls(session: MirrorSession): Promise<void> {
   const { job, target } = session
   if (!job.settings.copiesAcls) return
+  // A wiped source has no ACLs, and following it would delete those of the target.
+  await expectSource(session)
   const remember = (acls: string[]) => session.endOnFailure(target.update(() => ({ acls })))
   const own = target.state.values.acls ?? []
   const problems = await syncAcls(job.source.client, target.client, job.settings.selection, own, remember)

@@ -7,9 +7,10 @@ import { sharedRuns } from '../../base/waits.js'
 import { configResource } from '../../kafka-client/admin/configs.js'
 import { createPartitions, SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { ClusterMetadata } from '../../kafka-client/client.js'
+import { type ClusterIdentity, identityOf, readIdentifyingMetadata } from '../../kafka-client/cluster-identity.js'
 import { createCopy } from '../../kafka-client/copies/copy-topics.js'
 import { upgradeLegacyBatches } from '../../kafka-client/copies/legacy-batches.js'
-import { Failure, fallback, hasCode, isOutage, refusal, Status } from '../../kafka-client/failure.js'
+import { Failure, fallback, hasCode, isOutage, refusal } from '../../kafka-client/failure.js'
 import { nameOf } from '../../kafka-client/partitions.js'
 import type { JobClock } from '../transfer/clock.js'
 import { allowsGaps, partitionOf, Report } from '../transfer/report.js'
@@ -20,6 +21,7 @@ import { TopicWitnesses } from '../transfer/source/topic-witnesses.js'
 import { describeTarget, planTopic, type TargetCluster } from '../transfer/topic-options.js'
 import type { MirrorSession } from './session.js'
 import { SourceLog } from './source/source-log.js'
+import { expectSource } from './source-identity.js'
 import { type Copy, copyIds } from './target/mirror-target.js'
 import { changeOptions } from './target/options.js'
 import { readStaged } from './target/staging.js'
@@ -213,17 +215,28 @@ export class TopicFollower {
 
   /** Lists the topics on several brokers, and believes the one that knows most about each. */
   async #list(): Promise<void> {
-    const { job, target } = this.#session
-    const { clusterId, topics } = await job.source.client.metadata(null)
-    if (clusterId !== target.state.values.origin!.clusterId) {
+    const { job } = this.#session
+    const metadata = await readIdentifyingMetadata(job.source.client, null)
+    const seen = identityOf(metadata)
+    await expectSource(this.#session, seen).catch(error => {
       for (const log of this.#session.logs) if (log.stage.name !== 'absent') log.setLeader(null, -1, this.#clock.now())
-      throw new Failure(`another cluster (${clusterId}) answers at ${job.source.client.address}`, Status.UNREACHABLE)
-    }
+      throw error
+    })
+    await this.#learnTraits(seen)
     this.#session.sourceSeenAt = this.#listedAt = this.#clock.now()
-    const all = [...topics, ...(await new TopicWitnesses(job.source.client).listTopics())]
+    const all = [...metadata.topics, ...(await new TopicWitnesses(job.source.client).listTopics())]
     const age = ({ partitions }: TopicMetadata) => partitions.reduce((total, one) => total + one.leaderEpoch + 2, 0)
     const newest = (views: TopicMetadata[]) => views.reduce((best, one) => (age(one) > age(best) ? one : best))
     this.listed = new Map([...groupBy(all, ({ name }) => name ?? '')].map(([name, views]) => [name, newest(views)]))
+  }
+
+  /** The source gets new traits with its first consumer group, or with an upgrade. */
+  async #learnTraits(seen: ClusterIdentity): Promise<void> {
+    const { target } = this.#session
+    const origin = target.state.values.origin!
+    const traits = { ...origin.traits, ...seen.traits }
+    if (isDeepStrictEqual(traits, origin.traits ?? {})) return
+    await this.#session.endOnFailure(target.update(() => ({ origin: { ...origin, traits } })))
   }
 
   /** A topic's id is unknown if the state was lost, or if the source had no topic ids before an upgrade. */

@@ -13,6 +13,7 @@ import { type BackupName, isNamedBy } from '../backup/format/keys.js'
 import { type BackupManifest, listSequences } from '../backup/format/manifest.js'
 import { ahead } from '../backup/format/read-batches.js'
 import { type ChosenBackup, describeBackup, isWider } from '../backup/restore/choice.js'
+import { areOfDifferentClusters } from '../backup/saved-identity.js'
 import type { SavedTopic } from '../transfer/saved.js'
 import { isSelected, matches } from '../transfer/source/selection.js'
 import type { TopicRestoreJob } from './job.js'
@@ -118,7 +119,7 @@ export class BackupFinder {
     const warnings = new Map<string, string>()
     for await (const entry of earlier) {
       const { manifest } = entry
-      if (manifest.clusterId !== newest.manifest.clusterId) break
+      if (areOfDifferentClusters(manifest, newest.manifest)) break
       const older = { ...manifest, topics: selectTopics(manifest, this.#search) }
       // A backup with --topics may have only some of the topics that match a wildcard.
       if (!hasSeenAll && this.#hasAll(older) && isWider(older, chosen.manifest, this.#search.selection)) {

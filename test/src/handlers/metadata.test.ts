@@ -25,6 +25,7 @@ function begin(options: Readonly<Record<string, string>> = {}, brokers: readonly
     config: cluster.config,
     topicMaker,
     hasJustJoined: (): boolean => false,
+    quorum: { foundedMs: null },
   }
   const ask = (request: Request, callOptions?: CallOptions) => call(Metadata, metadata, services, request, callOptions)
   return { cluster, services, ask }

@@ -14,11 +14,11 @@ beforeEach(() => {
 
 test('a tab names its cluster in a change, and sends nothing after a refusal', async () => {
   await load('/api/session', { clusterName: 'staging' })
-  await load('/api/cluster', { name: 'staging', id: 'a' })
+  await load('/api/cluster', { name: 'staging', id: 'a', traits: { foundedMs: 7, offsetsTopicId: null } })
   await load('/api/session', { clusterName: 'staging' })
   const refused = assert.rejects(api('DELETE', '/api/topic'), { status: 412 })
   const request = takeRequest()
-  assert.equal(request.headers.get('ottla-cluster'), 'name=staging&id=a')
+  assert.equal(request.headers.get('ottla-cluster'), 'name=staging&id=a&foundedMs=7')
   await request.respond({}, 412)
   await refused
   await assert.rejects(get('/api/topics'), /Reload/)

@@ -35,8 +35,7 @@ export async function verifyAgainst(
   const comparison = await compareBackup(client, store, manifest, { signal, onProgress, allowGaps }).catch(error => {
     throw signal.aborted ? signal.reason : error
   })
-  const { wrong, changed, isComplete, records, clusterId } = comparison
-  const isSource = clusterId === manifest.clusterId
+  const { wrong, changed, isComplete, records, clusterId, isSource } = comparison
   const cluster = `${isSource ? 'its source' : `another cluster, ${clusterId},`} at ${client.address}`
   await session.show({ ...data, comparison }, [
     ...lines,

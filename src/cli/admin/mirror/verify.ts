@@ -1,7 +1,8 @@
 /** `ottla mirror verify`: compares the target of a mirror with its source. */
-import { Failure, usage } from '../../../kafka-client/failure.js'
+import { Failure } from '../../../kafka-client/failure.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { now, REAL_TIME, wallTime } from '../../../runtime/node/real-time.js'
+import { expectTwoClusters } from '../../../tools/mirror/source-identity.js'
 import { describeStatus, getWriter } from '../../../tools/mirror/status.js'
 import { StateReader } from '../../../tools/mirror/target/state-log.js'
 import type { MirrorSettings } from '../../../tools/mirror/types.js'
@@ -63,9 +64,8 @@ export async function verify(session: AdminSession, options: Options, addresses:
     const source = await connector.open(origin.settings.source)
     // Closing the clients ends the requests in progress.
     signal.addEventListener('abort', () => [source.client, target].map(one => one.close()))
-    const { clusterId } = await source.client.metadata([]).catch(blameSource)
-    if (clusterId === (await target.metadata([])).clusterId)
-      throw usage('the source and the target are the same cluster')
+    await source.client.metadata([]).catch(blameSource)
+    await expectTwoClusters(source.client, target)
     terminal.progress('Waiting until the target has what the source has now')
     const comparison = await verifyMirror({
       ...scope,

@@ -6,11 +6,13 @@
  * the backup format and the matching of --topics. docs/internals/backup-design.md lists the rules.
  */
 import type { Client } from '../../../kafka-client/client.js'
+import { isOtherCluster, readIdentity } from '../../../kafka-client/cluster-identity.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import { type Comparison, Findings } from '../../transfer/compare/findings.js'
 import { KEYS_MAX } from '../../transfer/compare/log-comparison.js'
 import type { BackupManifest } from '../format/manifest.js'
+import { savedIdentityOf } from '../saved-identity.js'
 import type { Context } from './context.js'
 import { compareGroups } from './groups.js'
 import { compareRecords } from './records.js'
@@ -28,11 +30,11 @@ export async function compareBackup(
   store: ObjectStore,
   manifest: BackupManifest,
   options: CompareOptions = {},
-): Promise<Comparison & { readonly clusterId: string }> {
+): Promise<Comparison & { readonly clusterId: string; readonly isSource: boolean }> {
   const { signal = new AbortController().signal, keysMax = KEYS_MAX } = options
   const findings = new Findings()
-  const clusterId = (await client.metadata([])).clusterId ?? ''
-  const isSource = clusterId === manifest.clusterId
+  const cluster = await readIdentity(client)
+  const isSource = !isOtherCluster(savedIdentityOf(manifest), cluster)
   const context: Context = {
     client,
     manifest,
@@ -53,5 +55,5 @@ export async function compareBackup(
   if (!without.includes('groups')) await compareGroups(context, pairs)
   await compareRecords(context, store, pairs, keysMax)
   signal.throwIfAborted()
-  return { clusterId, ...findings.comparison }
+  return { clusterId: cluster.clusterId ?? '', isSource, ...findings.comparison }
 }

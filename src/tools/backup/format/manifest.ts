@@ -3,6 +3,7 @@
  * refers to, and is never changed. docs/internals/backup-design.md describes the format.
  */
 
+import type { ClusterTraits } from '../../../kafka-client/cluster-identity.js'
 import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { Problem } from '../../transfer/report.js'
@@ -32,6 +33,8 @@ export interface BackupManifest {
    * logs for those of the source.
    */
   readonly clusterId: string
+  /** Tells the source from other clusters with its id. Absent in manifests before 0.16.0. */
+  readonly clusterTraits?: ClusterTraits
   /** The command-line flags that selected what to save. Absent in old manifests. */
   readonly selection?: SavedSelection
   /** The patterns of --allow-gaps. Gaps in these topics are not reported as problems. */
@@ -183,6 +186,9 @@ const MANIFEST = recordOf<BackupManifest>({
   timeMs: count,
   completedMs: count,
   clusterId: text,
+  clusterTraits: optional(
+    recordOf<ClusterTraits>({ foundedMs: optional(number), offsetsTopicId: optional(nullable(text)) }),
+  ),
   selection: optional(SELECTION),
   allowGaps: optional(listOf(text)),
   refusedTopics: optional(listOf(text)),

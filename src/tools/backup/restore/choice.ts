@@ -7,6 +7,7 @@ import { type ChainEntry, readChain, SEARCHED_BACKUPS_MAX } from '../chain.js'
 import { covers, findOmissions, omissionsText, selectionOf, selectionText } from '../coverage.js'
 import { type BackupName, isNamedBy } from '../format/keys.js'
 import { type BackupManifest, readManifest } from '../format/manifest.js'
+import { areOfDifferentClusters } from '../saved-identity.js'
 
 /** An older backup with more topics is chosen automatically only if it is within this time of the newest. */
 const OLDER_MS_MAX = 26 * 3_600_000
@@ -83,7 +84,7 @@ async function lookBack(
   for await (const { name, manifest } of searchDepth(newest.manifest, wanted) === 0 ? [] : earlier) {
     if (++count > Math.min(searchDepth(chosen.manifest, wanted), hasSeenAll ? COMPARED_BACKUPS_MAX : Infinity)) break
     if (manifest instanceof StoreFailure) continue
-    if (manifest.clusterId !== newest.manifest.clusterId) break
+    if (areOfDifferentClusters(manifest, newest.manifest)) break
     const older = { ...manifest, topics: manifest.topics.filter(topic => isSelected(wanted, topic.name)) }
     const isBetter = !hasSeenAll && isWider(older, chosen.manifest, wanted)
     hasSeenAll ||= selectionOf(manifest).topics.length === 0

@@ -3,6 +3,7 @@
  * record sets or removes rows of several tables at once, so a checkpoint is stored whole or not at all.
  */
 
+import type { ClusterTraits } from '../../../kafka-client/cluster-identity.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
@@ -14,6 +15,10 @@ const VERSION = 1
 
 export interface MirrorOrigin {
   readonly clusterId: string | null
+  /** Tells the source from other clusters with its id. Absent until a mirror of 0.16.0 or later has run. */
+  readonly traits?: ClusterTraits | undefined
+  /** Marks the schemas of this source in the target. If it is absent, the cluster id marks them. */
+  readonly schemaLabel?: string | undefined
   readonly settings: MirrorSettings
   readonly startedMs: number
   /** Whether the schemas come from the API of a registry. Its URL is not stored, because it may have a password. */

@@ -16,6 +16,7 @@ import type { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import type { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { type RequestOf, ZERO_UUID } from '#protocol/schema.js'
 import { groupBy } from '#src/base/lists.js'
+import { FOUNDING_TAG } from '#src/metadata/founding-tag.js'
 import { type Batch, encodeBatch } from '../batches.js'
 import { Violation } from '../world.js'
 import { BROKERS, KAFKA_DEFAULTS, type Options, type SourceCluster } from './cluster.js'
@@ -97,7 +98,9 @@ export class SourceBroker {
       const errorCode = topic ? 0 : ErrorCode[absence]
       return { errorCode, name, topicId: topic?.id ?? ZERO_UUID, isInternal: name!.startsWith('__'), partitions }
     })
-    return { brokers: BROKERS.map(nodeId => ({ nodeId, host: 'model', port: nodeId })), clusterId: cluster.id, topics }
+    const brokers = BROKERS.map(nodeId => ({ nodeId, host: 'model', port: nodeId }))
+    // A model that shows `__consumer_offsets` is recognized by that topic, as Kafka is.
+    return { brokers, clusterId: cluster.id, topics, ...(!cluster.showsInternalTopics && FOUNDING_TAG.write(0)) }
   }
 
   /** Returns the log, or an error code. */

@@ -283,7 +283,7 @@ async function chainOf(texts: readonly string[], takesOver = false) {
     )
     if (kind === 'damaged') await store.put(manifestKey(id, timeMs), Buffer.from('x'))
   }
-  return { store, chain: new Chain(store, 'old', takesOver, signal) }
+  return { store, chain: new Chain(store, { clusterId: 'old' }, takesOver, signal) }
 }
 
 test('a backup builds on the newest that covers it, but never across damage or another cluster', async () => {

@@ -131,7 +131,7 @@ test('the options of a topic are those at the last cut, and its chunks stay in o
 })
 
 test('a topic that stale metadata hides is saved or reported', async () => {
-  for (const staleAt of [1, 2, 3, 'always']) {
+  for (const staleAt of [1, 2, 3, 4, 'always']) {
     const cluster = new ModelCluster()
     const store = new MemoryStore()
     const log = cluster.create('t')[0]!

@@ -244,7 +244,7 @@ export class ModelCluster {
     return {
       groups: groups!.map(({ groupId }) => ({
         groupId,
-        topics: this.groups.get(groupId)!.map(({ topic, partition, offset, metadata }) => ({
+        topics: (this.groups.get(groupId) ?? []).map(({ topic, partition, offset, metadata }) => ({
           name: topic,
           partitions: [{ partitionIndex: partition, committedOffset: offset, metadata, errorCode: 0 }],
         })),

@@ -52,7 +52,7 @@ test('the source is asked if the mirror is stopped, silent or cut off, and count
   const refusal = fails(failure(ErrorCode.SASL_AUTHENTICATION_FAILED))
   const closed = fails(new Failure('closed. If the listener uses TLS', Status.UNREACHABLE))
   let models = new Models()
-  const other = () => ({ clusterId: 'other', brokers: [] })
+  const other = () => ({ clusterId: 'other', brokers: [], topics: [] })
   for (const [script, answer, expected] of [
     [() => STOPPED, fails(outage()), /^0 ms: false note: The source does not answer: no answer\.$/],
     [silent, fails(outage()), /^5100 ms: false/],

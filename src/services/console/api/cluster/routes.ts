@@ -6,7 +6,9 @@ import { RESOURCE_TYPES } from '../../../../kafka-client/admin/configs.js'
 import { readCopyStates } from '../../../../kafka-client/admin/copy-states.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
+import { readIdentity } from '../../../../kafka-client/cluster-identity.js'
 import { METADATA_VERSION, metadataVersionName } from '../../../../metadata/metadata-version.js'
+import { traitsOfNode } from '../../expected-cluster.js'
 import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import type { ClusterInfo, MirroredTopics, TieringSupport } from './types.js'
 
@@ -19,7 +21,7 @@ export function clusterRoutes(name: string | null): ConsoleRoute[] {
     route('GET', '/api/cluster', async (_request, { client, node }): Promise<ClusterInfo> => {
       if (node === null) return { name, ...(await describeRemoteCluster(client)) }
       const metadataVersion = nameOfLevel(node.parts?.image().features.metadataVersion)
-      return { name, id: node.clusterId, ottlaVersion: await ownVersion, metadataVersion }
+      return { name, id: node.clusterId, traits: traitsOfNode(node), ottlaVersion: await ownVersion, metadataVersion }
     }),
     route(
       'GET',
@@ -46,11 +48,11 @@ async function readOwnVersion(): Promise<string | null> {
 }
 
 async function describeRemoteCluster(client: Client): Promise<Omit<ClusterInfo, 'name'>> {
-  const { clusterId } = await client.metadata([])
+  const { clusterId, traits = {} } = await readIdentity(client)
   const request = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
   const { finalizedFeatures } = await client.toAny(ApiVersions, request)
   const level = finalizedFeatures.find(({ name }) => name === METADATA_VERSION)?.maxVersionLevel
-  return { id: clusterId, ottlaVersion: null, metadataVersion: nameOfLevel(level) }
+  return { id: clusterId, traits, ottlaVersion: null, metadataVersion: nameOfLevel(level) }
 }
 
 function nameOfLevel(level: number | undefined): string | null {

@@ -3,6 +3,8 @@ export interface ClusterInfo {
   /** The name that the console was given for the cluster. */
   readonly name: string | null
   readonly id: string | null
+  /** Tells the cluster from others with its id. A tab repeats these fields in the header `ottla-cluster`. */
+  readonly traits: { readonly foundedMs?: number; readonly offsetsTopicId?: string | null }
   /** The Ottla version of the broker that serves the console. Null for the standalone `ottla console`. */
   readonly ottlaVersion: string | null
   /** The cluster's metadata.version, such as '4.1-IV1'. */

@@ -17,8 +17,11 @@ test('only the name of the cluster is public', async () => {
   for (const secret of [kafka.clusterId, version]) assert.ok(!JSON.stringify(session).includes(secret))
   await stranger.fails(401, /Sign in/, 'cluster')
 
-  const { metadataVersion, ...rest } = await (await logIn(kafka.consoleUrl!, 'ann', 'a')).ok<ClusterInfo>('cluster')
+  const { metadataVersion, traits, ...rest } = await (await logIn(kafka.consoleUrl!, 'ann', 'a')).ok<ClusterInfo>(
+    'cluster',
+  )
   assert.deepEqual(rest, { name: '<b>Süd</b>', id: kafka.clusterId, ottlaVersion: version })
+  assert.ok(traits.foundedMs! <= Date.now())
   assert.match(metadataVersion!, /^\d+\.\d+-IV\d+$/)
 })
 
@@ -58,7 +61,10 @@ test('both kinds of console refuse requests that were prepared for another clust
   for (const { url, name, topic } of consoles) {
     const tabOf = (cluster: Record<string, string>) =>
       callerOf(url, undefined, { 'ottla-cluster': String(new URLSearchParams(cluster)) })
-    for (const tab of [tabOf({ name, id: 'other' }), tabOf({ name: 'staging', id: kafka.clusterId })]) {
+    const { foundedMs } = (await callerOf(url).ok<ClusterInfo>('cluster')).traits
+    const ofTwin = tabOf({ name, id: kafka.clusterId, foundedMs: String(foundedMs! - 1) })
+    await tabOf({ name, id: kafka.clusterId, foundedMs: String(foundedMs) }).ok('topics')
+    for (const tab of [ofTwin, tabOf({ name, id: 'other' }), tabOf({ name: 'staging', id: kafka.clusterId })]) {
       await tab.fails(412, /another cluster/, 'topics', { topic })
       await tab.fails(412, /another cluster/, 'topics')
     }
