@@ -248,6 +248,15 @@ test('offsets are exact if the unreadable topic is deleted during the backup', a
 
 test('a backup without a deleted unreadable topic is dated after the deletion', async () => {
   const { cluster, store } = setUpOffline()
-  cluster.before = api => api === 'ListGroups' && cluster.topics.delete('scratch') && cluster.nowMs++
+  // The first deletion causes a second attempt, which already knows that the other topic is unreadable.
+  cluster.create('first')
+  const doomed = ['first', 'scratch']
+  const deleteOne = () => doomed.some(name => cluster.topics.delete(name)) && cluster.nowMs++
+  let previous = ''
+  cluster.before = api => {
+    // Each attempt sends ListGroups to both brokers.
+    if (api === 'ListGroups' && previous !== api) deleteOne()
+    previous = api
+  }
   assert.equal((await cluster.backUp(store)).timeMs, cluster.nowMs)
 })
