@@ -74,6 +74,8 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   #claim: string | null
   #claimAt: Millis
   readonly #throttled = new Set<string>()
+  /** Whether an administrator has reassigned the partition of a running move since the throttles were last written. */
+  #hasReplacedMove = false
   /** The offset of the last record that this machine has written. */
   #ownOffset = -1
 
@@ -148,6 +150,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
       // An administrator is taking replicas off these nodes. Stop treating them as new, or we would fill them again.
       for (const id of losers) this.#settled?.add(id)
       this.#running.release(key)
+      this.#hasReplacedMove ||= move !== undefined
       this.#yieldToOthers()
       if (this.#settings.isEnabled || move !== undefined) this.#pollAt = Math.min(this.#pollAt, this.#nextPoll)
     }
@@ -181,6 +184,9 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
 
   *#work(): Round {
     this.#pollAt = Number.POSITIVE_INFINITY
+    // A check waits for every broker, also for one that hangs. So first remove the throttle of a move that an
+    // administrator has replaced, because it slows down the administrator's reassignment.
+    if (this.#hasReplacedMove && this.#now >= this.#checkAt && this.#summary !== null) yield* this.#advance()
     if (this.#now >= this.#checkAt) {
       this.#checkAt = this.#settings.isEnabled ? this.#now + this.#settings.checkIntervalMs : Number.POSITIVE_INFINITY
       const due = this.#checkAt
@@ -377,6 +383,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   #adopt({ running, settled, used }: WrittenMoves): void {
     this.#running.replace(running)
     this.#settled = settled && new Set(settled)
+    this.#hasReplacedMove = false
     this.#throttled.clear()
     for (const { topic } of running) this.#throttled.add(topic)
     if (this.#queue !== null && used.size > 0) this.#queue.moves = this.#queue.moves.filter(move => !used.has(move))

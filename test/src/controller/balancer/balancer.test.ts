@@ -335,6 +335,14 @@ test('a partition that someone else reassigns during its move is theirs', async 
   assert.deepEqual([cluster.moving, cluster.throttles], [[partition], []])
 })
 
+test('a broker that hangs does not keep the throttles of moves that someone else has replaced', async () => {
+  const cluster = await filling()
+  cluster.nodes.get(3)!.answers = 'never'
+  for (const partition of cluster.moving) cluster.reassign(partition, [4, 3, 2, 1])
+  await cluster.pass(2)
+  assert.deepEqual(cluster.throttles, [])
+})
+
 test('it waits for a command that has claimed the cluster, but not for ever', async () => {
   const cluster = await calm(3, 2)
   cluster.set(RATE_OPTIONS[0], claimValue(1))
