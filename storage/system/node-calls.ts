@@ -4,6 +4,8 @@ import { afterDelay, type NamedCall, NodeCallWorker } from './node-call-worker.j
 import { loadLinuxCalls } from './node-linux-calls.js'
 import { poolShares } from './node-pool-shares.js'
 
+export type FileSystemStats = Readonly<Record<'type' | 'blocks' | 'bavail' | 'bsize', number> & { frsize?: number }>
+
 /** The calls that run off the event loop. All but `prefetch` are those of `node:fs`, in their synchronous forms. */
 interface Calls {
   open(path: string, flags: number, mode: number): number
@@ -18,7 +20,7 @@ interface Calls {
   fdatasync(descriptor: number): void
   stat(path: string): { readonly size: number; readonly mtimeMs: number; readonly mode: number; readonly dev: number }
   lstat(path: string): { readonly mode: number; readonly size: number; readonly mtimeMs: number }
-  statfs(path: string): Readonly<Record<'type' | 'blocks' | 'bavail' | 'bsize', number>>
+  statfs(path: string): FileSystemStats
   utimes(path: string, accessedSeconds: number, modifiedSeconds: number): void
   rename(from: string, to: string): void
   link(from: string, to: string): void

@@ -4,9 +4,10 @@ import { type DirectoryEntry, type Disk, type DiskThreads, isMissing, type Lock,
 import { addLanes, allowWorkers, offLoop } from './node-calls.js'
 import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
-import { makeFolders, readWholeFile, removeTree, secondsOf, spaceOf } from './node-files.js'
+import { makeFolders, readWholeFile, removeTree, secondsOf } from './node-files.js'
 import { loadFileLocks, lockFile } from './node-lock.js'
 import { Replacement } from './node-replacement.js'
+import { readSpace } from './node-space.js'
 import { nodeThreads } from './node-threads.js'
 import { OpenFiles } from './open-files.js'
 import { movedError, PathSteps } from './path-steps.js'
@@ -194,7 +195,7 @@ class NodeDisk implements Disk {
   }
 
   space(path: string): { totalBytes: number; usableBytes: number } {
-    return spaceOf(fs.statfsSync(path))
+    return readSpace(path)
   }
 
   lock(path: string): Lock | null {

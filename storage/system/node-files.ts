@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
 import { parentOf } from '../directory/durable-directory.js'
-import { type Disk, isMissing } from '../disk.js'
+import { isMissing } from '../disk.js'
 import { offLoop } from './node-calls.js'
 
 /** Reads a whole file. Adds the path to errors that lack it. */
@@ -33,10 +33,6 @@ export function makeFolders(path: string): void {
 /** Converts ms to seconds for `utimes`. Adds a microsecond, so that rounding down cannot lose a millisecond. */
 export function secondsOf(timeMs: number): number {
   return (timeMs + 0.001) / 1000
-}
-
-export function spaceOf(system: Pick<fs.StatsFs, 'blocks' | 'bavail' | 'bsize'>): ReturnType<Disk['space']> {
-  return { totalBytes: system.blocks * system.bsize, usableBytes: system.bavail * system.bsize }
 }
 
 /**

@@ -4,9 +4,10 @@ import { type DiskThreads, isMissing } from '../disk.js'
 import { offLoop } from './node-calls.js'
 import { flagsOf, openOffLoop } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
-import { secondsOf, spaceOf } from './node-files.js'
+import { secondsOf } from './node-files.js'
 import { NodeGroupWriter } from './node-group-writer.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
+import { readSpaceOffLoop } from './node-space.js'
 
 /**
  * Creates the asynchronous disk operations that a write queue uses. Opened files are tracked in `table`. `locks` has
@@ -24,7 +25,7 @@ export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, number 
     makeDirectory: path => offLoop('mkdir', path, 0o755),
     stat,
     setModifiedTime: (path, timeMs) => offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)),
-    space: async path => spaceOf(await offLoop('statfs', path)),
+    space: readSpaceOffLoop,
     isRemote,
     probe,
     fileSystemSync: path => findFileSystemSync(path, () => locks.get(path)),

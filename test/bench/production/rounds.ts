@@ -1,5 +1,5 @@
-import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
+import { readSpace } from '#storage/system/node-space.js'
 import { turns } from '../alternate.js'
 import { Figures, type Row, row } from '../table.js'
 
@@ -26,8 +26,7 @@ export async function measureInTurn<Subject extends { readonly name: string }>(
 
 /** Throws unless the temporary folder has room for `mib` MiB. */
 export function requireFreeSpace(mib: number): void {
-  const { bavail, bsize } = statfsSync(tmpdir())
-  const freeMib = (bavail * bsize) / MIB
+  const freeMib = readSpace(tmpdir()).usableBytes / MIB
   if (freeMib >= mib) return
   const [needed, free] = [Math.ceil(mib / 1024), Math.floor(freeMib / 1024)]
   throw new Error(`the benchmark needs ${needed} GiB, but ${tmpdir()} has ${free} GiB free; set TMPDIR to another disk`)

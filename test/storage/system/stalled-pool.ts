@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { pbkdf2, randomBytes } from 'node:crypto'
-import { mkdirSync, openSync, readFileSync } from 'node:fs'
+import { mkdirSync, openSync, readFileSync, statfsSync } from 'node:fs'
 import { promisify } from 'node:util'
+import { type FileSystemStats, offLoop } from '#storage/system/node-calls.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 
 const disk = nodeDisk()
@@ -35,6 +36,9 @@ for (const folder of [`${healthy}/orders-0`, `${stalled}/__cluster_metadata-0`])
   await threads.setModifiedTime(file.path, 1_700_000_000_123)
   assert.deepEqual(await threads.stat(file.path), { size: 2_400_000, modifiedMs: 1_700_000_000_123 })
   assert.ok((await threads.space(folder)).totalBytes > 0)
+  const stats = await offLoop('statfs', folder)
+  const expected: FileSystemStats = statfsSync(folder)
+  assert.deepEqual([stats.type, stats.frsize], [expected.type, expected.frsize])
   await threads.probe(file.path)
   await threads.close(file)
   // A descriptor that was opened on the event loop belongs to the lanes of its directory, too.
