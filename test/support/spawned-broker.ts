@@ -29,6 +29,8 @@ export interface SpawnOptions {
   readonly port: number
   readonly data: string
   readonly overrides?: Readonly<Record<string, string>>
+  /** The binary of Node.js; by default that of this process. */
+  readonly node?: string
   readonly nodeOptions?: readonly string[]
   /** A command that gets the broker's command as arguments and replaces itself with it. */
   readonly launcher?: readonly string[]
@@ -48,7 +50,8 @@ export async function spawnBroker(options: SpawnOptions): Promise<SpawnedBroker>
   ])
   const main = resolve('dist/bundle/main.js')
   const args = [...(options.nodeOptions ?? []), main, 'start', '--port', String(options.port), '--data', options.data]
-  const whole = [...(options.launcher ?? []), process.execPath, ...args, '--log-level', 'warn', ...overrides]
+  const { launcher = [], node = process.execPath } = options
+  const whole = [...launcher, node, ...args, '--log-level', 'warn', ...overrides]
   const logFile = join(tmpdir(), `ottla-broker-${process.pid}-${options.port}.log`)
   logFiles.add(logFile)
   // If this process has no SIGINT handler, Ctrl-C ends it before it can kill the broker. So give the broker an IPC

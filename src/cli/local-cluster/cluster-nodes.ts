@@ -2,13 +2,12 @@
 
 import { rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { getHeapStatistics } from 'node:v8'
 import { makeDurableDirectory } from '#storage/directory/durable-directory.js'
 import type { Disk, Lock } from '#storage/disk.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { renderProperties } from '../../config/properties.js'
 import { usage } from '../../kafka-client/failure.js'
-import { availableMemory, HEAP_SHARE } from '../../runtime/node/memory.js'
+import { availableMemory, HEAP_SHARE, heapLimit } from '../../runtime/node/memory.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { clusterIdOfVoters, formatNewNode } from '../node/first-format.js'
 import { buildConfig } from '../node/load-config.js'
@@ -93,7 +92,7 @@ export function memoryVariables(nodes: number, memoryBytes: number, nodeOptions 
       `--nodes ${nodes}: each node needs ${NODE_MIB_MIN} MiB of memory, but all have only ${totalMib} MiB`,
     )
   }
-  const heapMib = Math.floor(Math.min(shareMib * HEAP_SHARE, getHeapStatistics().heap_size_limit / MIB))
+  const heapMib = Math.floor(Math.min(shareMib * HEAP_SHARE, heapLimit() / MIB))
   // Node.js uses the last of repeated flags, so the user's own flag wins.
   return { OTTLA_MEMORY_MIB: String(shareMib), NODE_OPTIONS: `--max-old-space-size=${heapMib} ${nodeOptions}`.trim() }
 }

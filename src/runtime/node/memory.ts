@@ -10,7 +10,6 @@ const FLIGHT_BYTES_MAX = 1024 * MIB
 const REQUEST_SHARE = 1 / 2
 /** The share of a node's memory for the JavaScript heap. The rest is for requests in flight and Node.js itself. */
 export const HEAP_SHARE = 1 / 2
-const HEAP_FLAG = /--max[-_](old[-_]space|heap)[-_]size=/
 /** The share of the heap limit for group and transaction state, which lives on the heap. */
 const GROUP_SHARE = 1 / 2
 
@@ -37,11 +36,34 @@ export function availableMemory(): number {
   return Math.min(systemMemory(), chosen > 0 ? chosen : Infinity)
 }
 
-/** Returns the heap limit, or the part of it that fits into `memory` if Node.js has sized the heap for more memory. */
+/** Returns the value of a numeric flag of Node.js, or 0. The last flag wins, and NODE_OPTIONS comes first. */
+function readFlag(name: string): number {
+  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ').replaceAll('_', '-').replaceAll('"', '')
+  return Number([...flags.matchAll(new RegExp(`-${name}[= ]([\\d.]+)`, 'g'))].at(-1)?.[1] ?? 0)
+}
+
+/** Returns the size in bytes that the user has given to the old generation of the heap, or 0. */
+function chosenOldSpace(): number {
+  const percent = readFlag('max-old-space-size-percentage')
+  return percent > 0 ? Math.floor((memoryKnownToNode() * percent) / 100) : readFlag('max-old-space-size') * MIB
+}
+
+/**
+ * Returns how many bytes of long-lived objects fit into the heap. V8 aborts when its old generation is full, but it
+ * reports only the sum of both generations. Without flags, the young generation is less than a tenth of that sum. It
+ * does not shrink with `--max-old-space-size`, though, and takes up to 192 MiB on Node.js 24.
+ */
+export function heapLimit(): number {
+  const both = getHeapStatistics().heap_size_limit
+  // The young generation has the size of three semi-spaces, which V8 rounds up to a power of two.
+  const chosenYoung = 3 * 2 ** Math.ceil(Math.log2(readFlag('max-semi-space-size'))) * MIB
+  return Math.min(both, chosenOldSpace() || (chosenYoung < both ? both - chosenYoung : both))
+}
+
+/** Returns the heap limit if the user has chosen it, and otherwise the part of it that fits into `memory`. */
 function usableHeap(memory: number): number {
-  const limit = getHeapStatistics().heap_size_limit
-  const isChosen = HEAP_FLAG.test([...process.execArgv, process.env.NODE_OPTIONS].join(' '))
-  return isChosen || memory >= memoryKnownToNode() ? limit : Math.min(limit, memory * HEAP_SHARE)
+  const isChosen = chosenOldSpace() > 0 || readFlag('max-heap-size') > 0
+  return isChosen ? heapLimit() : Math.min(heapLimit(), memory * HEAP_SHARE)
 }
 
 /** Computes a broker's memory limits from the memory of the machine or container. */

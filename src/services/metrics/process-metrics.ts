@@ -1,6 +1,6 @@
 import { opendir, readFile, stat } from 'node:fs/promises'
 import { getHeapStatistics } from 'node:v8'
-import { systemMemory } from '../../runtime/node/memory.js'
+import { heapLimit, systemMemory } from '../../runtime/node/memory.js'
 import { wallTime } from '../../runtime/node/real-time.js'
 import type { ReportSeries } from './catalog.js'
 
@@ -15,7 +15,7 @@ export async function reportProcess(report: ReportSeries): Promise<void> {
   report('process_cpu_seconds_total', (user + system) / 1e6)
   report('process_start_time_seconds', START_SECONDS)
   report('ottla_memory_bytes', heap.used_heap_size, 'heap')
-  report('ottla_memory_limit_bytes', heap.heap_size_limit, 'heap')
+  report('ottla_memory_limit_bytes', heapLimit(), 'heap')
   report('ottla_memory_bytes', heap.external_memory, 'buffers')
   try {
     const resident = process.memoryUsage.rss()

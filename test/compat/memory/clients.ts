@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
@@ -10,6 +11,12 @@ import { eventually } from '../../support/wait.js'
 
 const CONNECTIONS = 10
 const PAUSE_MS = 10
+const RETRIABLE: readonly number[] = [
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.NOT_COORDINATOR,
+]
+const RETRIES_MAX = 10_000
 
 const connect = (port: number) => connectTo(`localhost:${port}`, { clientId: 'memory' })
 
@@ -31,26 +38,51 @@ const offsetOf = (group: number, partition: number): number => 1_000_000 * group
 export async function commitOffsets(port: number, topic: string, groups: number, partitions: number): Promise<void> {
   await untilCoordinated(port)
   await forEachGroup(port, groups, async (peer, group) => {
-    const response = await peer.send(OffsetCommit, 8, {
-      groupId: groupId(group),
-      generationIdOrMemberEpoch: -1,
-      memberId: '',
-      groupInstanceId: null,
-      topics: [
-        {
-          name: topic,
-          partitions: Array.from({ length: partitions }, (_, partitionIndex) => ({
-            partitionIndex,
-            committedOffset: offsetOf(group, partitionIndex),
-            committedLeaderEpoch: -1,
-            committedMetadata: '',
-          })),
-        },
-      ],
-    })
-    const failed = response.topics[0]!.partitions.find(({ errorCode }) => errorCode !== 0)
-    assert.equal(failed, undefined, groupId(group))
+    assert.equal(await commit(peer, topic, group, partitions), ErrorCode.NONE, groupId(group))
   })
+}
+
+/** Commits offsets for new groups until one is refused while `isFull` holds. Returns the number of accepted groups. */
+export async function fillWithOffsets(
+  port: number,
+  topic: string,
+  partitions: number,
+  isFull: () => boolean,
+): Promise<number> {
+  await untilCoordinated(port)
+  const peer = await connect(port)
+  let groups = 0
+  let retries = 0
+  for (;;) {
+    const errorCode = await commit(peer, topic, groups, partitions)
+    if (errorCode === ErrorCode.NONE) groups++
+    else if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE && isFull()) break
+    else assert.ok(RETRIABLE.includes(errorCode) && ++retries < RETRIES_MAX, `${groupId(groups)}: error ${errorCode}`)
+  }
+  peer.close()
+  return groups
+}
+
+/** Returns the first error of a group's commit, or NONE. */
+async function commit(peer: Peer, topic: string, group: number, partitions: number): Promise<number> {
+  const response = await peer.send(OffsetCommit, 8, {
+    groupId: groupId(group),
+    generationIdOrMemberEpoch: -1,
+    memberId: '',
+    groupInstanceId: null,
+    topics: [
+      {
+        name: topic,
+        partitions: Array.from({ length: partitions }, (_, partitionIndex) => ({
+          partitionIndex,
+          committedOffset: offsetOf(group, partitionIndex),
+          committedLeaderEpoch: -1,
+          committedMetadata: '',
+        })),
+      },
+    ],
+  })
+  return response.topics[0]!.partitions.find(({ errorCode }) => errorCode !== 0)?.errorCode ?? ErrorCode.NONE
 }
 
 /** The topic of the offsets is created when somebody asks for it, and loaded. */

@@ -6,9 +6,11 @@ import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { defineSuite } from '../../harness/suite.js'
 import { createTopic } from '../../harness/wire.js'
-import { type SpawnedBroker, spawnBroker } from '../../support/spawned-broker.js'
+import { type SpawnedBroker, type SpawnOptions, spawnBroker } from '../../support/spawned-broker.js'
+import { nodeOfVersion } from '../cache.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
-import { commitOffsets, expectOffsets, startSteadyClient } from './clients.js'
+import { versions } from '../versions.js'
+import { commitOffsets, expectOffsets, fillWithOffsets, startSteadyClient } from './clients.js'
 import { createMemoryGroup, type MemoryGroup } from './memory-group.js'
 
 const MB = 1048576
@@ -16,11 +18,13 @@ const GROUPS = 2000
 const PARTITIONS_OF_GROUP = 200
 /** The other client must never wait longer than this, ms. */
 const PAUSE_MS_MAX = 5000
+/** A node that shares a large machine, set up as the manual advises. It runs outside the control group. */
+const SMALL_HEAP = { launcher: ['env', 'OTTLA_MEMORY_MIB=256'], nodeOptions: ['--max-old-space-size=128'] }
 
 export const suite = defineSuite({
   about: `Starts a node with default options in a control group, as in a container, and sends it what the options allow:
 requests of 40 MB, and offsets of 2,000 groups with 200 partitions each, while another client produces and fetches.
-Needs root.`,
+Then fills the heap of another node with offsets. Needs root.`,
   flags: {
     mb: number('the memory of the control group', 512),
     parent: toggle("put the limit on the parent of the node's control group, as a systemd slice does"),
@@ -31,8 +35,8 @@ Needs root.`,
     const data = temporaryFolder(context, 'memory')
     const group = createMemoryGroup(flags.mb * MB, flags.parent)
     context.defer(() => group.remove())
-    const start = async () => {
-      const broker = await spawnBroker({ port: await freePort(), data, launcher: group.launcher })
+    const start = async (options: Partial<SpawnOptions> = {}) => {
+      const broker = await spawnBroker({ port: await freePort(), data, launcher: group.launcher, ...options })
       context.defer(() => broker.stop())
       return broker
     }
@@ -53,6 +57,26 @@ Needs root.`,
     broker = await start()
     await measure('after a restart all offsets are there', () =>
       expectOffsets(broker.port, 'read', GROUPS, PARTITIONS_OF_GROUP),
+    )
+    await broker.stop()
+
+    await step(
+      context,
+      "a small heap on the image's Node.js refuses offsets, and loads the accepted ones",
+      async () => {
+        const options = {
+          ...SMALL_HEAP,
+          node: await nodeOfVersion(versions.node),
+          data: temporaryFolder(context, 'heap'),
+        }
+        const full = await start(options)
+        await createTopic(`localhost:${full.port}`, 'read', PARTITIONS_OF_GROUP)
+        const isFull = () => full.output().includes('have reached their memory limit')
+        const groups = await fillWithOffsets(full.port, 'read', PARTITIONS_OF_GROUP, isFull)
+        await full.stop()
+        await expectOffsets((await start(options)).port, 'read', groups, PARTITIONS_OF_GROUP)
+        return `${groups * PARTITIONS_OF_GROUP} offsets`
+      },
     )
   },
 })

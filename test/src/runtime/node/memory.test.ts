@@ -12,6 +12,14 @@ function groupMib(NODE_OPTIONS: string, ...flags: string[]): number {
 
 test('groups fit into a memory limit that Node.js does not see, unless the user has sized the heap', () => {
   assert.equal(groupMib(''), 64)
-  assert.ok(groupMib('--max-old-space-size=200') >= 100)
-  assert.ok(groupMib('', '--max_old_space_size=200') >= 100)
+  assert.equal(groupMib('--max-old-space-size=200'), 100)
+})
+
+test('groups get no share of the young generation', () => {
+  assert.equal(groupMib('--max-old-space-size=128 --max-semi-space-size=64'), 64)
+  assert.equal(groupMib('', '--max-heap-size=320', '--max-semi-space-size=64'), 64)
+})
+
+test('the heap size on the command line wins over NODE_OPTIONS', () => {
+  assert.equal(groupMib('--max-old-space-size=100', '--max_old_space_size=200'), 100)
 })
