@@ -17,6 +17,7 @@ import { acceptBacklog } from './accept-backlog.js'
 import { BusyPoll, RequestPace } from './busy-poll.js'
 import { watchDescriptors } from './descriptor-watch.js'
 import { descriptorOf, FileSender } from './file-sender.js'
+import { listenOn } from './listen.js'
 import { connectionLookup, lookUpAllAddresses } from './name-lookups.js'
 import { now, soon, startTimer } from './real-time.js'
 
@@ -109,11 +110,7 @@ async function startListener(
 
   const { port, backlog } = options
   try {
-    const host = await bindAddress(options.host)
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject)
-      server.listen({ port, backlog, ...(host === '' ? {} : { host }) }, resolve)
-    })
+    await listenOn(server, { host: await bindAddress(options.host), port, backlog })
   } catch (error) {
     throw new Error(`cannot listen on ${options.host || '*'}:${port}: ${reason(error)}`, { cause: error })
   }

@@ -1,6 +1,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { HttpError } from '../../base/http.js'
-import { isLoopback } from './address.js'
+import { isLoopback } from '../../runtime/host-addresses.js'
 import type { HttpRequest } from './route.js'
 
 /** Matches the hosts that are safe from DNS rebinding: IP addresses and localhost. */

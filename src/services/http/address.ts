@@ -15,10 +15,6 @@ export function parseAddress(text: string, defaultHost: string): HttpAddress | n
   return { host: match[1] ?? match[2] ?? defaultHost, port: Number(match[3]) }
 }
 
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d+){3}|::1)$/i.test(host)
-}
-
 /** The host at which programs on the same machine reach a server that listens on `host`. */
 export function reachableHost(host: string): string {
   return host === '' || host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host

@@ -5,6 +5,7 @@ import type { TLSSocket } from 'node:tls'
 import { HttpError } from '../../base/http.js'
 import { MemoryBudget } from '../../runtime/memory-budget.js'
 import { watchDescriptors } from '../../runtime/node/descriptor-watch.js'
+import { listenOn } from '../../runtime/node/listen.js'
 import { plainAddress } from '../../runtime/node/network.js'
 import type { Logger, Millis } from '../../runtime/ports.js'
 import { type AccessRules, checkAccess } from './access.js'
@@ -61,10 +62,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   // Track the sockets for `close`, because the server does not list those that are still in the TLS handshake.
   const sockets = new Set<Socket>()
   server.on('connection', socket => sockets.add(socket.unref().once('close', () => sockets.delete(socket))))
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject)
-    server.listen({ port: options.port, exclusive: true, ...(host === '' ? {} : { host }) }, resolve)
-  })
+  await listenOn(server, { host, port: options.port, exclusive: true })
   const onAcceptError = (error: Error): void => logger.warn({}, `cannot accept an HTTP connection: ${error.message}`)
   server.on('error', onAcceptError)
   const stopWatch = watchDescriptors(server, onAcceptError)

@@ -1,8 +1,9 @@
 /** Reads the HTTP and metrics options. For an invalid option, each function throws a user-facing error. */
 import { createHash } from 'node:crypto'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import { isLoopback } from '../../runtime/host-addresses.js'
 import { printable } from '../../runtime/text.js'
-import { type HttpAddress, isLoopback, parseAddress } from './address.js'
+import { type HttpAddress, parseAddress } from './address.js'
 
 /** The default monitoring port in the container image. It matches the JMX exporter's usual port. */
 const IMAGE_PORT = 9404
