@@ -24,7 +24,7 @@ import type { FetchPartition } from './fetch/fetch-partition.js'
 import type { FetchParameters } from './fetch/fetch-reading.js'
 import { FetchSessions } from './fetch/fetch-session.js'
 import { FutureReplicas } from './future-replicas.js'
-import { awaitClose, type DirectoryWatches } from './health/directory-watches.js'
+import { awaitClose, type DirectoryWatches, logCloseProgress } from './health/directory-watches.js'
 import { BackgroundCleaner } from './housekeeping/background-cleaner.js'
 import { DelayedDeletions } from './housekeeping/delayed-deletions.js'
 import { Housekeeping } from './housekeeping/housekeeping.js'
@@ -503,7 +503,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.halt()
     this.appends.write()
     for (const directory of this.directories) {
-      const closing = directory.close(brokerEpoch, log => this.highWatermarkOf(log))
+      const onProgress = logCloseProgress(directory, this.#options)
+      const closing = directory.close(brokerEpoch, log => this.highWatermarkOf(log), onProgress)
       await awaitClose(directory, closing, this.#options)
     }
   }

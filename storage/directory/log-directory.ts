@@ -457,13 +457,17 @@ export class LogDirectory {
   /**
    * Syncs and closes all logs, writes the checkpoint files, writes the clean-shutdown marker, and releases the lock.
    * The marker holds `brokerEpoch` (-1 if unknown). It is omitted if loading did not finish, so that the next startup
-   * recovers the remaining logs.
+   * recovers the remaining logs. `onProgress` is called after each log.
    */
-  async close(brokerEpoch: number, highWatermarkOf: (log: PartitionLog) => number | null): Promise<void> {
+  async close(
+    brokerEpoch: number,
+    highWatermarkOf: (log: PartitionLog) => number | null,
+    onProgress?: CloseProgress,
+  ): Promise<void> {
     if (this.#isClosed) return
     try {
       if (this.offline !== null) return
-      await this.#closeLogs()
+      await this.#closeLogs(onProgress)
       if (!this.#isLoaded) return
       this.#guarded('removing the resume points', () => this.#resumeCheckpoint.remove())
       this.checkpoint()
@@ -491,15 +495,20 @@ export class LogDirectory {
     if (this.#metadataLog !== null) yield this.#metadataLog
   }
 
-  async #closeLogs(): Promise<void> {
+  async #closeLogs(onProgress?: CloseProgress): Promise<void> {
     // Stop updating the `resume-checkpoint` file before the logs are closed. An update would drop the entries of closed
     // logs, but recovery still needs those entries if the process is killed during this shutdown.
     this.#resumeCheckpoint.close()
     const unsynced = [...this.#logs.values()].filter(({ state }) => state.isModified || state.folder.areNamesDirty)
     const sharesSyncs = unsynced.length >= SHARED_SYNC_LOGS_MIN && (await this.io.shareSyncs())
     const all = this.#all()
+    const total = [...this.#all()].length
+    let closed = 0
     const worker = async () => {
-      for (const log of all) await log.close()
+      for (const log of all) {
+        await log.close()
+        onProgress?.(++closed, total)
+      }
     }
     await Promise.all(Array.from({ length: sharesSyncs ? SHARED_CLOSING_MAX : CLOSING_MAX }, worker))
     await this.#environment.syncNames()
@@ -629,6 +638,8 @@ export class LogDirectory {
     }
   }
 }
+
+export type CloseProgress = (closedLogs: number, totalLogs: number) => void
 
 interface LoadOneOptions {
   readonly topic: string

@@ -70,7 +70,7 @@ export class EpochFile {
     this.#isSynced = true
   }
 
-  /** Writes and syncs the leader epoch file off the event loop, unless it is already durable. */
+  /** Writes and syncs the leader epoch file and its folder off the event loop, unless the file is already durable. */
   async sync(): Promise<void> {
     const history = this.#history
     if (history === null || this.isDurable) return
@@ -79,12 +79,14 @@ export class EpochFile {
     const { disk, io } = this.#log.environment
     const stores = this.#stores
     const isStale = (): boolean => this.#stores !== stores
+    const endNamesSync = this.#log.folder.beginNamesSync()
     await this.#log.folder.use(async path => {
       const removeEarlierSeals = this.#seal(content)
       await disk.replaceFileAsync(`${path}/${epochCheckpointName}`, content, isStale)
       if (!isStale() && !this.#log.isClosed && path === this.#log.place.path) removeEarlierSeals()
     })
     if (isStale()) return io.whenWritten(this.#log.place.path)
+    endNamesSync()
     history.markStored(entries)
     this.#isSynced = true
   }

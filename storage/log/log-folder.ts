@@ -17,6 +17,8 @@ export class LogFolder {
   /** How many times files were created, renamed or removed. `#nameChangesSynced` never exceeds it. */
   #nameChanges = 0
   #nameChangesSynced = 0
+  /** The value of `#nameChanges` after the latest change other than a new producer snapshot. */
+  #lastOtherChange = 0
   /** The log directory's change counter at this folder's creation or last rename. Tells whether that is synced. */
   #folderChange = 0
 
@@ -76,7 +78,25 @@ export class LogFolder {
 
   /** Marks the folder as needing a sync. Call this after creating, renaming or removing a file in it. */
   namesChanged(): void {
+    this.#lastOtherChange = ++this.#nameChanges
+  }
+
+  /** Like `namesChanged`, for a new producer snapshot. */
+  snapshotAdded(): void {
     this.#nameChanges++
+  }
+
+  /** Whether the folder needs a sync, but only for the names of new producer snapshots. */
+  get hasOnlyNewSnapshots(): boolean {
+    return this.areNamesDirty && this.#lastOtherChange <= this.#nameChangesSynced && !this.isFolderDirty
+  }
+
+  /** Call this before an operation that syncs the folder, and call the result when that operation has succeeded. */
+  beginNamesSync(): () => void {
+    const changes = this.#nameChanges
+    return () => {
+      this.#nameChangesSynced = Math.max(changes, this.#nameChangesSynced)
+    }
   }
 
   /** Marks the folder's own name as unsynced. Call this after creating or renaming the folder. */
@@ -95,9 +115,9 @@ export class LogFolder {
 
   /** Syncs the folder, which makes file creations, renames and removals durable. */
   async syncNames(): Promise<void> {
-    const changes = this.#nameChanges
+    const endNamesSync = this.beginNamesSync()
     await this.use(path => this.#log.environment.disk.syncDirectoryAsync(path))
-    this.#nameChangesSynced = Math.max(changes, this.#nameChangesSynced)
+    endNamesSync()
   }
 
   /**

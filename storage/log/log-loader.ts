@@ -385,5 +385,6 @@ function removeStraySnapshots(state: LogState): void {
   const bases = new Set(state.segments.map(segment => segment.baseOffset))
   const isStray = (offset: number) =>
     offset > state.logEndOffset || (!bases.has(offset) && (offset < newest || offset < state.active.baseOffset))
+  state.snapshots.removeSuperseded(isStray)
   state.snapshots.remove(isStray)
 }

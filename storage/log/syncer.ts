@@ -145,6 +145,9 @@ export class Syncer {
 
     // Sync the folder after the files, so that a file whose name survives a crash is complete. Sync the leader epochs
     // last. Otherwise a crash could bring back a deleted segment whose epoch is no longer in the epoch file.
+    // That order does not matter for a new snapshot, which is the only new name at most shutdowns. The folder sync that
+    // ends the write of the epoch file then serves both.
+    if (state.folder.hasOnlyNewSnapshots && this.#target > state.recoveryPoint) await state.epochFile.sync()
     do await this.#syncNames()
     while (state.folder.areNamesDirty)
     state.snapshots.endSync()

@@ -109,12 +109,24 @@ export class SnapshotFiles {
     if (this.#offsets[before] !== offset) this.#offsets.splice(before + 1, 0, offset)
     this.#unsynced.push(offset)
     this.#intact.add(offset)
-    this.#log.folder.namesChanged()
+    this.#log.folder.snapshotAdded()
   }
 
   /** Removes the snapshots for which `isObsolete` returns true. Returns whether there were any. */
   remove(isObsolete: (offset: number) => boolean): boolean {
     return this.#drop(isObsolete, path => this.#log.environment.disk.remove(path))
+  }
+
+  /**
+   * Like `remove`, but spares the newest snapshot, and needs no sync of the folder. A snapshot that a power failure
+   * brings back is still correct. Only a truncation can make it wrong, and that removes the newest one with a sync.
+   */
+  removeSuperseded(isObsolete: (offset: number) => boolean): void {
+    const { newest } = this
+    this.#forget(
+      offset => offset !== newest && isObsolete(offset),
+      path => this.#log.environment.disk.remove(path),
+    )
   }
 
   /**
@@ -132,6 +144,12 @@ export class SnapshotFiles {
   }
 
   #drop(isObsolete: (offset: number) => boolean, drop: (path: string) => void): boolean {
+    const hasDropped = this.#forget(isObsolete, drop)
+    if (hasDropped) this.#log.folder.namesChanged()
+    return hasDropped
+  }
+
+  #forget(isObsolete: (offset: number) => boolean, drop: (path: string) => void): boolean {
     const obsolete = this.#offsets.filter(isObsolete)
     if (obsolete.length === 0) return false
     for (const offset of obsolete) {
@@ -140,7 +158,6 @@ export class SnapshotFiles {
     }
     this.#offsets = this.#offsets.filter(offset => !isObsolete(offset))
     this.#unsynced = this.#unsynced.filter(offset => !isObsolete(offset))
-    this.#log.folder.namesChanged()
     return true
   }
 }

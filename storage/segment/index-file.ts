@@ -136,6 +136,8 @@ export class IndexFile {
     const length = this.#stored * this.entryBytes
     if (this.#pendingCount === 0 && this.#home.disk.fileSize(this.#path) === length) return
     const file = this.#open()
+    // A new, empty file has no content to sync. Its name becomes durable with the next sync of its folder.
+    if (file.size === 0 && this.count === 0) return
     if (file.size !== length) file.truncate(length)
     if (this.#pendingCount > 0) {
       // Bypass the queue if possible, because a queued write makes the following appends of the log wait too.
