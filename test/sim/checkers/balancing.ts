@@ -1,5 +1,5 @@
 import { unique } from '#src/base/lists.js'
-import { type OwnMove, partitionKey, storedState } from '#src/controller/balancer/state.js'
+import { type OwnMove, partitionKey, storedState, storedStateText } from '#src/controller/balancer/state.js'
 import { isActiveBroker, isReassigning } from '#src/controller/cluster-view.js'
 import { type MetadataDelta, partitionChange } from '#src/metadata/delta.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '#src/metadata/image.js'
@@ -16,6 +16,10 @@ const REST_MS: Millis = 30 * CHECK_INTERVAL_MS
 
 function listsOf({ replicas, addingReplicas, removingReplicas }: PartitionImage): string {
   return [replicas, addingReplicas, removingReplicas].join(' ')
+}
+
+function hasStoredMoves(stateText: string | null): boolean {
+  return stateText !== null && JSON.parse(stateText).moves.length > 0
 }
 
 type NamedPartition = PartitionImage & { readonly topic: string; readonly partition: number }
@@ -37,6 +41,7 @@ export class BalancingChecker {
   /** The latest time at which the administrator asked for something that has taken effect. */
   #byHandAt: Millis = -Infinity
   #epoch = -1
+  #stateText: string | null = null
   /** When a replica of each partition arrived on another node under the current controller. */
   readonly #arrivedAt = new Map<string, Millis>()
   /** As of the last look for work. Their first record is a reason to move them. */
@@ -101,6 +106,13 @@ export class BalancingChecker {
     }
     for (const move of this.moves) if (isOwn && !isAmong(before, move)) this.#started(move)
     if (isOwn) this.#expectThrottles()
+
+    // An administrator's reassignment ends a move before the balancer can remove its throttle, and the administrator
+    // may set a cluster option in between. The throttle must go in the batch that drops the move from the stored state.
+    const stateText = storedStateText(this.#image)
+    const isDue = stateText !== this.#stateText || !hasStoredMoves(stateText)
+    this.#stateText = stateText
+    if (isOwn && isDue) this.#expectNoThrottleLeft()
   }
 
   /** When a move arrives, the leader may drop another replica from the ISR in the same record. */
@@ -163,6 +175,9 @@ export class BalancingChecker {
       if (free === undefined) continue
       throw new Violation(`throttles last as long as their moves: ${topic}-${partition} goes to ${free} without one`)
     }
+  }
+
+  #expectNoThrottleLeft(): void {
     const left = this.moves.length === 0 ? this.findThrottle() : null
     if (left !== null) throw new Violation(`throttles last as long as their moves: ${left} is left`)
   }
