@@ -184,6 +184,13 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
     accept: listener => checked(accept4(listener, 0, 0, SOCK_CLOEXEC)),
     syncFileSystem: descriptor =>
       new Promise(resolve => syncfs.async(descriptor, (error, result) => resolve(!error && result === 0))),
+    ...bindFragmentCalls(statvfs),
+    sendMore: (socket, bytes) => checked(send(socket, bytes, bytes.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE)),
+  }
+}
+
+function bindFragmentCalls(statvfs: Call): Pick<LinuxCalls, 'fragmentBytes' | 'fragmentBytesAsync'> {
+  return {
     fragmentBytes(path) {
       const fields = new Array<number>(STATVFS_WORDS).fill(0)
       return statvfs(path, fields) === 0 ? Number(fields[FRSIZE_WORD]) : 0
@@ -196,6 +203,5 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
         ),
       )
     },
-    sendMore: (socket, bytes) => checked(send(socket, bytes, bytes.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE)),
   }
 }
