@@ -269,7 +269,9 @@ test('a snapshot that was removed before its sync is no failure', async () => {
 })
 
 test('the sync after a roll covers the indexes of the rolled segment, and leaves the active segment alone', async () => {
-  const { log, device } = await segmentsOf([0])
+  const { log, device } = watched({ indexIntervalBytes: 1 })
+  for (const value of ['first', 'indexed']) put(log, [value])
+  await log.sync()
   const release = device.hold('folder')
   log.state.folder.namesChanged()
   const running = log.sync()
@@ -282,7 +284,7 @@ test('the sync after a roll covers the indexes of the rolled segment, and leaves
   await running
   await settled()
   const files = device.takeChanges().filter(change => change !== 'sync folder')
-  assert.deepEqual([files.sort(), log.recoveryPoint], [['sync 0.index', 'sync 0.timeindex', 'sync 1.snapshot'], 1])
+  assert.deepEqual([files.sort(), log.recoveryPoint], [['sync 0.index', 'sync 0.timeindex', 'sync 2.snapshot'], 2])
 })
 
 test('a roll does not narrow a pending background sync of the whole log', async () => {
