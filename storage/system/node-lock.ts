@@ -104,6 +104,8 @@ function lockWithoutNative(path: string): Lock | null {
 function isOwnerAlive(owner: string): boolean {
   try {
     const [pid = '', start = ''] = fs.readFileSync(owner, 'utf8').trim().split(' ')
+    // A power failure can leave the file empty. The id 0 would mean our own process group, which is always alive.
+    if (pid === '') return false
     process.kill(Number(pid), 0)
     const current = processStart(Number(pid))
     return start === '' || current === '' || current === start

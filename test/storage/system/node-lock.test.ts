@@ -101,3 +101,13 @@ test('a broker without native packages runs and says so once at debug level', ()
     'only processes of Ottla respect the locks of log directories: not installed: fs-native-extensions/package.json',
   ])
 })
+
+test('an owner file that a power failure has left empty locks nothing', () => {
+  const path = join(root, 'after-power-failure')
+  for (const locks of [loadFileLocks(), null]) {
+    writeFileSync(`${path}.owner`, '')
+    const lock = lockFile(path, locks)
+    assert.ok(lock !== null)
+    lock.release()
+  }
+})
