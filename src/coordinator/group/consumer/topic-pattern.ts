@@ -26,18 +26,31 @@ export async function compileTopicPattern(regex: string): Promise<TopicPattern |
   }
 }
 
+/** Splits a regex into quoted text, escapes, character classes, flags, counts and single characters. */
+const TOKEN =
+  /\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\]])*\]?|\(\?[imsU-]*\)|\{(\d{1,4})(?:,(\d{0,4}))?\}|./gs
+/** Matches the tokens after which a count still repeats the item before them. */
+const NO_ITEM = /^([*+?]|\(\?.*|\\Q\\E)$/
+
 /**
- * Estimates the worst-case cost of compiling a regex. An expensive one must be refused beforehand, because compiling
- * blocks the event loop. For simplicity, a repeated group such as `(ab){50}` multiplies the cost of the whole regex.
+ * Estimates the cost of compiling a regex: its size with all repetitions written out. An expensive one must be refused
+ * beforehand, because compiling blocks the event loop.
  */
-function estimateCompileCost(regex: string): number {
-  let size = regex.length
-  let factor = 1
-  for (const [, groupEnd, min, max] of regex.matchAll(/(\)|\\E)?\{(\d{1,4})(?:,(\d{0,4}))?\}/g)) {
-    const count = Math.min(REPEAT_MAX, Math.max(1, Number(max || min)))
-    if (groupEnd === undefined) size += count
-    else factor = Math.min(REPEAT_MAX, factor * count)
+export function estimateCompileCost(regex: string): number {
+  const groupStarts: number[] = []
+  let size = 0
+  let itemStart = 0
+  for (const [token, min, max] of regex.matchAll(TOKEN)) {
+    if (min !== undefined) {
+      const count = Math.min(REPEAT_MAX, Math.max(1, Number(max || min)))
+      size += (size - itemStart) * (count - 1)
+      if (size > COST_MAX) return size
+      continue
+    }
+    if (token === '(') groupStarts.push(size)
+    if (token === ')') itemStart = groupStarts.pop() ?? 0
+    else if (!NO_ITEM.test(token)) itemStart = size
+    size += token.startsWith('\\Q') ? token.length : 1
   }
-  if (size > PROGRAM_SIZE_MAX + regex.length) return Infinity
-  return size * factor + UNICODE_COST * (regex.match(/\\[pP]|-\\x\{|-[\u0100-\uffff]/g)?.length ?? 0)
+  return size + UNICODE_COST * (regex.match(/\\[pP]|-\\x\{|-[\u0100-\uffff]/g)?.length ?? 0)
 }

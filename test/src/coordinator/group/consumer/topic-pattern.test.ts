@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compileTopicPattern } from '#src/coordinator/group/consumer/topic-pattern.js'
+import { compileTopicPattern, estimateCompileCost } from '#src/coordinator/group/consumer/topic-pattern.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 
 async function match(regex: string, name = ''): Promise<boolean | string> {
@@ -22,6 +22,24 @@ test('long lists of names and usual repetitions are allowed, and expressions tha
     assert.equal(await match(regex), 'expression too large')
   }
   assert.equal(await match(`${'('.repeat(16_000)}${')'.repeat(16_000)}`), 'expression nests too deeply')
+})
+
+test('a repetition counts only for its own group, so a subscription may list many patterns with ids', async () => {
+  const patterns = Array.from({ length: 50 }, (_, index) => `(^app${index}-[0-9a-f]{8}(-[0-9a-f]{4}){3})`)
+  assert.equal(await match(patterns.join('|'), 'app49-01234567-0123-0123-0123'), true)
+})
+
+test('parentheses that are only characters do not hide the size of a repeated group', () => {
+  const long = 'ab'.repeat(600)
+  for (const literal of ['\\(', '[(]', '[](]', '[^](]', '[\\](]', '[[:alpha:](]', '\\Q(\\E']) {
+    assert.ok(estimateCompileCost(`(${long}${literal}){1000}`) > 1_000_000, literal)
+  }
+})
+
+test('flags and empty quotes do not hide the size of a repeated group', () => {
+  for (const nothing of ['(?i)', '\\Q\\E', '*(?i)']) {
+    assert.ok(estimateCompileCost(`(${'ab'.repeat(600)})${nothing}{1000}`) > 1_000_000, nothing)
+  }
 })
 
 test('random text is a pattern or has a reason', async () => {
