@@ -11,6 +11,7 @@ import { ControllerRegistrar } from '../../metadata/registration/controller-regi
 import { registeredFeatures } from '../../metadata/supported-features.js'
 import type { QuorumControllerChannel } from '../../peers/controller-channel.js'
 import type { RaftDriver } from '../../raft/driver.js'
+import { isLoopback } from '../../runtime/host-addresses.js'
 import type { NodeIdentity } from '../network/identity.js'
 import type { BrokerPorts } from '../ports.js'
 import { BalancerSwitch } from './balancer-switch.js'
@@ -76,6 +77,7 @@ export class ControllerRole {
     })
     this.driver = driver
 
+    const { interBrokerListenerName, quorumVoters, quorumBootstrapServers } = config.node
     this.deadBrokers = config.get('dead.process.detection.enable')
       ? new DeadBrokers({
           network,
@@ -85,6 +87,8 @@ export class ControllerRole {
           fence: (brokerId, brokerEpoch, silentSince) =>
             driver.run(brokerLooksDead(brokerId, brokerEpoch, silentSince)),
           localId: roles.broker ? nodeId : -1,
+          interBrokerListener: roles.broker ? interBrokerListenerName : null,
+          isOnLoopback: [...quorumVoters, ...quorumBootstrapServers].every(({ host }) => isLoopback(host)),
         })
       : null
   }

@@ -2,6 +2,7 @@ import type { HeartbeatWatch } from '../../handlers/broker-heartbeat.js'
 import type { BrokerRegistration, MetadataImage } from '../../metadata/image.js'
 import { isNotListening } from '../../peers/dialer.js'
 import type { RequestContext } from '../../request/request-context.js'
+import { isLoopback } from '../../runtime/host-addresses.js'
 import type { Clock, Logger, Millis, Network, Timer } from '../../runtime/ports.js'
 
 export interface DeadBrokersParts {
@@ -17,6 +18,10 @@ export interface DeadBrokersParts {
   readonly fence: (brokerId: number, brokerEpoch: number, silentSince?: Millis) => Promise<boolean>
   /** The id of the broker in this process, which is never probed; -1 if there is none. */
   readonly localId: number
+  /** The name of the inter-broker listener; null on a dedicated controller, whose config need not name it. */
+  readonly interBrokerListener: string | null
+  /** Whether the nodes reach the controllers at loopback addresses, which shows that all share one machine. */
+  readonly isOnLoopback: boolean
 }
 
 /** The delays before successive probes of a broker. A dying process may keep listening for a moment. */
@@ -162,10 +167,18 @@ export class DeadBrokers implements HeartbeatWatch {
     this.#trying.set(brokerId, timer)
   }
 
+  /**
+   * Whether a broker refuses connections at an address that is meant for other nodes. An address for clients proves
+   * nothing: in a container, `localhost:29092` refuses the controller although the broker runs.
+   */
   async #isRefused({ endpoints }: BrokerRegistration): Promise<boolean> {
-    const endpoint = endpoints[0]
-    if (endpoint === undefined) return false
-    const { host, port } = endpoint
-    return await isNotListening(this.#parts.network, { host, port, timeoutMs: CONNECT_MS_MAX })
+    const { network, interBrokerListener, isOnLoopback } = this.#parts
+    const probed = endpoints
+      .filter(({ name }) => interBrokerListener === null || name === interBrokerListener)
+      .filter(({ host }) => isOnLoopback || !isLoopback(host))
+    for (const { host, port } of probed) {
+      if (!(await isNotListening(network, { host, port, timeoutMs: CONNECT_MS_MAX }))) return false
+    }
+    return probed.length > 0
   }
 }

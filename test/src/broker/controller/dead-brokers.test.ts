@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DeadBrokers } from '#src/broker/controller/dead-brokers.js'
+import { DeadBrokers, type DeadBrokersParts } from '#src/broker/controller/dead-brokers.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { brokerRecord } from '../../../support/fixtures/metadata-records.js'
 import { AnsweringNetwork } from '../../../support/network/answering-network.js'
@@ -8,7 +8,7 @@ import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 
 /** A controller beside broker 1, and two brokers on ports 9002 and 9003. */
-function begin() {
+function begin(parts: Partial<DeadBrokersParts> = {}) {
   const clock = new VirtualClock()
   const network = new AnsweringNetwork()
   const image = new MetadataState()
@@ -34,6 +34,9 @@ function begin() {
       return true
     },
     localId: 1,
+    interBrokerListener: 'PLAINTEXT',
+    isOnLoopback: false,
+    ...parts,
   })
   let connections = 0
   /** A heartbeat on a connection of its own; returns what closes that. */
@@ -122,4 +125,37 @@ test('another process may replace a silent broker without a connection', async (
   await watch.registering(2, image.cluster.broker(2)!.incarnationId)
   await watch.registering(9, 'new')
   assert.deepEqual(fenced, ['2/20 silent'])
+})
+
+/** Returns whom a new controller fences if broker 2 has these listeners. Of their ports, only 9002 is open. */
+async function fencedByNewController(
+  listeners: readonly { name: string; host: string; port: number }[],
+  parts: Partial<DeadBrokersParts>,
+): Promise<string[]> {
+  const { clock, watch, fenced, image } = begin(parts)
+  const endPoints = listeners.map(listener => ({ ...listener, securityProtocol: 0 }))
+  image.replay(brokerRecord(2, 20, { endPoints, fenced: false }))
+  watch.controllerChanged(true)
+  await clock.settle()
+  return fenced
+}
+
+const OPEN = { name: 'OPEN', host: 'node', port: 9002 }
+const CLOSED = { name: 'CLOSED', host: 'gateway', port: 29_092 }
+const LOOPBACK = { name: 'LOOPBACK', host: 'localhost', port: 29_092 }
+
+test('only the inter-broker listener counts, because the controller may not reach those for clients', async () => {
+  assert.deepEqual(await fencedByNewController([CLOSED, OPEN], { interBrokerListener: 'OPEN' }), [])
+  assert.deepEqual(await fencedByNewController([OPEN, CLOSED], { interBrokerListener: 'CLOSED' }), ['2/20'])
+})
+
+test('a controller that does not know the inter-broker listener needs a refusal from all listeners', async () => {
+  assert.deepEqual(await fencedByNewController([CLOSED, OPEN], { interBrokerListener: null }), [])
+  assert.deepEqual(await fencedByNewController([CLOSED, LOOPBACK], { interBrokerListener: null }), ['2/20'])
+})
+
+test('a loopback address counts only if the controller is on the same machine', async () => {
+  const parts = { interBrokerListener: 'LOOPBACK' }
+  assert.deepEqual(await fencedByNewController([LOOPBACK], parts), [])
+  assert.deepEqual(await fencedByNewController([LOOPBACK], { ...parts, isOnLoopback: true }), ['2/20'])
 })
