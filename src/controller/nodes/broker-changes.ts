@@ -1,8 +1,9 @@
 import type { BrokerRegistrationRequest } from '#protocol/messages/broker-registration.js'
-import { NO_LEADER, type PartitionImage } from '../../metadata/image.js'
+import { DirectoryId } from '../../metadata/directory-id.js'
+import { type BrokerRegistration, NO_LEADER, type PartitionImage } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
-import { isActiveBroker, isDirectoryGone } from '../cluster-view.js'
+import { directoryOfReplica, isActiveBroker, isDirectoryGone } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
 
@@ -16,6 +17,8 @@ export interface BrokerEvent {
   readonly mayLackRecords?: PartitionFilter
   /** Selects which of the `mayLackRecords` partitions may end up with an empty ISR, even without the ELR feature. */
   readonly mayEmptyIsr?: PartitionFilter
+  /** Returns the new directory id of the removed broker's replica, if it has one. */
+  readonly newDirectoryOf?: (partition: PartitionImage) => string | undefined
 }
 
 /** Selects the partitions that an event affects. */
@@ -41,7 +44,7 @@ export function leaderAndIsrChanges(
   concerns: PartitionFilter,
 ): readonly MetadataRecord[] {
   const { image } = context
-  const { removed, added, mayLackRecords, mayEmptyIsr } = event
+  const { removed, added, mayLackRecords, mayEmptyIsr, newDirectoryOf } = event
   const isActive = (replica: number): boolean =>
     replica !== removed && (replica === added || isActiveBroker(image.cluster, replica))
   const change = partitionChanger(context)
@@ -50,8 +53,10 @@ export function leaderAndIsrChanges(
     for (const [partitionId, partition] of topic.partitions.entries()) {
       if (!concerns(partition)) continue
       const isDistrusted = removed !== undefined && mayLackRecords?.(partition) === true
+      const isr = partition.isr.filter(replica => replica !== removed)
+      const directory = newDirectoryOf?.(partition)
       const record = change(topic, partitionId, {
-        target: { isr: partition.isr.filter(replica => replica !== removed) },
+        target: directory === undefined ? { isr } : { isr, directories: new Map([[removed!, directory]]) },
         isActive,
         ...(isDistrusted ? { uncleanShutdownReplicas: [removed], mayEmptyIsr: mayEmptyIsr?.(partition) === true } : {}),
       })
@@ -102,12 +107,38 @@ export function brokerStopped(
 ): readonly MetadataRecord[] {
   const { brokerId, logDirs } = next
   const isReporting = reportsLogEnds(next)
-  const isGone: PartitionFilter = partition => isDirectoryGone(context.image.cluster, partition, brokerId, logDirs)
+  const newIds = findNewDirectoryIds(context.image.cluster.broker(brokerId), next)
+  const newDirectoryOf = (partition: PartitionImage) => newIds.get(directoryOfReplica(partition, brokerId))
+  const hasNewId: PartitionFilter = partition => newDirectoryOf(partition) !== undefined
+  const isGone: PartitionFilter = partition =>
+    !hasNewId(partition) && isDirectoryGone(context.image.cluster, partition, brokerId, logDirs)
   const mayLackRecords: PartitionFilter = partition => !hasAllWrites || isGone(partition)
   const mayEmptyIsr: PartitionFilter = partition => isReporting && (partition.replicas.length > 1 || isGone(partition))
   const concerns: PartitionFilter = partition =>
-    partition.isr.includes(brokerId) || (partition.elr.includes(brokerId) && mayLackRecords(partition))
-  return leaderAndIsrChanges(context, { removed: brokerId, mayLackRecords, mayEmptyIsr }, concerns)
+    partition.isr.includes(brokerId) ||
+    (partition.elr.includes(brokerId) && mayLackRecords(partition)) ||
+    hasNewId(partition)
+  return leaderAndIsrChanges(context, { removed: brokerId, mayLackRecords, mayEmptyIsr, newDirectoryOf }, concerns)
+}
+
+/**
+ * Finds the directories that have only changed their id, because somebody has written their meta.properties again.
+ * Returns the new ids by the old ones.
+ *
+ * A broker sends its previous epoch only if each of its directories has the clean-shutdown marker of that epoch. If it
+ * also has as many directories as before, they are the same ones. If several ids are new, we cannot tell which is
+ * which, so the replicas are UNASSIGNED until the broker reports where they are.
+ */
+function findNewDirectoryIds(
+  previous: BrokerRegistration | undefined,
+  next: BrokerRegistrationRequest,
+): ReadonlyMap<string, string> {
+  // Kafka's brokers are left out: they would not report that the logs beside the marker are gone.
+  if (previous?.epoch !== next.previousBrokerEpoch || !reportsLogEnds(next)) return new Map()
+  const gone = previous.directories.filter(id => !next.logDirs.includes(id))
+  const added = next.logDirs.filter(id => !previous.directories.includes(id))
+  if (gone.length !== added.length) return new Map()
+  return new Map(gone.map(id => [id, added.length === 1 ? added[0]! : DirectoryId.UNASSIGNED]))
 }
 
 /**

@@ -3,6 +3,7 @@
  * gets the bootstrap snapshot (offset 0, epoch 0) with the first records of the metadata log (KIP-1170).
  */
 
+import { removeCleanShutdown } from '#storage/directory/clean-shutdown.js'
 import { makeDurableDirectory } from '#storage/directory/durable-directory.js'
 import { type MetaProperties, readMetaProperties, writeMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
@@ -22,6 +23,7 @@ import { replicaKey, type VoterSet, voterSet } from '../voters.js'
 import { scramRecord } from './add-scram.js'
 import { bootstrapFeatureRecords } from './bootstrap-records.js'
 import { parseDynamicVoter } from './dynamic-voter.js'
+import { findLog } from './find-log.js'
 import { StorageFormatError, unusableDirectory } from './format-error.js'
 import { expectMounted } from './mount-points.js'
 
@@ -129,10 +131,13 @@ function formatDirectory(
   directory: string,
   directoryId: string,
   plan: Plan,
-  { clusterId, nodeId, isController, metadataDirectory }: StorageFormatOptions,
+  { clusterId, nodeId, isController, metadataDirectory, restored }: StorageFormatOptions,
   { disk, wallTime }: FormatPorts,
 ): void {
   makeDurableDirectory(disk, directory)
+  // `mv DIRECTORY/* ELSEWHERE` leaves the hidden marker behind. With it, the controller would take this empty directory
+  // for the one that has the logs. A restore writes a marker of its own.
+  if (restored === undefined && findLog(disk, directory) === undefined) removeCleanShutdown(disk, directory)
   if (isController && directory === metadataDirectory) writeBootstrapSnapshot(disk, directory, plan, wallTime)
   writeMetaProperties(disk, directory, { version: 1, clusterId, nodeId, directoryId })
 }

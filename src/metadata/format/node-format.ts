@@ -1,9 +1,8 @@
 import type { Disk } from '#storage/disk.js'
-import { logSuffix, parseFolderName } from '#storage/file-names.js'
-import { listContent } from '#storage/system-entries.js'
 import { type BrokerConfig, directoriesOf } from '../../config/broker-config.js'
 import type { InitialQuorum, StorageFormatOptions } from './bootstrap.js'
-import { StorageFormatError, unusableDirectory } from './format-error.js'
+import { findLog } from './find-log.js'
+import { StorageFormatError } from './format-error.js'
 
 /** The formatting settings that the user chooses. All others come from the node's configuration. */
 export interface FormatChoices {
@@ -43,23 +42,11 @@ export function buildFormatOptions(config: BrokerConfig, choices: FormatChoices)
  */
 export function expectNeverRan(disk: Disk, directories: readonly string[]): void {
   for (const directory of directories) {
-    const log = disk.exists(directory) ? logIn(disk, directory) : undefined
+    const log = disk.exists(directory) ? findLog(disk, directory) : undefined
     if (log === undefined) continue
     throw new StorageFormatError(
       `${directory} contains logs (${log}) but no meta.properties. Restore that file, or write it again with the lines ` +
         'version=1, node.id=ID and cluster.id=ID. If you do not need the data, empty the directory or change log.dirs.',
     )
-  }
-}
-
-/** Returns the name of any folder in `directory` that contains a log; undefined if there is none. */
-function logIn(disk: Disk, directory: string): string | undefined {
-  const isLog = (folder: string): boolean =>
-    parseFolderName(folder) !== null &&
-    listContent(disk, `${directory}/${folder}`).some(({ name }) => name.endsWith(logSuffix))
-  try {
-    return disk.list(directory).find(({ name, isDirectory }) => isDirectory && isLog(name))?.name
-  } catch (error) {
-    throw unusableDirectory(directory, error)
   }
 }

@@ -12,7 +12,7 @@ import { reportingFeature } from '#src/metadata/registration/recovery-features.j
 import { registeredFeatures } from '#src/metadata/supported-features.js'
 import { directoryOf, TestController } from '../support.js'
 
-type Return = 'clean' | 'killed' | 'rebooted' | 'empty disk' | 'directory left out' | 'old copy'
+type Return = 'clean' | 'killed' | 'rebooted' | 'empty disk' | 'directory left out' | 'old copy' | 'new directory id'
 
 /** One partition. Its brokers have stopped in the order of their ids, so the last one was the last leader. */
 class Outage {
@@ -49,14 +49,24 @@ class Outage {
     const markers: Partial<Record<Return, number>> = {
       clean: epoch,
       'directory left out': epoch,
+      'new directory id': epoch,
       'old copy': epoch - 1,
     }
+    const isOtherId = how === 'empty disk' || how === 'directory left out' || how === 'new directory id'
+    if (how === 'directory left out') this.#addDirectory(id, directoryOf(100 + id))
     controller.controller.sessions.expire(id)
     controller.register(id, {
       features: [...registeredFeatures(), ...(this.#kafka.includes(id) ? [] : [reportingFeature(pageCache)])],
-      logDirs: [directoryOf(how === 'empty disk' || how === 'directory left out' ? 100 + id : id)],
+      logDirs: [directoryOf(isOtherId ? 100 + id : id)],
       previousBrokerEpoch: markers[how] ?? -1,
     })
+  }
+
+  /** Adds a directory to the last registration of a broker, as if its last process had used that one too. */
+  #addDirectory(id: number, directory: string): void {
+    const { incarnationId, features, directories } = this.controller.image.cluster.broker(id)!
+    const logDirs = [...new Set([...directories, directory])]
+    this.controller.register(id, { incarnationId, features: [...features], logDirs })
   }
 
   /** Starts a broker, which reports its log if `endOffset` is given. This and the next methods return the leader. */
@@ -188,6 +198,29 @@ for (const [name, options] of Object.entries({
       assert.equal(outage.force(), 1)
       assert.deepEqual(outage.partition.directories, [directoryOf(101)])
     }
+  })
+
+  test(`${name}: a single replica leads after its meta.properties was written again`, () => {
+    const outage = new Outage({ ...options, replicas: [1] })
+    assert.equal(outage.start(1, 'new directory id'), 1)
+    assert.deepEqual(outage.partition.directories, [directoryOf(101)])
+  })
+
+  test(`${name}: a new directory id makes no replica more or less eligible`, () => {
+    const outage = new Outage(options)
+    assert.equal(outage.start(1, 'new directory id', 5), NO_LEADER)
+    assert.equal(outage.start(3, 'new directory id'), 3)
+  })
+
+  test(`${name}: a new id for the replacement of a lost disk does not make it the lost disk`, () => {
+    const outage = new Outage({ ...options, replicas: [1] })
+    outage.start(1, 'empty disk', 0)
+    const { controller } = outage
+    const { epoch, features } = controller.image.cluster.broker(1)!
+    controller.controller.sessions.expire(1)
+    controller.register(1, { features: [...features], logDirs: [directoryOf(102)], previousBrokerEpoch: epoch })
+    controller.heartbeat(1)
+    assert.equal(outage.reportLater(1, 0), NO_LEADER)
   })
 
   test(`${name}: a reassignment removes no replica of a partition without a leader`, () => {

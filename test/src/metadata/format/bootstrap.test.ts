@@ -8,6 +8,7 @@ import { activationRecords, readBootstrapRecords } from '#src/metadata/format/bo
 import { parseDynamicVoter } from '#src/metadata/format/dynamic-voter.js'
 import { StorageFormatError } from '#src/metadata/format/format-error.js'
 import { defaultLevel, expectKnownFeatures, supportedFeatures } from '#src/metadata/supported-features.js'
+import { readCleanShutdown, writeCleanShutdown } from '#storage/directory/clean-shutdown.js'
 import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 
@@ -123,6 +124,17 @@ test('a node without the controller role gets no metadata snapshot', () => {
   const { disk } = run({ isController: false, quorum: { kind: 'noInitialControllers' } })
   assert.equal(readMetaProperties(disk, '/data')?.nodeId, 1)
   assert(!disk.exists(`/data/${checkpoint}`))
+})
+
+test('formatting keeps the marker of a clean shutdown only in a directory that still has logs', () => {
+  const disk = new SimDisk()
+  const directories = ['/data', '/emptied']
+  for (const folder of ['/data/orders-0', '/emptied']) disk.makeDirectory(folder)
+  disk.replaceFile('/data/orders-0/00000000000000000000.log', Buffer.alloc(0))
+  for (const directory of directories) writeCleanShutdown(disk, directory, 7)
+  run({ directories }, disk)
+  assert.deepEqual(readCleanShutdown(disk, '/data'), { brokerEpoch: 7 })
+  assert.equal(readCleanShutdown(disk, '/emptied'), null)
 })
 
 test('a directory is formatted only once', () => {
