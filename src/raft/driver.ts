@@ -48,7 +48,8 @@ import { SnapshotGenerator, type SnapshotLimits } from './snapshots/snapshotter.
 
 const ABSTAINS_TEXT =
   'this controller has lost metadata or its vote, and does not vote until it has caught up with a leader. Start the ' +
-  'other voters. If most voters log this, run `ottla recover-quorum`. See "A lost quorum" in docs/operate/quorum.md.'
+  'other voters. If all run and still elect no leader, run `ottla recover-quorum`. ' +
+  'See "A lost quorum" in docs/operate/quorum.md.'
 
 export interface RaftDriverOptions {
   readonly config: RaftConfig
@@ -571,7 +572,7 @@ export class RaftDriver implements MetadataLog {
       case 'caughtUp':
         log.io.disk.remove(`${log.directoryPath}/${ABSTAINS_NAME}`)
         log.io.disk.syncDirectory(log.directoryPath)
-        logger.info({ nodeId: this.nodeId }, 'this controller has caught up with the leader, and votes again')
+        logger.info({ nodeId: this.nodeId }, 'this controller has caught up with the quorum, and votes again')
         break
       case 'warn':
         logger.warn({ nodeId: this.nodeId }, `metadata quorum: ${effect.message}`)

@@ -12,7 +12,7 @@ import { MetadataStartError, readQuorumState } from './log/quorum-state.js'
 import type { RaftLog } from './log/raft-log.js'
 import type { RaftStart } from './machine/log-queries.js'
 import { decodeQuorumChanges } from './network/wire-calls.js'
-import { ABSTAINS_NAME } from './repair/folder-check.js'
+import { readLoss } from './repair/folder-check.js'
 import { SnapshotStore } from './snapshots/snapshot-store.js'
 
 const READ_BYTES = 1024 * 1024
@@ -68,12 +68,12 @@ export function recoverMetadata(log: RaftLog, logger: Logger): Recovered {
 
   const election = readQuorumState(log.io.disk, directory)
   const { changes, history } = scanLog(log, newest)
-  const abstains = log.io.disk.exists(`${directory}/${ABSTAINS_NAME}`)
+  const loss = readLoss(log.io.disk, directory)
   return {
     history,
     snapshots,
     newest: newest !== null && newest.id.endOffset > 0 ? newest : null,
-    start: { election, endOffset: log.logEndOffset, lastEpoch: lastEpochOf(log, newest), changes, abstains },
+    start: { election, endOffset: log.logEndOffset, lastEpoch: lastEpochOf(log, newest), changes, loss },
   }
 }
 

@@ -23,7 +23,7 @@ import { QuorumConnections } from './connections.js'
 import { Election, sameElection } from './election.js'
 import { expectOneLeader, expectOneVote, expectRising } from './invariants.js'
 import { LogPositions } from './log-positions.js'
-import type { ElectionState, LogQueries, RaftStart } from './log-queries.js'
+import type { ElectionState, LogQueries, Loss, RaftStart } from './log-queries.js'
 import { LeaderProgress } from './progress.js'
 import type { FetchResult, OutboundCall, OutboundResult, QuorumHint } from './raft-calls.js'
 import type { RaftConfig } from './raft-config.js'
@@ -74,8 +74,15 @@ export class RaftCore {
    *
    * `acknowledgedEpoch` is the last epoch whose leader has answered a fetch that carried our replica id. That leader
    * knows our real log end, and no longer counts the lost records towards a majority.
+   *
+   * `heardFrom` has the nodes that have told this process their epoch.
    */
-  abstention: { anonymousUntil: Millis; acknowledgedEpoch: number } | null
+  abstention: {
+    readonly loss: Loss
+    readonly heardFrom: Set<number>
+    anonymousUntil: Millis
+    acknowledgedEpoch: number
+  } | null
 
   constructor(config: RaftConfig, log: LogQueries, start: RaftStart, randomBelow: (bound: number) => number) {
     this.config = config
@@ -86,7 +93,9 @@ export class RaftCore {
     for (const change of start.changes) this.history.add(change)
     this.connections = new QuorumConnections(config.requestTimeoutMs, config.retryBackoffMs)
     this.#persisted = start.election
-    this.abstention = start.abstains === true ? { anonymousUntil: Infinity, acknowledgedEpoch: -1 } : null
+    this.abstention = start.loss
+      ? { loss: start.loss, heardFrom: new Set(), anonymousUntil: Infinity, acknowledgedEpoch: -1 }
+      : null
     this.positions = new LogPositions(log, start, config.isController, effect => this.emit(effect))
   }
 

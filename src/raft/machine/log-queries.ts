@@ -36,6 +36,9 @@ export interface RaftStart {
   readonly lastEpoch: number
   /** Control records of the newest snapshot and of the log after it, in order. */
   readonly changes: readonly QuorumChange[]
-  /** True if disk damage has cost this node records or its vote, and the node has not caught up with a leader since. */
-  readonly abstains?: boolean
+  /** What disk damage has cost this node, if the node still abstains because of it. */
+  readonly loss?: Loss | null
 }
+
+/** A node has lost only its stored vote, or records and perhaps its vote too. */
+export type Loss = 'vote' | 'records'

@@ -102,8 +102,8 @@ export type RaftEffect =
    */
   | { readonly type: 'installSnapshot'; readonly id: SnapshotId }
   /**
-   * This node has refrained from voting since its disk was damaged. It now has all committed records on disk again, and
-   * may vote.
+   * This node has refrained from voting since its disk was damaged. It now has the lost records on disk again, or has
+   * passed the epoch of its lost vote, and may vote.
    */
   | { readonly type: 'caughtUp' }
   /** Log a warning: a peer violated the protocol. */

@@ -42,6 +42,13 @@ import {
   handleUpgradeKRaftVersion,
 } from './voter-calls.js'
 
+/** The errors of a fetch with which a node of this cluster says that it does not lead the epoch, and names its own. */
+const NO_LEADER_ERRORS: readonly ErrorCode[] = [
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.FENCED_LEADER_EPOCH,
+  ErrorCode.UNKNOWN_LEADER_EPOCH,
+]
+
 /**
  * One replica of the metadata log. It implements KRaft (KIP-595, 630, 853, 996, 1166): Raft in which followers fetch.
  * The machine knows offsets and epochs, but not the records. It gets events and returns effects, to be performed in
@@ -298,6 +305,28 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     const isUseful = this.#learnFrom(call, response) && this.#takeIn(call, response)
     // This is a no-op after a role or epoch change, which has already cleared all pending calls.
     core.connections.end(call, isUseful || core.epoch !== epoch, core.now)
+    if (response.api === 'fetch') this.#replaceLostVote(call.nodeId, response)
+  }
+
+  /**
+   * Ends the abstention of a voter that has lost only its vote, and finds no leader to catch up with. That happens when
+   * an operator deletes `quorum-state` on most voters.
+   *
+   * A forgotten vote matters only if its candidate still knows that epoch. So once all other voters have told their
+   * epochs, this node can safely vote in any later one. It gets there by standing for election.
+   */
+  #replaceLostVote(from: number, { error, epoch }: QuorumHint): void {
+    const core = this.#core
+    const { abstention, role, history, local } = core
+    if (abstention?.loss !== 'vote' || !NO_LEADER_ERRORS.includes(error) || epoch > core.epoch) return
+    abstention.heardFrom.add(from)
+
+    const hasHeardAll = history.voters.every(({ key }) => key.id === local.id || abstention.heardFrom.has(key.id))
+    const hasLeader = role.name === 'follower' && core.now < role.fetchDeadline
+    if (!hasHeardAll || hasLeader || core.isAnonymous || !core.isVoter) return
+    core.abstention = null
+    core.becomeCandidate()
+    core.emit({ type: 'caughtUp' })
   }
 
   /** Updates the epoch and leader from a response. Returns whether to process the rest of the response. */

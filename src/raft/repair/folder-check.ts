@@ -16,13 +16,22 @@ import { isVoter, replicaKey } from '../../metadata/voters.js'
 import type { Logger } from '../../runtime/ports.js'
 import { readPositionFile, SYNCED_NAME } from '../history/history-files.js'
 import { MetadataStartError, quorumStateName, readQuorumState } from '../log/quorum-state.js'
-import type { ElectionState } from '../machine/log-queries.js'
+import type { ElectionState, Loss } from '../machine/log-queries.js'
 import type { RaftConfig } from '../machine/raft-config.js'
 import { decodeQuorumChanges } from '../network/wire-calls.js'
 import { type BatchVisitor, checkBatchesNow, checkHeader, headerTimeOf } from './batch-check.js'
 
 /** While this file is in the metadata folder, the node neither votes nor stands for election. It holds the reason. */
 export const ABSTAINS_NAME = 'quorum-abstains'
+/** The file begins with this text if the node still has all its records. */
+const ONLY_VOTE = 'only the vote is lost: '
+
+/** Returns what a node that abstains has lost; null if it does not abstain. */
+export function readLoss(disk: Disk, folder: string): Loss | null {
+  const path = `${folder}/${ABSTAINS_NAME}`
+  if (!disk.exists(path)) return null
+  return disk.readFile(path).toString().startsWith(ONLY_VOTE) ? 'vote' : 'records'
+}
 
 export interface FolderCheckOptions {
   /** The disk, accessed directly and not through a write queue. */
@@ -65,7 +74,10 @@ export function repairFolder(options: FolderCheckOptions): string | null {
   const log = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID, startOffset: 0, endOffset: null }
   const copy = setFolderAside(disk, folder, { ...log, kind: 'precaution', reason, timeMs: options.nowMs })
   logger.warn({ reason, setAside: copy.path }, 'found damage in the metadata log')
-  if (config.isController) disk.replaceFile(`${folder}/${ABSTAINS_NAME}`, Buffer.from(reason))
+  if (config.isController) {
+    const hasAllRecords = logDamage === null && readLoss(disk, folder) !== 'records'
+    disk.replaceFile(`${folder}/${ABSTAINS_NAME}`, Buffer.from(hasAllRecords ? ONLY_VOTE + reason : reason))
+  }
   // The names are sorted, so `quorum-synced` is removed last. If the node crashes during this loop, it can still tell
   // from that file after the restart that records are missing.
   for (const { name, isDirectory } of disk.list(folder)) {

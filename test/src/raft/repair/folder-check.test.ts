@@ -127,6 +127,46 @@ test('a voter that has lost its vote acknowledges nothing until a deposed leader
   assert(node.disk.exists(marker))
 })
 
+/** Stops all voters, and deletes `quorum-state` on some. Returns a function that starts a voter again. */
+function stopAndDeleteVotes(cluster: Cluster, nodeIds: readonly number[]): (nodeId: number) => RaftNode {
+  const disks = new Map([1, 2, 3].map(nodeId => [nodeId, kill(cluster, nodeId)]))
+  for (const nodeId of nodeIds) disks.get(nodeId)!.remove(quorumState)
+  return nodeId => cluster.start(nodeId, { voters, config: quick, disk: disks.get(nodeId)! })
+}
+
+for (const nodeIds of [
+  [1, 2, 3],
+  [1, 2],
+  [1, 3],
+  [2, 3],
+]) {
+  test(`a leader is elected after quorum-state was deleted on the voters ${nodeIds}`, async () => {
+    const cluster = await filledCluster()
+    const nodes = [1, 2, 3].map(stopAndDeleteVotes(cluster, nodeIds))
+    await cluster.clock.advance(10_000)
+    await cluster.append('i')
+    for (const node of nodes) {
+      assert.deepEqual(node.witness.topics, [...topics, 'i'])
+      assert(!node.disk.exists(marker))
+    }
+  })
+}
+
+test('voters that have lost their votes wait for a silent voter, which may know a later epoch', async () => {
+  const cluster = await filledCluster()
+  const nodes = [1, 2].map(stopAndDeleteVotes(cluster, [1, 2]))
+  await cluster.clock.advance(10_000)
+  for (const node of nodes) assert(node.disk.exists(marker))
+})
+
+test('voters that have lost records still abstain if they then lose their votes too', async () => {
+  const cluster = await filledCluster()
+  for (const { disk } of cluster.nodes.values()) disk.replaceFile(marker, Buffer.from('a lost batch'))
+  const nodes = [1, 2, 3].map(stopAndDeleteVotes(cluster, [1, 2, 3]))
+  await cluster.clock.advance(10_000)
+  for (const node of nodes) assert(node.disk.exists(marker))
+})
+
 test('a power failure of all voters during an append is no damage', async () => {
   for (let seed = 1; seed <= 6; seed++) {
     const cluster = await filledCluster()
