@@ -28,3 +28,14 @@ for (const hasSource of [true, false]) {
     assert.match(await ok('groups describe g'), new RegExp(`^in +0 +${hasSource ? 2 : 1} `, 'm'))
   })
 }
+
+// The sample has the record 'old' in the topic `a`. Its state identifies the source only by the cluster id.
+test('a mirror of 0.15.0 recognizes its source, and catches up when it is promoted', async context => {
+  const path = unpackedFolder(context, 'test/releases/mirror-0.15.0.tar.gz')
+  await using source = await startBroker({ dataDirectory: join(path, 'source') })
+  await using target = await startBroker({ dataDirectory: join(path, 'target') })
+  const { ok, json } = commandsFor(target)
+  await source.produce('a', 'new')
+  assert.equal((await json(`mirror promote --yes --source ${source.bootstrapServers}`)).isCaughtUp, true)
+  assert.equal(await ok('consume a'), 'old\nnew\n')
+})
