@@ -38,13 +38,6 @@ type Result = DescribeConfigsResponse['results'][number]
 
 const resourceTypes: readonly number[] = Object.values(ResourceType)
 
-/**
- * The limit, per request, on groups and client metrics subscriptions that have no options set. Any made-up name returns
- * all the defaults, so without a limit a small request could cause a huge response.
- */
-const UNSET_RESOURCES_MAX = 1000
-const TOO_MANY = `more than ${UNSET_RESOURCES_MAX} resources without configs of their own in one request`
-
 /** Kafka's standard message for INVALID_REQUEST. */
 const MALFORMED =
   'This most likely occurs because of a request being malformed by the client library or the message was sent to an ' +
@@ -70,7 +63,6 @@ export const describeConfigs = handler(
     const { configs } = services.metadata.image
     const repeated = new RepeatedItems()
     const described = new Map<string, Map<string, Result>>()
-    let unset = 0
 
     const allowed: Resource[] = []
     const denied: Result[] = []
@@ -82,19 +74,18 @@ export const describeConfigs = handler(
 
     const results = allowed.map(resource => {
       const { resourceType, resourceName } = resource
+      // Any made-up name of a group or a subscription returns all the defaults. So those without configs of their own
+      // count as repetitions of one resource.
       const needNotExist = resourceType === ResourceType.GROUP || resourceType === ResourceType.CLIENT_METRICS
-      if (needNotExist && configs.of(resourceType, resourceName).size === 0 && ++unset > UNSET_RESOURCES_MAX) {
-        return failure(resource, ErrorCode.POLICY_VIOLATION, TOO_MANY)
-      }
-
-      const name = `${resourceType}:${resourceName}`
+      const hasDefaults = needNotExist && resourceName !== '' && configs.of(resourceType, resourceName).size === 0
+      const name = hasDefaults ? String(resourceType) : `${resourceType}:${resourceName}`
       const known = entryOf(described, name, () => new Map<string, Result>())
       const { configurationKeys: keys } = resource
       const keyList = JSON.stringify(keys ?? [])
       const result = known.get(keyList) ?? describe(services, resource, { keys, includeSynonyms, includeDocumentation })
       if (known.size > 0) repeated.add(result)
       known.set(keyList, result)
-      return result
+      return { ...result, resourceName }
     })
 
     return { throttleTimeMs: 0, results: [...results, ...denied], ...reportNoEffects(request, services.config().node) }

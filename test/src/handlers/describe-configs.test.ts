@@ -153,10 +153,14 @@ test('a hundred mentions of the whole broker are described, a hundred thousand a
   await assert.rejects(ask(mentions(100_000)), { code: 42, message: /repeats names/ })
 })
 
-test('a request may contain a thousand groups without options of their own', async () => {
-  const groups = Array.from({ length: 5000 }, (_, i) => [32, `g${i}`, 'none'] as const)
-  const results = await begin()([...groups, [2, 't', 'retention.ms']])
-  assert.equal(results.filter(({ errorCode }) => errorCode === ErrorCode.NONE).length, 1001)
-  assert.equal(results.filter(({ errorCode }) => errorCode === ErrorCode.POLICY_VIOLATION).length, 4000)
-  assert.equal(results.at(-1)!.configs.length, 1)
+const groupsOf = (length: number) => Array.from({ length }, (_, i) => [32, `g${i}`] as const)
+
+test('a request may describe 10,000 groups without configs of their own', async () => {
+  const results = await begin()(groupsOf(10_000))
+  assert.equal(results.filter(({ errorCode }) => errorCode === ErrorCode.NONE).length, 10_000)
+  assert.equal(results.at(-1)!.resourceName, 'g9999')
+})
+
+test('made-up names of groups cannot cause a huge response', async () => {
+  await assert.rejects(begin()(groupsOf(40_000), { includeDocumentation: true }), { code: ErrorCode.INVALID_REQUEST })
 })
