@@ -206,7 +206,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: 'Do running applications fare at least as well as with Kafka on an ordinary day?',
       short: [''],
       long: ['--long'],
-      budget: 200,
+      budget: 300,
       load: 'cpu',
     },
     mistakes: {

@@ -19,7 +19,7 @@ interface Producer {
 interface Consumer {
   subscribe(subscription: { topic: string; fromBeginning: boolean }): Promise<void>
   run(handlers: { eachBatch(payload: { batch: { messages: { key: Buffer }[] } }): Promise<void> }): Promise<void>
-  on(event: 'consumer.crash', listener: (event: { payload: { error: KafkaError } }) => void): void
+  on(event: 'consumer.crash', listener: (event: { payload: { error: KafkaError; restart: boolean } }) => void): void
 }
 
 interface Library {
@@ -77,16 +77,26 @@ async function execute(command: Command): Promise<void> {
   }
 }
 
+function consume(): void {
+  void consumer.run({
+    eachBatch: async ({ batch }) => emit({ event: 'delivered', keys: batch.messages.map(({ key }) => String(key)) }),
+  })
+}
+
 let startedJob: Producer | null = null
 const plain = kafka.producer()
 const idempotent = kafka.producer({ idempotent: true })
 const consumer = kafka.consumer({ groupId: 'kafkajs' })
-consumer.on('consumer.crash', ({ payload }) => emit({ event: 'consumer-error', error: nameOf(payload.error) }))
+consumer.on('consumer.crash', ({ payload }) => {
+  const error = nameOf(payload.error)
+  emit({ event: 'consumer-error', error })
+  // kafkajs stops for good if it looks for its coordinator just while there is none, as during a shutdown of all nodes.
+  // That is a matter of timing, so the application runs the consumer again. After any other fatal error it stays down.
+  if (!payload.restart && error.startsWith('KafkaJSGroupCoordinatorNotFound')) setTimeout(consume, 1000)
+})
 await Promise.all([plain.connect(), idempotent.connect()])
 await consumer.subscribe({ topic: setup.topic, fromBeginning: true })
-void consumer.run({
-  eachBatch: async ({ batch }) => emit({ event: 'delivered', keys: batch.messages.map(({ key }) => String(key)) }),
-})
+consume()
 
 for await (const line of createInterface({ input: process.stdin })) {
   const { id, ...command }: Command & { id: number } = JSON.parse(line)
