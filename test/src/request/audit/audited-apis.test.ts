@@ -34,6 +34,7 @@ const PRIVATE_TAGS: Record<string, readonly TaggedAction[] | 'reads' | 'between 
   'write-copies.ts TAG': ['WriteCopies'],
   COPY_FENCE_TAG: 'only refuses',
   FOREIGN_NODES_TAG: 'reads',
+  FOUNDING_TAG: 'reads',
   HEALTH_TAG: 'reads',
   LAST_EPOCH_TAG: 'reads',
   NO_EFFECT_TAG: 'reads',
