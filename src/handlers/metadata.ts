@@ -19,6 +19,7 @@ import {
   offlineReplicas,
   reachableBrokers,
 } from './support/cluster-endpoints.js'
+import { clearCachedEpochs } from './support/librdkafka-epochs.js'
 import { inOrderOfScalaSet, topicsInOrder } from './support/response-order.js'
 
 export interface MetadataServices {
@@ -34,8 +35,6 @@ export interface MetadataServices {
 type ResponseTopic = MetadataResponse['topics'][number]
 
 const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-/** The software names of librdkafka and its bindings. */
-const LIBRDKAFKA = /^confluent-kafka-|rdkafka/
 
 /**
  * Metadata 0-13.
@@ -58,7 +57,7 @@ export const metadata = handler(Metadata, async (services: MetadataServices, req
   checkTopics(request, apiVersion)
   const wanted = request.topics === null || (apiVersion === 0 && request.topics.length === 0) ? null : request.topics
   const topics = await describeTopics(services, request, wanted, context, permissions)
-  if (services.hasJustJoined()) clearCachedEpochs(topics, context)
+  if (services.hasJustJoined()) clearCachedEpochs(topics, context, services.config())
   if (request.includeTopicAuthorizedOperations) {
     for (const topic of topics) {
       if (topic.name === null || topic.errorCode === DENIED) continue
@@ -94,24 +93,6 @@ function brokersFor(cluster: ClusterImage, listenerName: string, brokerId: numbe
   if (reachable.length > 0) return reachable
   const own = cluster.broker(brokerId)
   return own !== undefined && endpointOf(own, listenerName) !== undefined ? [own] : []
-}
-
-/**
- * Replaces the leader epoch 0 with -1 (unknown), which makes librdkafka forget the epoch that it has cached.
- *
- * librdkafka ignores a leader whose epoch is below the cached one, even if the topic id has changed
- * (confluentinc/librdkafka#4898). If a topic is created again, as after a restart with empty data, the client can be
- * left without a leader for good. With Kafka it usually recovers, because it first gets UNKNOWN_TOPIC_OR_PARTITION and
- * drops its cache. Ottla creates topics too quickly for that.
- *
- * The cached epoch protects the client from stale metadata. So we clear it only for a topic that this request has
- * created, or while clients reconnect to a broker that has just joined and is in touch with the controller.
- */
-function clearCachedEpochs(topics: readonly Mutable<ResponseTopic>[], { connection }: RequestContext): void {
-  if (!LIBRDKAFKA.test(connection?.software?.name ?? '')) return
-  for (const topic of topics) {
-    topic.partitions = topic.partitions.map(one => (one.leaderEpoch === 0 ? { ...one, leaderEpoch: -1 } : one))
-  }
 }
 
 function checkTopics({ topics }: MetadataRequest, apiVersion: number): void {
@@ -166,7 +147,7 @@ async function describeTopics(
   const needsEach = mayCreate && !permissions.allowsQuietly('CREATE', 'CLUSTER')
   const { allowed, denied } = splitAllowed(missing, name => !needsEach || permissions.allows('CREATE', 'TOPIC', name))
   const others = await missingTopics(services, inHashOrder(allowed), mayCreate, context)
-  clearCachedEpochs(others, context)
+  clearCachedEpochs(others, context, services.config())
   return [...found, ...others, ...denied.map(name => failure(name, DENIED)), ...hidden]
 }
 

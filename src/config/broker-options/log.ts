@@ -243,6 +243,12 @@ export const logOptions = {
   'auto.create.topics.enable': boolean(true, 'Whether a request for an unknown topic creates it.', {
     importance: 'HIGH',
   }),
+  'librdkafka.epoch.reset.enable': boolean(
+    true,
+    'Whether librdkafka is told to forget its cached leader epochs when a topic may have been created again, as after ' +
+      'a restart with empty data. Not in Kafka.',
+    { importance: 'LOW', internal: true },
+  ),
   'min.insync.replicas': int(1, 'In-sync replicas that a write with acks=all needs.', {
     rule: atLeast(1),
     importance: 'HIGH',

@@ -18,8 +18,8 @@ export interface CallOptions {
   readonly apiVersion?: number
   readonly listenerName?: string
   readonly listenerKind?: 'broker' | 'controller'
-  /** The name that the client has sent in ApiVersions. */
-  readonly software?: string
+  /** The name and version that the client has sent in ApiVersions. */
+  readonly software?: { readonly name: string; readonly version: string }
 }
 
 /** Sends a request and returns the response as a client of that version sees it. Rejects with the handler's error. */
@@ -42,7 +42,7 @@ export async function call<Q extends Fields, R extends Fields, Services>(
     listenerKind,
     clientAddress: '127.0.0.1',
     session: anonymousSession('127.0.0.1'),
-    ...(software === undefined ? {} : { connection: { clientPort: 1, software: { name: software, version: '1' } } }),
+    ...(software === undefined ? {} : { connection: { clientPort: 1, software } }),
     isForwarded: false,
     connectionId: 1,
     onClose: () => () => {},

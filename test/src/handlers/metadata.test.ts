@@ -261,8 +261,8 @@ test('very many illegal names are checked in one pass', async () => {
   }
 })
 
-async function leaderEpochFor(software: string, ask: ReturnType<typeof begin>['ask']): Promise<number> {
-  const { topics } = await ask({ topics: byName('t'), allowAutoTopicCreation: true }, { software })
+async function leaderEpochFor(name: string, ask: ReturnType<typeof begin>['ask'], version = '2.8.0'): Promise<number> {
+  const { topics } = await ask({ topics: byName('t'), allowAutoTopicCreation: true }, { software: { name, version } })
   return topics[0]!.partitions[0]!.leaderEpoch
 }
 
@@ -278,6 +278,18 @@ test('a broker that has just joined hides the first leader epoch only from librd
   services.hasJustJoined = () => true
   assert.equal(await leaderEpochFor('confluent-kafka-python', ask), -1)
   assert.equal(await leaderEpochFor('apache-kafka-java', ask), 0)
+})
+
+test('only versions of librdkafka that can lower their cached epoch get none', async () => {
+  const epochs = { '1.9.2': 0, '2.6.1-rdkafka-2.6.1': 0, unknown: 0, '1.3.0-librdkafka-2.10.0': -1, '3.0.0': -1 }
+  for (const [version, epoch] of Object.entries(epochs)) {
+    assert.equal(await leaderEpochFor('librdkafka', begin().ask, version), epoch, version)
+  }
+})
+
+test('with librdkafka.epoch.reset.enable=false, librdkafka always gets the leader epoch', async () => {
+  const { ask } = begin({ 'librdkafka.epoch.reset.enable': 'false' })
+  assert.equal(await leaderEpochFor('librdkafka', ask), 0)
 })
 
 test('a leader epoch above 0 is never hidden', async () => {
