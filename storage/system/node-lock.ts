@@ -83,7 +83,7 @@ function lockWithoutNative(path: string): Lock | null {
   if (isLockedByOther(path)) return null
   const owner = ownerOf(path)
   const mine = `${owner}.${process.pid}`
-  fs.writeFileSync(mine, `${process.pid} ${processStart(process.pid)}\n`)
+  fs.writeFileSync(mine, `${process.pid} ${processStart(process.pid)} ${ownerOf(fs.realpathSync(path))}\n`)
   try {
     for (let attempt = 0; attempt < 2; attempt++) {
       try {
@@ -103,9 +103,10 @@ function lockWithoutNative(path: string): Lock | null {
 
 function isOwnerAlive(owner: string): boolean {
   try {
-    const [pid = '', start = ''] = fs.readFileSync(owner, 'utf8').trim().split(' ')
+    const [pid = '', start = '', ...pathParts] = fs.readFileSync(owner, 'utf8').trim().split(' ')
     // A power failure can leave the file empty. The id 0 would mean our own process group, which is always alive.
     if (pid === '') return false
+    if (isCopyOf(owner, pathParts.join(' '))) return false
     process.kill(Number(pid), 0)
     const current = processStart(Number(pid))
     return start === '' || current === '' || current === start
@@ -113,6 +114,19 @@ function isOwnerAlive(owner: string): boolean {
     // Rethrow Deno's permission error, which does not mean that the owner has exited.
     if ((error as Error).name === 'NotCapable') throw error
     return (error as NodeJS.ErrnoException).code === 'EPERM'
+  }
+}
+
+/** Whether an owner file was copied with its directory: the `original` that it names is another, equal file. */
+function isCopyOf(owner: string, original: string): boolean {
+  try {
+    const here = fs.statSync(owner, { bigint: true })
+    const there = fs.statSync(original, { bigint: true })
+    return (
+      (here.dev !== there.dev || here.ino !== there.ino) && fs.readFileSync(owner).equals(fs.readFileSync(original))
+    )
+  } catch {
+    return false // The directory may have been renamed, and earlier versions name no original.
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { crcPackageVersions } from '#protocol/records/checksum/crc32c.js'
@@ -110,4 +110,26 @@ test('an owner file that a power failure has left empty locks nothing', () => {
     assert.ok(lock !== null)
     lock.release()
   }
+})
+
+/** Locks a new directory without the native package. */
+function lockedDirectory(name: string): string {
+  const directory = join(root, name)
+  mkdirSync(directory)
+  assert.ok(lockFile(join(directory, '.lock'), null) !== null)
+  return directory
+}
+
+test('the copy of a locked directory is not locked', () => {
+  const copy = join(root, 'copy')
+  cpSync(lockedDirectory('my original'), copy, { recursive: true })
+  assert.ok(lockFile(join(copy, '.lock'), null) !== null)
+})
+
+test('a directory stays locked behind a link, and after it was renamed', () => {
+  const [directory, link, renamed] = [lockedDirectory('linked'), join(root, 'link'), join(root, 'renamed')]
+  symlinkSync(directory, link)
+  assert.equal(lockFile(join(link, '.lock'), null), null)
+  renameSync(directory, renamed)
+  assert.equal(lockFile(join(renamed, '.lock'), null), null)
 })
