@@ -75,6 +75,12 @@ export const groupsOptions = {
   'group.max.session.timeout.ms': int(1_800_000, 'Longest session timeout that a member may request.', {
     importance: 'MEDIUM',
   }),
+  'group.missing.topics.rebalance.enable': boolean(
+    true,
+    'Whether a classic consumer group rebalances when the topics are created that were missing at its last ' +
+      'rebalance. Not in Kafka.',
+    { importance: 'LOW', internal: true },
+  ),
   'group.initial.rebalance.delay.ms': int(
     3000,
     'How long an empty group waits for more members before its first assignment.',

@@ -85,6 +85,8 @@ export class ClassicGroup {
   readonly pendingSync = new Set<string>()
   /** The topics that the members subscribe to. Null if the members are not consumers or a subscription is unknown. */
   subscribedTopics: ReadonlySet<string> | null = null
+  /** The subscribed topics that did not exist when this generation began (missing-topics.ts). */
+  missingTopics: readonly string[] = []
   /** Whether a member has joined during the initial rebalance delay. If so, the delay is extended. */
   newMemberAdded = false
   /** The running initial rebalance delay, or null. New members can extend it by up to `remainingMs` in total. */

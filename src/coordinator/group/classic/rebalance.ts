@@ -21,6 +21,7 @@ import {
   syncError,
   watchSession,
 } from './members.js'
+import { noteMissingTopics } from './missing-topics.js'
 
 /** If no member joins a rebalance, the coordinator waits at least this long before it checks again. */
 const JOIN_RETRY_MS_MIN: Millis = 1000
@@ -110,6 +111,7 @@ function becomeEmpty(turn: GroupTurn, group: ClassicGroup): void {
 function beginSync(turn: GroupTurn, group: ClassicGroup): void {
   group.protocolName = group.selectProtocol()
   group.updateSubscribedTopics()
+  noteMissingTopics(turn, group)
   group.transitionTo('CompletingRebalance', turn.wallTimeMs)
   group.pendingSync.clear()
   const fields = { group: group.groupId, generation: group.generationId, members: group.members.size }

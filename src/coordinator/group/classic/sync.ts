@@ -17,6 +17,7 @@ import {
   syncError,
   watchSession,
 } from './members.js'
+import { takeUnassignedTopics } from './missing-topics.js'
 import { maybeCompleteJoin, rebalance, resetAssignment } from './rebalance.js'
 
 /** Handles a SyncGroup. Each member asks for its assignment, and the leader's request contains all assignments. */
@@ -107,6 +108,8 @@ function heartbeatResult(turn: GroupTurn, group: ClassicGroup | undefined, comma
   if (error !== ErrorCode.NONE) return error
   if (command.generationId !== group.generationId) return ErrorCode.ILLEGAL_GENERATION
   watchSession(turn, group.members.get(command.memberId)!)
+  const unassigned = takeUnassignedTopics(turn, group)
+  if (unassigned.length > 0) rebalance(turn, group, `missing topics were created: ${named(unassigned).join(', ')}`)
   return group.isIn('PreparingRebalance') ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
 }
 

@@ -85,10 +85,7 @@ def execute(command: Json) -> None:
 
 
 def consume() -> None:
-    # A consumer that joins just before its topic is created gets no partitions until its next refresh of the metadata.
-    # The default of five minutes is longer than the suite waits.
-    refresh = {"topic.metadata.refresh.interval.ms": 5000}
-    consumer = Consumer(config | refresh | {"group.id": "librdkafka", "auto.offset.reset": "earliest"})
+    consumer = Consumer(config | {"group.id": "librdkafka", "auto.offset.reset": "earliest"})
     consumer.subscribe([setup["topic"]])
     while True:
         message = consumer.poll()

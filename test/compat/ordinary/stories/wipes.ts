@@ -2,6 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'yaml'
+import { ListGroups } from '#protocol/messages/list-groups.js'
+import { addressOf } from '../../../harness/wire.js'
 import { projectDirectory } from '../../broker.js'
 import type { Day } from '../day.js'
 import type { Configs, Story } from '../story.js'
@@ -62,6 +64,28 @@ export const WIPE_STORIES: readonly Story[] = [
       await day.untilInSync()
       await day.traffic.resume('after the restart')
       await startAfresh(day)
+    },
+  },
+  {
+    name: 'wipe-late-topic',
+    about: 'a node is wiped, and the consumer of librdkafka rejoins before its topic is created again',
+    nodes: 1,
+    configs: { 'auto.create.topics.enable': 'false' },
+    async run(day) {
+      const { nodes, traffic, admin } = day
+      // kafkajs sleeps meanwhile, because its consumer may give up on a missing topic.
+      traffic.applications.kafkajs.program.signal('SIGSTOP')
+      await nodes.stop()
+      await nodes.wipe(nodes.ids)
+      await nodes.start()
+      await day.untilInSync()
+      await day.holds(async () => {
+        const { groups } = await admin.toAddress(addressOf(nodes.bootstrap), ListGroups, { statesFilter: ['Stable'] })
+        return groups.length > 0
+      })
+      await day.createTopic(TOPIC)
+      traffic.signal('SIGCONT')
+      await traffic.resume('after the wipe')
     },
   },
   WIPE_COMPOSE,
