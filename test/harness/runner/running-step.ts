@@ -53,7 +53,9 @@ export class RunningStep {
       niceness: 0,
     })
     if (step.load === 'background') this.#program.yieldCpu(LOWEST_PRIORITY)
-    this.result = this.#untilEnd(timeoutMs).finally(() => removeUnlessMounted(temporary))
+    // A background step makes little progress until the other steps have ended, so it gets twice the time.
+    const limitMs = step.load === 'background' ? 2 * timeoutMs : timeoutMs
+    this.result = this.#untilEnd(limitMs).finally(() => removeUnlessMounted(temporary))
   }
 
   /** Asks the suite to clean up, and kills it if that takes too long. */
