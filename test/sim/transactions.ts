@@ -4,7 +4,7 @@ import { Violation } from './checkers/history.js'
 import { findOpenTransaction } from './checkers/open-transactions.js'
 import { outputValue } from './checkers/transactions.js'
 import type { ClusterClient } from './client/cluster-client.js'
-import { Processor, type ProcessorOptions } from './client/processor.js'
+import { NO_MISTAKES, Processor, type ProcessorOptions } from './client/processor.js'
 import { LATEST, listed, READ_COMMITTED, readAll, SimReader } from './client/reader.js'
 import { Crash, Fenced, MustAbort, TransactionalProducer } from './client/transactional-producer.js'
 import { until } from './client/until.js'
@@ -12,6 +12,11 @@ import { INPUT_TOPIC, OUTPUT_TOPIC, type TransactionPlan } from './plan.js'
 import type { World } from './world.js'
 
 const SLEEPER = 'sleeper'
+/**
+ * Each client that crashes on purpose stops its group for a session timeout, so an unlucky series of them can use up
+ * the time for progress on a healthy cluster. New clients make no mistakes once no commit has come for this long.
+ */
+const MISTAKES_MS_MAX: Millis = 45_000
 
 type Program = (client: ClusterClient) => () => Promise<void>
 
@@ -21,6 +26,7 @@ export class TransactionRun {
   readonly #plan: TransactionPlan
   /** Readers of the output with read_committed. */
   readonly #readers: SimReader[] = []
+  readonly #processors: Processor[] = []
 
   /** A producer whose transaction must time out. */
   #sleeper: TransactionalProducer | null = null
@@ -43,6 +49,7 @@ export class TransactionRun {
     this.#plan.processors.forEach((options, index) => {
       add(`x${index}`, client => {
         const processor = new Processor(world, client, options)
+        this.#processors.push(processor)
         return () => processor.run(isOver)
       })
     })
@@ -73,6 +80,9 @@ export class TransactionRun {
   expectProgress(): () => string[] {
     const { transactions, history } = this.#world
     const { commits } = transactions
+    for (const processor of this.#processors) {
+      processor.endMistakesAfter(MISTAKES_MS_MAX, () => transactions.commits === commits)
+    }
     const ends = this.#readers.map(({ partition }) => history.partition(OUTPUT_TOPIC, partition).end)
     return () => {
       if (transactions.isVoid) return []
@@ -93,14 +103,6 @@ export class TransactionRun {
     await this.#abandonTransaction()
     const ends = await this.#inputEnds(director, deadline)
     const rest = () => [...ends].filter(([partition, end]) => (transactions.reached.get(partition) ?? 0) < end)
-    const calm = {
-      recordsMax: 100,
-      abortOneIn: Infinity,
-      crashOneIn: Infinity,
-      stallOneIn: Infinity,
-      doubleOneIn: Infinity,
-      giveUpOneIn: Infinity,
-    }
     const { processors } = this.#plan
     const [first] = processors
     // A new member of the group gets all partitions when the sessions of the others have expired. Nobody uses their
@@ -110,7 +112,9 @@ export class TransactionRun {
     const isOver = () => rest().length === 0 || clock.now() > deadline
     await Promise.all(
       all.map((options, index) => {
-        return new Processor(world, world.client(`last${index}`), { ...options, ...calm }).run(isOver)
+        return new Processor(world, world.client(`last${index}`), { ...options, ...NO_MISTAKES, recordsMax: 100 }).run(
+          isOver,
+        )
       }),
     )
     if (transactions.isVoid || rest().length === 0) return

@@ -38,6 +38,15 @@ export interface ProcessorOptions extends TransactionalOptions {
   readonly doubleOneIn: number
 }
 
+/** The options of a client that neither crashes nor aborts on purpose. */
+export const NO_MISTAKES = {
+  abortOneIn: Infinity,
+  crashOneIn: Infinity,
+  stallOneIn: Infinity,
+  doubleOneIn: Infinity,
+  giveUpOneIn: Infinity,
+}
+
 /**
  * A fenced client ends without leaving its group, and so stops it for one session timeout. Without this limit, enough
  * of them gather during an outage to use up all the time that the cluster has for its recovery.
@@ -54,12 +63,20 @@ export class Processor {
   readonly #options: ProcessorOptions
   #clients = 0
   #running = 0
+  #makesMistakes = (): boolean => true
 
   /** All its clients run on the machine of `host`. */
   constructor(world: ProcessorWorld, host: ClusterClient, options: ProcessorOptions) {
     this.#world = world
     this.#host = host
     this.#options = options
+  }
+
+  /** After `delayMs`, new clients make no mistakes while `isStuck` returns true. */
+  endMistakesAfter(delayMs: number, isStuck: () => boolean): void {
+    const { clock } = this.#host
+    const endsAt = clock.now() + delayMs
+    this.#makesMistakes = () => clock.now() < endsAt || !isStuck()
   }
 
   /** After a disaster, nothing can be promised, so the clients end. */
@@ -69,12 +86,13 @@ export class Processor {
     const all: Promise<void>[] = []
     while (!isOver() && !transactions.isVoid) {
       const client = this.#world.client(`${process.name}.${this.#clients++}`, process.name)
-      const ended = new ProcessorClient(this.#world, client, this.#options).run(isOver)
+      const options = this.#makesMistakes() ? this.#options : { ...this.#options, ...NO_MISTAKES }
+      const ended = new ProcessorClient(this.#world, client, options).run(isOver)
       this.#running++
       const forget = () => this.#running--
       ended.then(forget, forget)
       all.push(ended)
-      const isDoubled = random.below(this.#options.doubleOneIn) === 0 && this.#running < RUNNING_MAX
+      const isDoubled = random.below(options.doubleOneIn) === 0 && this.#running < RUNNING_MAX
       if (isDoubled) coverage.count('two producers with the same transactional id')
       await (isDoubled ? Promise.race([ended, clock.sleep(random.below(5000))]) : ended)
       await this.#host.pause(random.pick([10, 500]))
