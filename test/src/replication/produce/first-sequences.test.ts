@@ -149,10 +149,37 @@ test('with producer.first.sequence.check.enable=false, a batch may overtake, as 
   await sendNumbered(kafka.bootstrapServers, 't', 7, 1)
 })
 
+function table() {
+  const clock = new VirtualClock()
+  const sequences = new FirstSequences({ config: { checksFirstSequence: true }, clock, logger: keepingLogger() })
+  const records = batchOf(['a', 'b'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+  return { clock, sequences, records }
+}
+
+test('a batch that no idempotent producer will retry is not remembered', () => {
+  const { sequences, records } = table()
+  const withOldMagic = Buffer.from(records).fill(1, 16, 17)
+  for (const other of [batchOf(['no producer id']), records.subarray(0, 60), withOldMagic]) {
+    sequences.noteRefusal('t', 0, other, ErrorCode[RETRY])
+  }
+  sequences.noteRefusal('t', 0, records, ErrorCode.INVALID_RECORD)
+  assert.equal(sequences.size, 0)
+})
+
+test('an expired refusal is dropped even if an earlier one was renewed', () => {
+  const { clock, sequences, records } = table()
+  const refuse = (topic: string) => sequences.noteRefusal(topic, 0, records, ErrorCode[RETRY])
+  refuse('renewed')
+  refuse('expired')
+  clock.jump(20_000)
+  refuse('renewed')
+  clock.jump(20_000)
+  refuse('renewed')
+  assert.equal(sequences.size, 1)
+})
+
 test('a broker remembers at most 10,000 refusals', () => {
-  const config = { checksFirstSequence: true }
-  const sequences = new FirstSequences({ config, clock: new VirtualClock(), logger: keepingLogger() })
-  const records = batchOf(['a'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+  const { sequences, records } = table()
   for (let index = 0; index <= 10_000; index++) sequences.noteRefusal('t', index, records, ErrorCode[RETRY])
   assert.equal(sequences.size, 10_000)
 })
