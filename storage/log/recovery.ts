@@ -1,4 +1,4 @@
-import { CURRENT_MAGIC, hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import { CURRENT_MAGIC, hasProducerId, isControl, magic, sizeInBytes } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { logSuffix, offsetName } from '../file-names.js'
 import { NO_DAMAGE } from '../integrity/damage.js'
@@ -32,8 +32,18 @@ const SEARCHED_BYTES_MAX = 64 * 1024 * 1024
  * record has a different offset delta.
  */
 const OFFSETS_PER_BYTE_MAX = 64
+/** A gap counts as real if the offsets of this many later batches ascend, even if each follows another gap. */
+const WITNESSES_MAX = 4
 /** How many bytes are checked before other work may run. */
 const YIELD_BYTES = 4 * CHUNK_BYTES
+
+/** Where a batch lies in its file, and the offsets that its header claims. Both ends are exclusive. */
+interface Extent {
+  readonly position: number
+  readonly endPosition: number
+  readonly offset: number
+  readonly endOffset: number
+}
 
 interface Damage {
   readonly position: number
@@ -168,9 +178,10 @@ export class LogRecovery {
     // The next intact batch could have a damaged base offset, which no checksum covers. So accept that offset only up
     // to `offsetMax`. If `offsetMax` is unknown, estimate a limit from how many records fit into the skipped bytes.
     const explained = Math.max(state.logEndOffset, state.integrity.gapsEnd, state.checkpointedRecoveryPoint)
-    const intact = this.#findIntact(segment, position, skipped =>
-      offsetMax < Infinity ? offsetMax : explained + skipped * OFFSETS_PER_BYTE_MAX,
-    )
+    const intact = this.#findIntact(segment, position, found => {
+      const estimate = explained + (found.position - position) * OFFSETS_PER_BYTE_MAX
+      return found.offset <= (offsetMax < Infinity ? offsetMax : estimate) && this.#mayResumeAt(segment, found)
+    })
     if (intact === null && (nextBase > syncedEnd || segment === state.active)) return null
 
     const { position: endPosition, offset: toOffset } = intact ?? { position: segment.size, offset: nextBase }
@@ -194,14 +205,50 @@ export class LogRecovery {
     state.logEndOffset = offset
   }
 
-  /** Searches the bytes after `position` for an intact batch that begins between the log end offset and `offsetMax`. */
-  #findIntact(segment: Segment, position: number, offsetMax = (_skippedBytes: number) => Infinity) {
+  /** Whether the first intact batch after damage has credible offsets. Only what follows it can confirm them. */
+  #mayResumeAt(segment: Segment, { offset, endOffset, endPosition }: Extent): boolean {
+    const following = extentAt(segment, endPosition)?.offset ?? this.#knownEndAt(segment, endPosition)
+    if (following === endOffset) return true
+    // The damaged bytes held at least one offset, and this batch must leave no new gap behind it.
+    return offset > this.#state.logEndOffset && (following < endOffset || this.#mayHaveGap(segment, following))
+  }
+
+  /**
+   * If `position` is the end of the segment's file, returns the end offset that other files give for the segment: the
+   * next segment's base offset, or the recovery point. Otherwise returns -1.
+   */
+  #knownEndAt(segment: Segment, position: number): number {
+    const state = this.#state
+    if (position < segment.size) return -1
+    return segment === state.active ? state.checkpointedRecoveryPoint : state.endOffsetOf(segment)
+  }
+
+  #mayHaveGap(segment: Segment, gapEnd: number): boolean {
+    const { integrity } = this.#state
+    return integrity.isForeign || gapEnd <= integrity.contiguousFrom || this.#mayBeCompacted(segment)
+  }
+
+  /**
+   * Whether the offsets of a batch that follows an unexpected gap are real. The later batches must ascend until one of
+   * them has no gap before it, or until the segment ends where it should.
+   */
+  #isConfirmed(segment: Segment, batch: Pick<Extent, 'endOffset' | 'endPosition'>): boolean {
+    for (let witnesses = 0; witnesses < WITNESSES_MAX; witnesses++) {
+      const next = extentAt(segment, batch.endPosition)
+      if (next === null) return batch.endOffset === this.#knownEndAt(segment, batch.endPosition)
+      if (next.offset <= batch.endOffset) return next.offset === batch.endOffset
+      batch = next
+    }
+    return true
+  }
+
+  /** Searches the bytes after `position` for an intact batch that `fits`, and is not below the log end offset. */
+  #findIntact(segment: Segment, position: number, fits = (_found: Extent) => true): Extent | null {
     const rest = segment.file.read(position, Math.min(segment.size - position, SEARCHED_BYTES_MAX))
     for (let at = 1; at + HEADER_BYTES_MAX <= rest.length; at++) {
       if (magic(rest, at) !== CURRENT_MAGIC || completeSizeAt(rest, at, rest.length - at) === 0) continue
-      const offset = baseOffsetAt(rest, at)
-      const isInRange = offset >= this.#state.logEndOffset && offset <= offsetMax(at)
-      if (isInRange && isIntactAt(rest, at)) return { position: position + at, offset }
+      const found = extentOf(rest, at, position + at)
+      if (found.offset >= this.#state.logEndOffset && fits(found) && isIntactAt(rest, at)) return found
     }
     return null
   }
@@ -404,13 +451,9 @@ export class LogRecovery {
     if (first === logEndOffset) return null
 
     const nextFirst = hasNext ? baseOffsetAt(next, 0) : Infinity
-    // The last batch of a closed segment has the right offsets if it ends at the next segment's base offset.
-    const isConfirmed = segment !== this.#state.active && last + 1 === this.#state.endOffsetOf(segment)
-    const isExplained =
-      integrity.isForeign || first <= integrity.contiguousFrom || isConfirmed || this.#mayBeCompacted(segment)
-    const isPlausible = hasNext
+    const isPlausible = this.#mayHaveGap(segment, first)
       ? nextFirst > last || nextFirst < logEndOffset
-      : isExplained || last < checkpointedRecoveryPoint
+      : this.#isConfirmed(segment, { endOffset: last + 1, endPosition: nextPosition })
     const isInSegment =
       segment === this.#state.active || last < this.#state.endOffsetOf(segment) || !integrity.isEnabled
     if (!isPlausible || !isInSegment) return `a batch has offsets ${first} to ${last}, expected ${logEndOffset}`
@@ -533,4 +576,15 @@ export class LogRecovery {
       reason: `at byte ${damage.position}: ${damage.reason}`,
     }
   }
+}
+
+/** Reads the header at a position of a segment. Returns null if no complete batch begins there. */
+function extentAt({ file, size }: Segment, position: number): Extent | null {
+  const header = file.read(position, HEADER_BYTES_MAX)
+  return completeSizeAt(header, 0, size - position) > 0 ? extentOf(header, 0, position) : null
+}
+
+function extentOf(buffer: Buffer, at: number, position: number): Extent {
+  const endPosition = position + sizeInBytes(buffer, at)
+  return { position, endPosition, offset: baseOffsetAt(buffer, at), endOffset: lastOffsetAt(buffer, at) + 1 }
 }

@@ -1,0 +1,56 @@
+/** No checksum covers a batch's base offset. Recovery must not believe a wrong one, even beside other damage. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { SimDisk } from '../../support/disks/sim-disk.js'
+import { BATCH_BYTES, batchAt, filled, open, overwrite, recordPath, recover, reopen } from '../integrity/support.js'
+import { values } from '../support.js'
+import { fileOf, follow } from './support.js'
+
+/** Changes the base offset of a batch that `filled` has written. */
+function moveBatch(disk: SimDisk, from: number, to: number): void {
+  overwrite(disk, fileOf(from - (from % 4), '.log'), (from % 4) * BATCH_BYTES, batchAt(to).subarray(0, 8))
+}
+
+test('a gap before the last batch is not believed just because it lies below the recovery point', async () => {
+  const { log } = await reopen(await filled(), disk => {
+    disk.remove(fileOf(12, '.log'))
+    moveBatch(disk, 11, 13)
+  })
+  assert.equal(log.logEndOffset, 11)
+})
+
+for (const [what, nextOffset] of Object.entries({ lowered: 0, raised: 47 })) {
+  test(`a gap is not confirmed by a next batch whose base offset was ${what}`, async () => {
+    const { log } = await reopen(await filled(), disk => {
+      moveBatch(disk, 14, 30)
+      moveBatch(disk, 15, nextOffset)
+    })
+    assert.equal(log.logEndOffset, 14)
+  })
+}
+
+test('a batch after damage does not take the offsets of the damaged batches', async () => {
+  const made = open()
+  follow(made.log, batchAt(0), batchAt(1))
+  const zeros = Buffer.alloc(BATCH_BYTES + 8)
+  const { log } = await recover(made, disk => overwrite(disk, fileOf(0, '.log'), 0, zeros), { wasKilled: true })
+  assert.equal(log.logEndOffset, 0)
+})
+
+test('a batch after damage is skipped too if the next batch contradicts it', async () => {
+  const { log } = await reopen(await filled(), disk => {
+    overwrite(disk, fileOf(12, '.log'), 0, Buffer.alloc(2 * BATCH_BYTES))
+    moveBatch(disk, 14, 13)
+  })
+  assert.throws(() => values(log, 13), { code: 'CORRUPT_MESSAGE' })
+  assert.deepEqual(values(log, 15), ['v15'])
+})
+
+test('real gaps stay although the integrity record is lost', async () => {
+  const made = open()
+  const offsets = [0, 10, 20, 30, 40, 50, 60]
+  follow(made.log, ...offsets.map(offset => batchAt(offset)))
+  await made.log.sync()
+  const { log } = await recover(made, disk => [disk.remove(recordPath), disk.remove(fileOf(0, '.index'))])
+  assert.equal(values(log).length, offsets.length)
+})
