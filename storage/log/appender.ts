@@ -158,6 +158,8 @@ export class Appender {
   #prepare(): void {
     const state = this.#state
     state.environment.reading(state.place.path, () => {
+      // Open the file here, where its absence counts as damage and leaves the directory online.
+      void state.active.file
       state.producers.endOffset = state.logEndOffset
       // Accessing `state.epochs` loads the leader epoch file.
       if (state.epochs.count > 0) this.#epoch = NO_EPOCH

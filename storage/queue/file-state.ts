@@ -1,4 +1,5 @@
 import { strict as assert } from 'node:assert'
+import { parentOf } from '../directory/durable-directory.js'
 import { type File, type GroupWriter, isMissing } from '../disk.js'
 import { deletedSuffix } from '../file-names.js'
 import { type QueueContext, systemError } from './queue-context.js'
@@ -218,12 +219,27 @@ export class FileState {
     try {
       const { file } = this.stored
       await (file === null
-        ? this.stored.use(opened => this.#writeTo(opened, pieces, null))
+        ? this.#useForWrite(opened => this.#writeTo(opened, pieces, null))
         : this.#writeTo(file, pieces, writer))
       this.#onWritten(pieces)
     } finally {
       this.#onChanged()
     }
+  }
+
+  /**
+   * Calls `write` with the open file. If another program has deleted a segment or an index, creates it again, so that
+   * the directory stays online. The file is then repaired like one that was cut.
+   */
+  #useForWrite(write: (file: File) => Promise<void>): Promise<void> {
+    const { stored } = this
+    return stored.use(write).catch(async error => {
+      const { name } = stored.name
+      if (!isMissing(error) || name === null || !SEGMENT_FILE.test(name)) throw error
+      await stored.create(name)
+      await this.#context.system.syncDirectoryAsync(parentOf(stored.name.path))
+      return stored.use(write)
+    })
   }
 
   #writeTo(file: File, pieces: readonly Piece[], writer: GroupWriter | null): Promise<void> {
@@ -267,7 +283,7 @@ export class FileState {
       this.#queueAppend([Buffer.alloc(size - before)])
       return
     }
-    this.#change('write', () => this.stored.use(file => this.#context.threads.truncate(file, size)))
+    this.#change('write', () => this.#useForWrite(file => this.#context.threads.truncate(file, size)))
     for (const piece of this.#pieces) piece.length = Math.max(0, Math.min(piece.length, size - piece.position))
     this.#pieces = this.#pieces.filter(({ length }) => length > 0)
     this.stored.shrink(size)

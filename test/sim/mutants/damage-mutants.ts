@@ -34,7 +34,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
     ...DAMAGE,
     name: 'stops because it has left an undamaged segment too long',
     file: 'storage/queue/file-state.js',
-    find: "this.#change('write', () => this.stored.use(file => this.#context.threads.truncate(file, size)));",
+    find: "this.#change('write', () => this.#useForWrite(file => this.#context.threads.truncate(file, size)));",
     put: '',
     io: 'queued',
     focus: [...DAMAGE.focus, '--dirs', '1'],
