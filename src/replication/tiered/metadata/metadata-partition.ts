@@ -43,11 +43,13 @@ export class MetadataPartition {
   }
 
   /** Applies fetched batches, and skips batches that were applied before. Throws if a batch is damaged. */
-  replay(bytes: Uint8Array): void {
+  replay(bytes: Uint8Array, highWatermark: number): void {
     // Check the batches first. A damaged base offset would make us skip the batch that really has that offset.
+    // The log's last batch has no successor that could contradict it, but it must end below the high watermark.
     const end = checkBatches(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
     for (const position of batchPositions(bytes, 0, end)) {
       const { lastOffset, partitionLeaderEpoch, isControl } = describeBatch(bytes, position)
+      if (lastOffset >= highWatermark) throw new Error(`the batch after offset ${this.offset - 1} is damaged`)
       if (lastOffset < this.offset) continue
       for (const { offset, value } of isControl ? [] : readRecords(bytes, position)) this.#replayValue(offset, value)
       this.offset = lastOffset + 1

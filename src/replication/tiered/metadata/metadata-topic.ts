@@ -216,7 +216,7 @@ export class MetadataTopic implements Catalog {
       // Load the zstd codec on demand, because the topic may be configured with any compression.
       if (needsZstd(fetched.records)) await loadCompression('zstd')
       if (this.#sources[partition] !== source) throw notReady()
-      source.replay(fetched.records)
+      source.replay(fetched.records, fetched.highWatermark)
       return
     }
     if (!fetched.hasDiverged && fetched.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) {

@@ -23,6 +23,7 @@ export interface MetadataPosition {
 export interface FetchedMetadata {
   readonly errorCode: number
   readonly records: Uint8Array
+  readonly highWatermark: number
   /** True if the leader's log has diverged from the records read so far. */
   readonly hasDiverged: boolean
 }
@@ -81,6 +82,7 @@ export async function fetchRecords(
     return {
       errorCode: result?.errorCode ?? (response.errorCode || ErrorCode.THROTTLING_QUOTA_EXCEEDED),
       records: result?.records ?? new Uint8Array(),
+      highWatermark: result?.highWatermark ?? -1,
       hasDiverged: (result?.divergingEpoch.endOffset ?? -1) >= 0,
     }
   })
