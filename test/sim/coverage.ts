@@ -1,4 +1,4 @@
-import { FILE_KINDS, HARMS } from './damage/plan.js'
+import { FAULTY, FILE_KINDS, HARMS } from './damage/plan.js'
 import { GROUP_KINDS } from './group-plan.js'
 import { IO_FAULTS } from './io-plan.js'
 import { MISTAKES } from './operator/mistakes.js'
@@ -147,6 +147,7 @@ export const WANTED: readonly string[] = [
   ...FILE_KINDS.map(kind => `damage: ${kind}`),
   ...HARMS.map(harm => `damage: file ${harm}`),
   ...['node runs', 'node is stopped', 'clock moved forward', 'clock moved back'].map(what => `damage: ${what}`),
+  ...FAULTY.map(faulty => `damage: faulty machines: ${faulty}`),
   'damage: found by a node',
   'damage: repaired by a node',
   'admin: CreateTopics',

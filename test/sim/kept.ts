@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { FAULTY } from './damage/plan.js'
 import { groupKindsOf } from './group-plan.js'
 import { ioChoiceOf } from './io-plan.js'
 import type { Wanted } from './plan.js'
@@ -31,7 +32,8 @@ export function keptRuns(): KeptRun[] {
     .map(line => line.replace(/#.*/, '').trim())
     .filter(line => line !== '')
     .map(line => {
-      const drawn = { ...DRAWN, seed: Number.parseInt(line, 10), damage: line.endsWith('; damage') }
+      const damage = FAULTY.find(faulty => line.endsWith(`; damage ${faulty}`)) ?? false
+      const drawn: KeptRun = { ...DRAWN, seed: Number.parseInt(line, 10), damage }
       if (line.endsWith('; drawn') || drawn.damage) return drawn
       if (line.endsWith('; combined')) return { ...drawn, tiered: true, balance: true }
       const [seed, nodes, faults, directories, transactions, groups, io, drill, balance, tiered, mistake] = line

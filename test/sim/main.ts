@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { choice, type Flag, number, text, toggle } from '../harness/flags.js'
 import { WANTED } from './coverage.js'
+import { FAULTY } from './damage/plan.js'
 import { groupKindsOf } from './group-plan.js'
 import { ioChoiceOf } from './io-plan.js'
 import { type KeptRun, keptRuns } from './kept.js'
@@ -32,7 +33,10 @@ const FLAGS = {
   drill: yesOrNo('whether a run ends with the stall drill'),
   balance: yesOrNo('whether the cluster balances automatically'),
   tiered: yesOrNo('whether the topics are tiered'),
-  damage: yesOrNo('whether files are damaged and clocks are moved by years'),
+  damage: drawn(
+    choice(['yes', 'no', ...FAULTY], 'whether files are damaged and clocks are wrong, or on how many machines'),
+    word => word === 'yes' || (word !== 'no' && word),
+  ),
   mistake: drawn(text('NAME', "the operator's mistake, or no"), String),
   debug: toggle('add debug lines to the trace'),
   dump: text('FOLDER', 'write the files of all nodes to FOLDER when a run fails'),

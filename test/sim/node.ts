@@ -388,20 +388,20 @@ export class SimNode {
     const { mood } = this
     if (this.failedDirectories.size > 0 && this.failedDirectories.has(directoryIn(what))) {
       this.#world.coverage.count('I/O in a failed directory')
-      this.#callOperator()
+      this.callOperator()
       throw Object.assign(new Error(`EIO: i/o error, ${what}`), { code: 'EIO', done: this.#random.below(bytes + 1) })
     }
     if (bytes > 0 && what.endsWith('.log') && this.#deviceOf(what).failsNextAppend) {
       this.#deviceOf(what).failsNextAppend = false
       this.hadDiskFault = true
-      this.#callOperator()
+      this.callOperator()
       this.#world.coverage.count('append failed after a stall')
       throw Object.assign(new Error(`EIO: i/o error, ${what}`), { code: 'EIO', done: this.#random.below(bytes + 1) })
     }
     const isGrowing = what.startsWith('write') || what.startsWith('create') || what.startsWith('makeDirectory')
     if (mood.isFull && isGrowing) {
       this.hadDiskFault = true
-      this.#callOperator()
+      this.callOperator()
       this.#world.coverage.count('disk full')
       const done = this.#random.below(bytes + 1)
       if (done > 0) this.#world.coverage.count('partial write')
@@ -409,14 +409,14 @@ export class SimNode {
     }
     if (mood.errorOneIn !== Infinity && this.#random.below(mood.errorOneIn) === 0) {
       this.hadDiskFault = true
-      this.#callOperator()
+      this.callOperator()
       this.#world.coverage.count(what.startsWith('read') ? 'disk read error' : 'disk error')
       throw Object.assign(new Error(`EIO: i/o error, ${what}`), { code: 'EIO', done: this.#random.below(bytes + 1) })
     }
   }
 
   /** A failed directory works again only after a restart, so schedule one. */
-  #callOperator(): void {
+  callOperator(): void {
     const { plan, scheduler } = this.#world
     if (this.#hasOperator || plan.directories.length === 1) return
     this.#hasOperator = true

@@ -5,7 +5,7 @@ import { type BalancePlan, drawBalance } from './balance-plan.js'
 import type { ProcessorOptions } from './client/processor.js'
 import type { ProducerOptions } from './client/producer.js'
 import { combine, combinedChoices, isCombined } from './combined-plan.js'
-import { type DamagePlan, drawDamage } from './damage/plan.js'
+import { type DamagePlan, drawDamage, type Faulty } from './damage/plan.js'
 import { drawGroups, type GroupKind, type GroupPlan, QUEUE_TOPIC, SIDE_TOPIC } from './group-plan.js'
 import { drawIo, type IoChoice, type IoPlan } from './io-plan.js'
 import { drawTiered, type TieredPlan } from './tiered-plan.js'
@@ -111,7 +111,7 @@ export interface Wanted {
   readonly drill: boolean | null
   readonly balance: boolean | null
   readonly tiered: boolean | null
-  readonly damage: boolean | null
+  readonly damage: boolean | Faulty | null
   /** Transactions have one input and one output partition, and wait for no session of a group and no long timeout. */
   readonly isSmall?: boolean
 }

@@ -16,6 +16,7 @@ import { SimProducer } from './client/producer.js'
 import { readAll, SimReader } from './client/reader.js'
 import { VoterKeeper } from './client/voters.js'
 import type { Coverage } from './coverage.js'
+import type { Faulty } from './damage/plan.js'
 import { FaultInjector } from './faults.js'
 import { DEAD_LETTER_TOPIC, type GroupKind } from './group-plan.js'
 import { GroupRun } from './groups.js'
@@ -55,7 +56,7 @@ export interface RunOptions {
   /**
    * Whether the run damages files and moves clocks by years. By default, half of the seeds with three or more nodes do.
    */
-  readonly damage?: boolean | null
+  readonly damage?: boolean | Faulty | null
   /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
   readonly mistake?: string | null
   /** Duration of the fault phase instead of the seed's, ms. */

@@ -478,9 +478,9 @@ export class LogWatcher {
       if (known === undefined) offsets.set(found.baseOffset, [found])
       else known.push(found)
       this.#expectLeader(nodeId, partition, found)
-    } else if (this.#thinned.has(thinnedKey(partition, found))) {
-      // The leader had already compacted the batch.
     } else if (same.crc !== found.crc || same.lastOffset !== found.lastOffset) {
+      // The leader may already have compacted the batch.
+      if (this.#thinned.has(thinnedKey(partition, found))) return
       throw new Violation(
         `log matching: node ${nodeId} has a different batch in ${partition} at offset ${found.baseOffset} of epoch ` +
           `${found.leaderEpoch} than other nodes`,
@@ -588,7 +588,7 @@ export function splitPartition(name: string): [topic: string, index: number] {
 }
 
 function placeOf(path: string): FilePlace | null {
-  const match = LOG_FILE.exec(path)
+  const match = path.endsWith(logSuffix) ? LOG_FILE.exec(path) : null
   const folder = match === null ? null : folderOf(match[1]!)
   return folder === null ? null : { ...folder, baseOffset: Number(match![2]) }
 }

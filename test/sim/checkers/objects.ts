@@ -18,8 +18,8 @@ export class ObjectChecker {
   readonly #random: SeededRandom
   /** The keys of objects and uploads that are not the cluster's. */
   readonly #foreign = new Set<string>()
-  /** The keys of objects and uploads that look like the cluster's, but belong to no segment. */
-  readonly #orphans = new Set<string>()
+  /** The keys of objects and uploads that look like the cluster's, but belong to no segment, with the segment that each imitates. */
+  readonly #orphans = new Map<string, KnownSegment>()
   /** Who has removed an object, by key. */
   readonly #removers = new Map<string, string>()
 
@@ -46,7 +46,7 @@ export class ObjectChecker {
       // Another cluster has the same prefix.
       key.replace(segment.topicId, this.#random.uuid()),
     ]
-    this.#orphans.add(key)
+    this.#orphans.set(key, segment)
     for (const each of foreign) this.#foreign.add(each)
     for (const each of [key, ...foreign]) {
       this.#bucket.write(each, Buffer.from('planted'))
@@ -92,8 +92,9 @@ export class ObjectChecker {
     isReplaced: (segment: KnownSegment) => boolean,
   ): string | null {
     // No node can know that the writer of an unfinished copy is dead, so the copy stays until others replace it.
+    // So does an orphan beside it, which may be the only copy. We plant one there if a deposed leader calls it complete.
     const mayStay = (key: string): boolean => {
-      const segment = this.#segments.byKey(key)
+      const segment = this.#segments.byKey(key) ?? this.#orphans.get(key)
       if (segment === undefined) return this.#foreign.has(key)
       const isOpen = this.#exists(segment) && this.#segments.stateOf(segment) === 'copying'
       return isOpen && isNeeded(segment) && !isReplaced(segment)

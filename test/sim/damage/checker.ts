@@ -212,7 +212,9 @@ export class DamageChecker {
     if (this.#scarred.size === 0) return
     for (const [partition, log] of logs.partitionsOf(node.id)) {
       if (!this.isScarred(node.id, partition)) continue
-      if (this.#findDamagedBatch(node, partition) !== undefined) replicas.mayLoseTail(node.id, partition)
+      // An empty last segment has no batch, but its name may be all that tells where a tiered log ends.
+      const isEndGone = log.inOrder().at(-1)?.loss === 'deleted' && log.batches().length === 0
+      if (isEndGone || this.#findDamagedBatch(node, partition) !== undefined) replicas.mayLoseTail(node.id, partition)
       losses.shortened(node.id, partition, () => log.forgetLostTail(file => contentOf(node, file)))
     }
   }
@@ -223,11 +225,16 @@ export class DamageChecker {
    * both cases, its next start must repair the file.
    */
   excusesExit({ id, incarnation }: SimNode, why: string): boolean {
-    const [, size, expected, path] = /the file has (\d+) bytes instead of (\d+), '([^']+\.log)'/.exec(why) ?? []
-    if (Number(size) > Number(expected) && this.#damagedPaths.has(`${id} ${path}`)) return true
+    if (this.isLengthened(id, why)) return true
 
     const isHit = id === this.#world.plan.damage?.metadataNode && incarnation === this.#damagedUnder
     return isHit && why.startsWith('failed: ') && why.includes(METADATA_PARTITION)
+  }
+
+  /** Whether an error says that a node refuses to append to a segment that a fault has lengthened. */
+  isLengthened(nodeId: number, error: string): boolean {
+    const [, size, expected, path] = /the file has (\d+) bytes instead of (\d+), '([^']+\.log)'/.exec(error) ?? []
+    return Number(size) > Number(expected) && this.#damagedPaths.has(`${nodeId} ${path}`)
   }
 
   /** Notes an injected I/O error. `what` describes the failed operation, and includes its path. */

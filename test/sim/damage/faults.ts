@@ -43,6 +43,7 @@ export class DamageFaults {
     this.#world = world
     this.#plan = plan
     this.#random = world.randomOf('damage')
+    world.coverage.count(`damage: faulty machines: ${plan.faulty}`)
   }
 
   start(): void {
@@ -59,12 +60,14 @@ export class DamageFaults {
   }
 
   /**
-   * Injects one fault on a random node. A uniform choice would rarely hit a stopped node, so we prefer stopped nodes,
+   * Injects one fault on a faulty node. A uniform choice would rarely hit a stopped node, so we prefer stopped nodes,
    * and sometimes stop a node in order to damage its files while it is down.
    */
   #one(): void {
     const random = this.#random
-    const nodes = this.#world.nodes.filter(({ isAway }) => !isAway)
+    const { faulty, metadataNode } = this.#plan
+    const nodes = this.#world.nodes.filter(({ id, isAway }) => !isAway && (faulty === 'several' || id === metadataNode))
+    if (nodes.length === 0) return
     const stopped = nodes.filter(({ state }) => state === 'off')
     const node = random.pick(stopped.length > 0 && random.below(2) === 0 ? stopped : nodes)
     if (this.#plan.movesClocks && random.below(4) === 0) this.#moveClock(node)

@@ -17,6 +17,10 @@ export type FileKind = (typeof FILE_KINDS)[number]
 export const HARMS = ['bit flipped', 'block zeroed', 'deleted', 'cut', 'swapped'] as const
 export type Harm = (typeof HARMS)[number]
 
+/** How many machines get damaged files and wrong clocks. */
+export const FAULTY = ['one', 'several'] as const
+export type Faulty = (typeof FAULTY)[number]
+
 /** The plan for a run in which files are damaged and clocks are wrong. */
 export interface DamagePlan {
   /** The mean time between two attempts to damage a file, ms. */
@@ -24,7 +28,8 @@ export interface DamagePlan {
   /** The kinds of files to damage. A kind that is listed several times is chosen more often. */
   readonly kinds: readonly FileKind[]
   readonly harms: readonly Harm[]
-  /** The only node whose metadata log is damaged. */
+  readonly faulty: Faulty
+  /** The only node whose metadata log is damaged. If only one machine is faulty, it is this one. */
   readonly metadataNode: number
   /** Whether wall clocks are moved by years. */
   readonly movesClocks: boolean
@@ -40,7 +45,7 @@ interface DrawnDamage {
  * the rest of the run's plan. Some runs get no damage but frequent scans by the scrubber, to check that the scrubber
  * does not report intact files as damaged.
  */
-export function drawDamage(seed: number, nodes: number, isWanted: boolean | null): DrawnDamage {
+export function drawDamage(seed: number, nodes: number, wanted: boolean | Faulty | null): DrawnDamage {
   const random = new SeededRandom(Math.imul(seed + 43, 0x9e3779b1) >>> 0)
   const isDrawn = random.below(2) === 0
   const isScrubbed = random.below(3) === 0
@@ -48,12 +53,12 @@ export function drawDamage(seed: number, nodes: number, isWanted: boolean | null
     ['log.initial.task.delay.ms', '500'],
     ['log.scrub.interval.ms', String(random.pick([2000, 6000]))],
   ] as const
-  if (nodes < 3 || !(isWanted ?? isDrawn)) {
-    return { damage: null, options: isWanted === null && isScrubbed ? scrubbing : [] }
+  if (nodes < 3 || !(wanted ?? isDrawn)) {
+    return { damage: null, options: wanted === null && isScrubbed ? scrubbing : [] }
   }
 
   const weighted = <T>(all: readonly T[]): T[] => all.flatMap(one => Array<T>(random.below(3)).fill(one))
-  const damage: DamagePlan = {
+  const damage: Omit<DamagePlan, 'faulty'> = {
     intervalMs: random.pick([150, 500, 1500]),
     kinds: ['segment', 'segment', 'segment', ...weighted(FILE_KINDS)],
     harms: ['bit flipped', ...weighted(HARMS)],
@@ -69,5 +74,10 @@ export function drawDamage(seed: number, nodes: number, isWanted: boolean | null
     ['log.cleaner.delete.retention.ms', String(random.pick([1000, 86_400_000]))],
   ] as const
   const cleaning = random.below(2) === 0 ? compacting : []
-  return { damage, options: [...scrubbing, ...rolling, ...cleaning, ['log.retention.check.interval.ms', '1000']] }
+  const drawn = random.below(10) < 7 ? 'one' : 'several'
+  const faulty = typeof wanted === 'string' ? wanted : drawn
+  return {
+    damage: { ...damage, faulty },
+    options: [...scrubbing, ...rolling, ...cleaning, ['log.retention.check.interval.ms', '1000']],
+  }
 }

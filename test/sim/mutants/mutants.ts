@@ -330,7 +330,7 @@ export const CLUSTER_MUTANTS = MUTANTS.map((mutant): SimMutant => {
   const { name, seed = 1, nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
-  features.push('--damage', mutant.damage ? 'yes' : 'no')
+  features.push('--damage', mutant.damage ? 'several' : 'no')
   const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
   return {
     name,

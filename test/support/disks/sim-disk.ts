@@ -1,3 +1,4 @@
+import { entryOf } from '#src/base/lists.js'
 import { parentOf } from '#storage/directory/durable-directory.js'
 import type { DirectoryEntry, Disk, DiskThreads, File, Lock, OpenOptions } from '#storage/disk.js'
 import { WindowsDisk } from '#storage/system/windows-disk.js'
@@ -459,7 +460,7 @@ export class SimDisk implements Disk {
     return new Promise(resolve => held.push(resolve))
   }
 
-  /** For the files of this disk. */
+  /** For the files of this disk. Keeps `bytes`, so the caller must not change them afterwards. */
   writeNode(node: FileNode, path: string, position: number, bytes: Buffer): void {
     let done = bytes.length
     let error: unknown = null
@@ -623,15 +624,20 @@ function linked(name: string, node: Node): (entries: Map<string, Node>) => void 
   return entries => entries.set(name, node)
 }
 
-function partsOf(path: string): string[] {
-  return path.split('/').filter(part => part !== '')
+/** The names in recently used paths. Splitting and hashing them again would be most of the cost of a lookup. */
+const knownParts = new Map<string, readonly string[]>()
+const KNOWN_PATHS_MAX = 20_000
+
+function partsOf(path: string): readonly string[] {
+  if (knownParts.size === KNOWN_PATHS_MAX) knownParts.clear()
+  return entryOf(knownParts, path, () => path.split('/').filter(part => part !== ''))
 }
 
 function apply(node: FileNode, operation: DataOperation, nowMs: number): void {
-  const kept = operation.kind === 'write' ? { ...operation, bytes: Buffer.from(operation.bytes) } : operation
-  node.content = changed(node.content, node.size, kept)
-  node.size = kept.kind === 'truncate' ? kept.size : Math.max(node.size, kept.position + kept.bytes.length)
-  node.pending.push(kept)
+  node.content = changed(node.content, node.size, operation)
+  node.size =
+    operation.kind === 'truncate' ? operation.size : Math.max(node.size, operation.position + operation.bytes.length)
+  node.pending.push(operation)
   node.modifiedMs = nowMs
 }
 
