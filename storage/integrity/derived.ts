@@ -1,11 +1,11 @@
-import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
 import type { PartitionLog } from '../log/log.js'
 import type { LogState } from '../log/log-state.js'
 import type { AbortedTransaction } from '../log/log-types.js'
-import { applyMarker, snapshotAt } from '../producers/producer-loader.js'
+import { snapshotAt } from '../producers/producer-loader.js'
 import { ProducerState } from '../producers/producer-state.js'
+import { replayBatch } from '../producers/replay.js'
 import { decodeSnapshot, encodeSnapshot } from '../producers/snapshot.js'
-import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
+import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import { NO_DAMAGE } from './damage.js'
 import { SegmentReading } from './segment-reading.js'
@@ -13,8 +13,8 @@ import { SegmentReading } from './segment-reading.js'
 /**
  * Rebuilds the transaction indexes and producer snapshots from the segment `first` on, and stops marking them as
  * damaged. Each snapshot is built from the previous one, so an error spreads to later snapshots. The rebuild therefore
- * continues until it finds a snapshot that is already right. Returns false if `first` cannot be read. Rejects with
- * LogError.
+ * continues until it finds a snapshot that is already right. Returns false if `first` cannot be read, or if a tiered
+ * log must first get a producer snapshot from the object store. Rejects with LogError.
  */
 export async function rebuildDerived(log: PartitionLog, first: Segment): Promise<boolean> {
   const { state } = log
@@ -33,6 +33,7 @@ export async function rebuildDerived(log: PartitionLog, first: Segment): Promise
     const isSettled = next === undefined || (await updateSnapshot(reading, producers))
     if (segment.damage[0]?.kind === 'derived') segment.damage = NO_DAMAGE
     state.integrity.noteChange()
+    if (state.abortedCheckpoint.hasAborted) state.abortedCheckpoint.noteChange()
     if (next === undefined || next.isRemoved) return true
     if (isSettled && next.baseOffset > first.baseOffset && next.damage[0]?.kind !== 'derived') return true
     segment = next
@@ -58,11 +59,9 @@ async function replay(
 ): Promise<Segment | undefined | null> {
   const { segment, state, name } = reading
   const aborted: AbortedTransaction[] = []
-  const visit = ({ buffer, at, size }: ScannedBatch): boolean => {
-    if (magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) return true
-    const isMarker = isControl(buffer, at)
-    const ended = isMarker ? applyMarker(producers, buffer.subarray(at, at + size)) : producers.apply(buffer, at)
-    if (ended?.isAborted === true) aborted.push(ended)
+  const visit = (batch: ScannedBatch): boolean => {
+    const entry = replayBatch(producers, segment, batch, batch.size <= WHOLE_BATCH_BYTES_MAX)
+    if (entry !== null) aborted.push(entry)
     return true
   }
   log.writeGathered()

@@ -149,6 +149,16 @@ export function recallLastSegment({ active }: LogState, content: RecordContent):
   if (digest !== null && size === active.size && size > 0) active.recorded = { size, maxTimestamp, digest }
 }
 
+/**
+ * Marks the active segment again if the previous process did not finish rebuilding its transaction index. Call this
+ * after recovery, which clears the marks of that segment.
+ */
+export function resumeRebuild({ active, logEndOffset }: LogState, content: RecordContent): void {
+  const [, , reason] = content.damaged.find(([baseOffset]) => baseOffset === active.baseOffset) ?? []
+  if (reason !== undefined && active.damage.length === 0)
+    active.damage = wholeDamage(active, logEndOffset, 'derived', reason)
+}
+
 export function describeSize({ baseOffset, size }: { baseOffset: number; size: number }, expected: number): string {
   const wrongSize = size === expected ? 'ends before the next segment' : `has ${size} bytes instead of ${expected}`
   const problem = size === 0 ? 'is missing or empty' : wrongSize

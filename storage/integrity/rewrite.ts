@@ -75,9 +75,10 @@ export class SegmentRewrite {
       state.integrity.hold(old[0]!.baseOffset, toOffset)
       setSegmentsAside(state, kept, toOffset, cause)
       const added = this.#writers.splice(0).map(({ segment }) => segment)
+      // Mark the new segments before the swap, so that it keeps them in `txnindex-checkpoint`.
+      for (const [index, segment] of added.entries())
+        segment.damage = wholeDamage(segment, added[index + 1]?.baseOffset ?? toOffset, 'derived', cause.reason)
       swapSegments(state, old, added, this.#nowMs)
-      for (const segment of added)
-        segment.damage = wholeDamage(segment, state.endOffsetOf(segment), 'derived', cause.reason)
       state.integrity.resume()
     })
   }

@@ -56,9 +56,10 @@ export class AbortedCheckpoint {
   update(): void {
     if (!this.#isOutdated) return
     const { environment, segments } = this.#log
-    const indexed = segments.filter(segment => segment.hasAbortedIndex && segment.aborted.digest.count > 0)
+    // List a damaged segment even if it has no index now. The next start must know that it may have aborts.
+    const indexed = segments.filter(one => one.abortedDigest.count > 0 || (this.hasAborted && one.damage.length > 0))
     const path = this.#log.pathOf(abortedCheckpointName)
-    const content = formatAbortedCheckpoint(indexed.map(segment => [segment.baseOffset, segment.aborted.digest]))
+    const content = formatAbortedCheckpoint(indexed.map(segment => [segment.baseOffset, segment.abortedDigest]))
     if (indexed.length === 0) environment.disk.remove(path)
     else environment.disk.writeFile(path, content)
     this.#isOutdated = false

@@ -2,6 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import type { EndedTransaction } from '../producers/producer-state.js'
+import { markUnindexed } from '../producers/replay.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
 import type { EpochEntry } from './epoch-history.js'
@@ -132,6 +133,7 @@ export class Appender {
       if (!old.needsRewrite) this.#seal(old, at)
       state.spliceSegments(state.segments.length, 0, newSegment(state.environment, state.place, at, nowMs))
     })
+    if (state.areProducersLoaded && state.producers.isPartial) markUnindexed(state, at)
     state.markModified()
     state.folder.namesChanged()
     state.integrity.noteChange()

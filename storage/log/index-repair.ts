@@ -1,12 +1,10 @@
-import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
 import { logSuffix, txnIndexSuffix } from '../file-names.js'
-import { applyMarker } from '../producers/producer-loader.js'
 import type { ProducerState } from '../producers/producer-state.js'
+import { replayBatch } from '../producers/replay.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
 import type { AbortedTransaction } from './log-types.js'
-import { abortedBy, findRemoteAborts, type RemoteAborts } from './remote-aborts.js'
 
 /** How much of a segment is read at a time. */
 const CHUNK_BYTES = 64 * 1024
@@ -47,12 +45,12 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     const listed = digests?.get(segment.baseOffset)
     const isIntact = segment.hasAbortedIndex ? segment.aborted.verify(listed) : listed === undefined
     const isSuspect = !isIntact || (listed === undefined && (suspectsUnlisted || unindexed.has(segment)))
-    const count = segment.hasAbortedIndex ? segment.aborted.digest.count : 0
+    const { count } = segment.abortedDigest
     if (!isIntact || count !== (listed?.count ?? 0)) abortedCheckpoint.noteChange()
-    abortedCheckpoint.hasAborted ||= count > 0
+    abortedCheckpoint.hasAborted ||= count > 0 || listed !== undefined
     // Skip a damaged segment: its repair rebuilds its indexes, and its batches would give a wrong producer state.
     if (segment.damage.length > 0) {
-      abortedCheckpoint.hasAborted ||= listed !== undefined
+      abortedCheckpoint.hasAborted ||= digests === null
       producers = null
       continue
     }
@@ -63,8 +61,9 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     // replay the whole log.
     if (isSuspect || (producers !== null && (suspectsUnlisted || unindexed.has(segment)))) {
       producers ??= state.loadProducers(segment.baseOffset)
-      const found = yield* findAborted(segment, producers, isIntact ? findRemoteAborts(state, segment) : new Map())
-      if (isSuspect && (found.length > 0 || segment.hasAbortedIndex) && segment.aborted.replace(found)) {
+      const found = yield* findAborted(segment, producers)
+      const isRebuilt = isSuspect && !producers.isPartial && (found.length > 0 || segment.hasAbortedIndex)
+      if (isRebuilt && segment.aborted.replace(found)) {
         abortedCheckpoint.noteChange()
         notes.push(`Rebuilt ${segment.pathOf(txnIndexSuffix)}, which was missing or damaged`)
       }
@@ -80,25 +79,15 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
 }
 
 /** Applies the batches of a segment to `producers`, and returns the transactions that its markers abort. */
-function* findAborted(
-  segment: Segment,
-  producers: ProducerState,
-  remoteAborts: RemoteAborts,
-): Generator<void, AbortedTransaction[], void> {
+function* findAborted(segment: Segment, producers: ProducerState): Generator<void, AbortedTransaction[], void> {
   const found: AbortedTransaction[] = []
   const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
   cursor.start(segment.file, 0, segment.size)
   for (let yieldAt = YIELD_BYTES; cursor.next(); ) {
-    const { buffer, at, position, size } = cursor
-    if (magic(buffer, at) === 2 && hasProducerId(buffer, at)) {
-      const ended = isControl(buffer, at)
-        ? applyMarker(producers, segment.file.read(position, size))
-        : producers.apply(buffer, at)
-      const aborted = abortedBy(buffer, at, ended, remoteAborts)
-      if (aborted !== null) found.push(aborted)
-    }
-    if (position < yieldAt) continue
-    yieldAt = position + YIELD_BYTES
+    const aborted = replayBatch(producers, segment, cursor, false)
+    if (aborted !== null) found.push(aborted)
+    if (cursor.position < yieldAt) continue
+    yieldAt = cursor.position + YIELD_BYTES
     yield
   }
   return found

@@ -17,9 +17,11 @@ import {
   dropForeignEnd,
   loadRecord,
   recallLastSegment,
+  resumeRebuild,
   unlistLastSegment,
 } from '../integrity/load-check.js'
-import { integrityName } from '../integrity/record-format.js'
+import { integrityName, type RecordContent } from '../integrity/record-format.js'
+import { markUnindexed } from '../producers/replay.js'
 import { type LogPlace, Segment } from '../segment/segment.js'
 import { setAllAside } from '../set-aside/dropped-records.js'
 import { repairIndexes } from './index-repair.js'
@@ -154,12 +156,19 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     recovery ??= emptyReport(state, notes)
   }
 
-  const unsettled = state.integrity.isDoubted ? state.segments.slice(0, 1) : state.damagedSegments
-  for (const segment of unsettled) environment.suspect(segment.pathOf(logSuffix), true)
+  requestRepairs(state, record)
   state.abortedCheckpoint.update()
   removeStraySnapshots(state)
   for (const segment of state.segments) segment.closeIdleFiles()
   return { state, recovery, isResumed }
+}
+
+/** Reports the damage that the start has found, or that the previous process has left. */
+function requestRepairs(state: LogState, record: RecordContent | null): void {
+  if (record !== null) resumeRebuild(state, record)
+  if (state.unindexedFrom < Infinity) markUnindexed(state, state.unindexedFrom)
+  const unsettled = state.integrity.isDoubted ? state.segments.slice(0, 1) : state.damagedSegments
+  for (const segment of unsettled) state.environment.suspect(segment.pathOf(logSuffix), true)
 }
 
 /** Finds the log end offset, by recovery if necessary. */
@@ -284,10 +293,11 @@ function removeLeftovers(options: LoadLogOptions, place: LogPlace, content: Fold
     segment.close()
   }
 
-  // Replace the old files in that range.
+  // Replace the old files in that range. The snapshot at its start describes only earlier batches, so it stays.
   for (const { name } of disk.list(place.path)) {
     const offset = offsetOfName(name)
-    if (!name.endsWith(swapSuffix) && offset >= from && offset < to) removeLater(options, name)
+    const stays = name.endsWith(swapSuffix) || (offset === from && name.endsWith(snapshotSuffix))
+    if (!stays && offset >= from && offset < to) removeLater(options, name)
   }
   for (const name of swaps) {
     disk.rename(`${place.path}/${name}`, `${place.path}/${name.slice(0, -swapSuffix.length)}`)

@@ -1,6 +1,7 @@
 import { IntegrityRecord } from '../integrity/record.js'
 import { loadProducerState } from '../producers/producer-loader.js'
 import type { ProducerState } from '../producers/producer-state.js'
+import { markUnindexed } from '../producers/replay.js'
 import { SnapshotFiles } from '../producers/snapshot-files.js'
 import type { LogPlace, Segment } from '../segment/segment.js'
 import { AbortedCheckpoint } from './aborted-checkpoint.js'
@@ -61,6 +62,8 @@ export class LogState {
   bytesAppended = 0
   /** Counts the truncations and repairs that have changed derived state, such as the producer state. */
   rewrites = 0
+  /** The lowest offset for which `loadProducers` has returned a partial state; Infinity if there is none. */
+  unindexedFrom = Infinity
   /** Whether the cleaner is rewriting segments of this log. */
   isCompacting = false
   /**
@@ -272,8 +275,10 @@ export class LogState {
   /** The state of all producers at the log end offset. */
   get producers(): ProducerState {
     if (this.#producers !== null) return this.#producers
-    const load = () => this.loadProducers(this.logEndOffset)
-    return (this.#producers = this.environment.reading(this.place.path, load))
+    const load = () => loadProducerState(this, this.logEndOffset)
+    this.#producers = this.environment.reading(this.place.path, load)
+    if (this.#producers.isPartial) markUnindexed(this, this.logEndOffset)
+    return this.#producers
   }
 
   get areProducersLoaded(): boolean {
@@ -289,9 +294,11 @@ export class LogState {
     this.#producers = null
   }
 
-  /** The state of the producers at `endOffset`. */
+  /** Loads the producer state at `endOffset`, to rebuild the transaction indexes from there while the log is opened. */
   loadProducers(endOffset: number): ProducerState {
-    return loadProducerState(this, endOffset)
+    const producers = loadProducerState(this, endOffset)
+    if (producers.isPartial) this.unindexedFrom = Math.min(this.unindexedFrom, endOffset)
+    return producers
   }
 }
 

@@ -531,15 +531,18 @@ export class PartitionLog {
     return this.#reader.offsetBehind(location)
   }
 
-  /** The aborted transactions with records in [from, to). */
-  abortedTransactions(from: number, to: number): readonly AbortedTransaction[] {
+  /**
+   * The aborted transactions with records in [from, to). Throws LogError at a damaged segment, unless the log is not
+   * known to have aborts. Set `isForRemote` for records in the object store, whose aborts the log may have forgotten.
+   */
+  abortedTransactions(from: number, to: number, isForRemote = false): readonly AbortedTransaction[] {
     const { segments, environment } = this.state
     const found: AbortedTransaction[] = []
     environment.reading(this.state.place.path, () => {
       for (let index = Math.max(0, this.state.segmentIndexOf(from)); index < segments.length; index++) {
         // Fail at a damaged segment, because it may contain the marker that aborts some of the requested records.
         const [damage] = segments[index]!.damage
-        if (damage !== undefined && this.state.abortedCheckpoint.hasAborted) throw knownDamage(damage)
+        if (damage !== undefined && (isForRemote || this.state.abortedCheckpoint.hasAborted)) throw knownDamage(damage)
         if (segments[index]!.collectAborted(from, to, found)) break
       }
     })

@@ -3,6 +3,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { logSuffix, offsetName } from '../file-names.js'
 import { NO_DAMAGE } from '../integrity/damage.js'
 import { ProducerState } from '../producers/producer-state.js'
+import { replayChecked } from '../producers/replay.js'
 import {
   baseOffsetAt,
   completeSizeAt,
@@ -18,7 +19,6 @@ import type { EpochEntry } from './epoch-history.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
-import { abortedBy, findRemoteAborts, type RemoteAborts } from './remote-aborts.js'
 import { firstUnsyncedIndex, type ResumePoint } from './resume-point.js'
 
 /** How many bytes are read at a time. The buffer grows for larger batches. */
@@ -79,11 +79,6 @@ export class LogRecovery {
   #producers: ProducerState | null = null
   #scannedSegments = 0
   #scannedBytes = 0
-  /**
-   * The entries of the current segment's transaction index that refer to offsets in remote storage. They are saved here
-   * before recovery truncates the index, because the local batches are not enough to rebuild them.
-   */
-  #remoteAborts: RemoteAborts = new Map()
   #bytesUntilYield = YIELD_BYTES
 
   /**
@@ -330,7 +325,6 @@ export class LogRecovery {
   /** Checks a segment from `position` on, and advances the log end offset. */
   *#scan(segment: Segment, position: number): Generator<void, Damage | null, void> {
     const state = this.#state
-    this.#remoteAborts = findRemoteAborts(state, segment)
     if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
     if (segment.size === 0) return null
     state.markModified()
@@ -476,8 +470,7 @@ export class LogRecovery {
       this.#producers = this.#state.loadProducers(firstOffset)
     }
     try {
-      const ended = this.#producers.apply(this.#buffer, at)
-      const aborted = abortedBy(this.#buffer, at, ended, this.#remoteAborts)
+      const aborted = replayChecked(this.#producers, this.#buffer, at)
       if (aborted !== null) segment.aborted.append(aborted)
       return null
     } catch (error) {

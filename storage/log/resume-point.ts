@@ -31,8 +31,6 @@ export interface ResumePoint {
   readonly producers: DumpedProducers
 }
 
-const NO_ABORTS: AbortedDigest = { count: 0, checksum: 0 }
-
 /**
  * Returns the state at the log's end, from which recovery can continue if the process is killed. Call this only when no
  * batch is still buffered for an append. Writes the pending index entries, but reads no file. Returns null if the log
@@ -48,7 +46,7 @@ export function takeResumePoint(state: LogState, recent: RecentBatches): ResumeP
   return {
     topicId: state.folder.topicId,
     endOffset: logEndOffset,
-    segments: unsynced.map(segment => [segment.baseOffset, segment.size, abortedOf(segment)]),
+    segments: unsynced.map(segment => [segment.baseOffset, segment.size, segment.abortedDigest]),
     lastPosition: recent.positionAt(slot),
     maxTimestamp: [active.maxTimestamp, active.maxTimestampOffset],
     epochs: state.epochs.entries(),
@@ -91,14 +89,10 @@ export function fitsResumePoint(state: LogState, point: ResumePoint, recoveryPoi
 }
 
 function isUnchanged(segment: Segment, end: SegmentEnd | undefined): boolean {
-  const { count, checksum } = abortedOf(segment)
+  const { count, checksum } = segment.abortedDigest
   return (
     end?.[0] === segment.baseOffset && end[1] === segment.size && end[2].count === count && end[2].checksum === checksum
   )
-}
-
-function abortedOf(segment: Segment): AbortedDigest {
-  return segment.hasAbortedIndex ? segment.aborted.digest : NO_ABORTS
 }
 
 function isDamaged({ damage }: Segment): boolean {

@@ -17,7 +17,7 @@ export interface RetentionPlan {
   count: number
   /** Whether to roll the active segment, so that it can be deleted or copied to the object store. */
   rolls: boolean
-  /** Whether an uploaded segment cannot be deleted until `repairSnapshots` has run and the log is synced. */
+  /** Whether `repairSnapshots` and a sync are due: to restore the first snapshot, or to delete an uploaded segment. */
   needsSync: boolean
   /**
    * The segments below the log start offset that have not expired and were not deleted on purpose. The leader may have
@@ -72,6 +72,7 @@ export function deleteOldSegments(
 export function planRetention(state: LogState, nowMs: number, highWatermark: number): RetentionPlan {
   const { config, environment, segments } = state
   const plan: RetentionPlan = { sweeps: [], count: 0, rolls: false, needsSync: false, doubted: [] }
+  plan.needsSync = state.snapshots.isFirstLost
   // Return early for an empty log, to avoid reading its files.
   if (segments.length === 1 && state.active.size === 0) return plan
 
@@ -83,8 +84,9 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     if (next === undefined || next.baseOffset - 1 > state.highestRemoteOffset) return true
     // Keep the segment until the log and the producer snapshot are synced up to its end. Without the segment, recovery
     // could not rebuild that snapshot.
-    plan.needsSync = !state.isDurableFrom(next)
-    return plan.needsSync
+    const isDurable = state.isDurableFrom(next)
+    plan.needsSync ||= !isDurable
+    return !isDurable
   }
 
   const sweep = (reason: Reason, isOld: (segment: Segment, next: Segment | undefined) => boolean): void => {

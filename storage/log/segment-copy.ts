@@ -32,25 +32,31 @@ function describe({ baseOffset, size, largestTimestamp }: Segment, nextOffset: n
 /**
  * Rebuilds any missing or damaged producer snapshot at the end of an uploaded segment. Once local retention deletes the
  * segment, the producer state can only be loaded from that snapshot. The snapshot is normally rebuilt from the local
- * segment. If that segment is damaged, `readUploaded` derives the snapshot from the object store instead, or resolves
- * with null if that is not possible yet. Rejects with LogError.
+ * segment. If that segment is damaged or gone, `readUploaded` derives the snapshot from the object store instead, or
+ * resolves with null if that is not possible yet. Rejects with LogError.
  */
 export async function repairSnapshots(
   state: LogState,
   readUploaded: (offset: number) => Promise<Buffer | null>,
 ): Promise<void> {
+  const restore = async (source: GuardedSegment, offset: number): Promise<boolean> => {
+    const content = await readUploaded(offset)
+    if (content === null) return false
+    await source.run(async () => state.snapshots.add(offset, content))
+    state.markModified()
+    return true
+  }
+
   const segments = [...state.segments]
+  if (state.snapshots.isFirstLost) await restore(new GuardedSegment(state, segments[0]!), segments[0]!.baseOffset)
   for (const [index, { baseOffset }] of segments.slice(1).entries()) {
     if (baseOffset - 1 > state.highestRemoteOffset) return
     if (state.snapshots.isIntact(baseOffset)) continue
 
     const source = new GuardedSegment(state, segments[index]!)
-    if (!source.segment.needsRewrite) await source.snapshotAt(baseOffset)
+    if (!source.segment.needsRewrite && !state.snapshots.isFirstLost) await source.snapshotAt(baseOffset)
     else if ((await source.lookUp(() => state.snapshots.load(baseOffset)))?.endOffset !== baseOffset) {
-      const content = await readUploaded(baseOffset)
-      if (content === null) return
-      await source.run(async () => state.snapshots.add(baseOffset, content))
-      state.markModified()
+      if (!(await restore(source, baseOffset))) return
     }
   }
 }
@@ -222,8 +228,10 @@ class GuardedSegment {
 
   async snapshotAt(offset: number): Promise<Buffer> {
     const snapshot = await this.run(() => snapshotAt(this.#state, offset, () => this.#isChanged))
-    if (snapshot === null) throw this.#changedError()
-    return snapshot
+    if (snapshot !== null) return snapshot
+    const { snapshots, damagedSegments, name } = this.#state
+    if (!snapshots.isFirstLost && damagedSegments.length === 0) throw this.#changedError()
+    throw new LogError('CORRUPT_MESSAGE', `The producer snapshot at offset ${offset} of ${name} is not restored yet`)
   }
 
   /** Whether the segment was closed, removed or truncated, or has become the active segment again. */

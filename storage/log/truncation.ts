@@ -106,7 +106,8 @@ function truncateDamaged(
   const index = state.segmentIndexOf(offset)
   const damaged = state.segments[index]!
   if (index === 0 && offset === damaged.baseOffset) {
-    truncateFullyAndStartAt(state, appender, syncer, offset, Math.min(offset, state.logStartOffset), null, cause)
+    const history = state.hasRemotePart ? { epochs: state.epochs.entries() } : null
+    truncateFullyAndStartAt(state, appender, syncer, offset, Math.min(offset, state.logStartOffset), history, cause)
     return
   }
 
@@ -139,6 +140,7 @@ function truncateDamaged(
 /**
  * Removes all batches and restarts the log at `offset`. The epochs and producer state in `history` are synced before
  * the new segment is created. So a crash leaves either the complete new state, or an empty log at the old start offset.
+ * If `history` has no producer snapshot, the log keeps its own snapshot at `offset`.
  */
 export function truncateFullyAndStartAt(
   state: LogState,
@@ -146,7 +148,7 @@ export function truncateFullyAndStartAt(
   syncer: Syncer,
   offset: number,
   logStartOffset = offset,
-  history: Pick<LocalBeginning, 'epochs' | 'producerSnapshot'> | null = null,
+  history: (Pick<LocalBeginning, 'epochs'> & Partial<LocalBeginning>) | null = null,
   cause: SetAsideCause | null = null,
 ): void {
   expectOrderedBounds(state, logStartOffset, offset)
@@ -163,14 +165,15 @@ export function truncateFullyAndStartAt(
 
     if (cause !== null) setAllAside(state, cause)
     for (const segment of [...state.segments].reverse()) segment.removeFiles()
-    state.snapshots.remove(() => true)
+    const keepsSnapshot = history !== null && history.producerSnapshot === undefined
+    state.snapshots.remove(other => !keepsSnapshot || other !== offset)
     state.environment.disk.syncDirectory(state.place.path)
 
     epochs.clear()
     if (history !== null) {
       for (const [epoch, start] of history.epochs) if (start < offset) epochs.assign(epoch, start)
       epochs.truncateStart(logStartOffset)
-      state.snapshots.storeFirst(offset, history.producerSnapshot)
+      if (history.producerSnapshot !== undefined) state.snapshots.storeFirst(offset, history.producerSnapshot)
       state.epochFile.store()
     }
 

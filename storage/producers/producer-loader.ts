@@ -1,13 +1,13 @@
 import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
-import { InvalidRecordError } from '#protocol/records/error.js'
 import { ColdRead } from '../directory-io.js'
 import { logSuffix, metadataTopic } from '../file-names.js'
 import type { LogState } from '../log/log-state.js'
-import { isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
+import { lastOffsetAt } from '../segment/any-batch.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import { ProducerState } from './producer-state.js'
+import { markUnindexed, replayBatch, startReplay } from './replay.js'
 import { encodeSnapshot } from './snapshot.js'
 
 /** How much of a segment is read at a time. */
@@ -26,23 +26,27 @@ export function loadProducerState(log: LogState, endOffset: number): ProducerSta
   // Skip the replay for the metadata log, whose batches have no producer ids.
   if (log.topic === metadataTopic) return new ProducerState(endOffset)
   for (let state = log.snapshots.load(endOffset); state !== null; state = log.snapshots.load(endOffset)) {
-    if (recallBatches(log, state)) return replay(log, state, endOffset)
+    if (recallBatches(log, state)) return replay(log, startReplay(log, state), endOffset)
     log.snapshots.reject(state.endOffset, 'the producer snapshot does not match the batches')
   }
-  return replay(log, new ProducerState(log.localStartOffset), endOffset)
+  return replay(log, startReplay(log, null), endOffset)
 }
 
 /**
  * Returns the producer snapshot at the base offset of a segment. If the file is missing or damaged, it is rebuilt from
- * an earlier snapshot and the batches. Resolves with null if `isOver` becomes true.
+ * an earlier snapshot and the batches. Resolves with null if `isOver` becomes true, or if the snapshot must come
+ * from the object store instead.
  */
 export async function snapshotAt(log: LogState, offset: number, isOver: () => boolean): Promise<Buffer | null> {
   const start = await log.environment.io.read(() => (isOver() ? null : log.snapshots.load(offset)))
   if (isOver()) return null
   if (start?.endOffset === offset) return encodeSnapshot(start)
-  const state = start ?? new ProducerState(log.localStartOffset)
+  const state = startReplay(log, start)
+  if (state.isPartial) return null
   const from = state.endOffset
   for (const segment of log.segments.slice(Math.max(0, log.segmentIndexOf(from)), log.segmentIndexOf(offset))) {
+    // A tiered log may drop a damaged segment instead of repairing it. Nothing would then correct this snapshot.
+    if (log.isTiered && segment.needsRewrite) return null
     const visit = (batch: ScannedBatch): boolean => {
       apply(state, from, segment, batch, batch.size <= WHOLE_BATCH_BYTES_MAX)
       return true
@@ -108,27 +112,12 @@ async function replayOffLoop(
   if (isOver()) return
   state.endOffset = log.logEndOffset
   log.producers = state
+  if (state.isPartial) markUnindexed(log, log.logEndOffset)
 }
 
 /** Applies a batch to `state`, unless its offsets are below `from`. `isWhole` is false if only its header was read. */
 function apply(state: ProducerState, from: number, segment: Segment, batch: ScannedBatch, isWhole: boolean): void {
-  const { buffer, at, position, size } = batch
-  if (lastOffsetAt(buffer, at) < from || magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) return
-  if (!isControl(buffer, at)) state.apply(buffer, at)
-  else applyMarker(state, isWhole ? buffer.subarray(at, at + size) : segment.file.read(position, size))
-}
-
-/**
- * Applies a transaction marker to `producers`, unless the marker is damaged. Skipping a damaged marker is safe. If the
- * marker is part of a torn write, recovery removes it. Otherwise a repair rebuilds the producer state.
- */
-export function applyMarker(producers: ProducerState, marker: Buffer) {
-  try {
-    return isIntactAt(marker, 0) ? producers.apply(marker, 0) : null
-  } catch (error) {
-    if (error instanceof InvalidRecordError) return null
-    throw error
-  }
+  if (lastOffsetAt(batch.buffer, batch.at) >= from) replayBatch(state, segment, batch, isWhole)
 }
 
 /**

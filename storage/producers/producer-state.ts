@@ -33,6 +33,8 @@ export interface DumpedProducers {
 export class ProducerState {
   /** The state reflects all batches below this offset. */
   endOffset: number
+  /** Whether the state lacks the producers of records that are only in the object store (see replay.ts). */
+  isPartial = false
   /** The batch that `findDuplicate` has found. */
   duplicateBaseOffset = -1
   duplicateLastOffset = -1

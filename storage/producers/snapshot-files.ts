@@ -28,6 +28,11 @@ export class SnapshotFiles {
     return this.#unsynced.length > 0
   }
 
+  /** Whether a tiered log lacks the snapshot at its first local segment, which only the object store can supply. */
+  get isFirstLost(): boolean {
+    return this.#log.hasRemotePart && !this.#offsets.includes(this.#log.segments[0]!.baseOffset)
+  }
+
   isIntact(offset: number): boolean {
     return this.#intact.has(offset)
   }
@@ -95,10 +100,10 @@ export class SnapshotFiles {
     return this.#log.pathOf(offsetName(offset) + snapshotSuffix)
   }
 
-  /** Writes a snapshot of the current producer state at `offset`, unless one exists. Does not sync it. */
+  /** Writes an unsynced snapshot of the producer state at `offset`, unless one exists or the state is partial. */
   take(offset: number): void {
     const last = this.newest ?? this.#log.logStartOffset
-    if (offset <= last) return
+    if (offset <= last || this.#log.producers.isPartial) return
     this.add(offset, encodeSnapshot(this.#log.producers))
   }
 

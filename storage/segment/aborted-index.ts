@@ -18,7 +18,7 @@ export interface AbortedDigest {
   readonly checksum: number
 }
 
-const EMPTY: AbortedDigest = { count: 0, checksum: 0 }
+export const NO_ABORTS: AbortedDigest = { count: 0, checksum: 0 }
 
 /**
  * The aborted transactions whose marker is in a segment, in the order of the markers. The file is created with its
@@ -30,7 +30,7 @@ const EMPTY: AbortedDigest = { count: 0, checksum: 0 }
  */
 export class AbortedIndex {
   /** The count and checksum of all entries. If the file already existed when it was opened, `verify` sets this. */
-  digest = EMPTY
+  digest = NO_ABORTS
   readonly #home: IndexOwner
   readonly #baseOffset: number
   #file: File | null = null
@@ -85,7 +85,7 @@ export class AbortedIndex {
    * Reads the whole file. Returns whether all entries are valid, and whether the first ones match the digest
    * `expected`.
    */
-  verify(expected = EMPTY): boolean {
+  verify(expected = NO_ABORTS): boolean {
     const entries: Buffer[] = []
     this.#checksums = null
     this.#forEach((_, chunk, at) => entries.push(chunk.subarray(at)) > 0)
@@ -116,7 +116,7 @@ export class AbortedIndex {
 
   /** Recomputes the digest (count and checksum) from `entries`. Each buffer holds one index entry at its start. */
   #restart(entries: readonly Buffer[] = []): void {
-    this.digest = EMPTY
+    this.digest = NO_ABORTS
     this.#checksums = []
     for (const entry of entries) this.#count(entry, 0)
   }

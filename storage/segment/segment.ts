@@ -8,7 +8,7 @@ import type { LogEnvironment } from '../log/log-environment.js'
 import { LogError } from '../log/log-error.js'
 import type { AbortedTransaction } from '../log/log-types.js'
 import { movedError } from '../system/path-steps.js'
-import { AbortedIndex } from './aborted-index.js'
+import { type AbortedDigest, AbortedIndex, NO_ABORTS } from './aborted-index.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from './any-batch.js'
 import { HeaderCursor } from './header-cursor.js'
 import { type ScannedBatch, scanHeaders } from './header-scan.js'
@@ -552,6 +552,10 @@ export class Segment implements IndexOwner {
 
   get hasAbortedIndex(): boolean {
     return this.#hasAbortedIndex
+  }
+
+  get abortedDigest(): AbortedDigest {
+    return this.#abortedIndex?.digest ?? NO_ABORTS
   }
 
   /** Reads the transaction index, and throws DamageError if it has changed. */

@@ -102,7 +102,10 @@ export class LogRetention {
     const planNow = () => readInSteps(log, () => (isGone() ? null : this.#plan(partition, log)))
     let plan = await planNow()
     if (plan?.needsSync === true) {
+      const wasFirstLost = log.state.snapshots.isFirstLost
       await repairSnapshots(log.state, offset => this.#readUploadedSnapshot(partition, offset, isGone))
+      // A repair may be waiting for that snapshot.
+      if (wasFirstLost && !log.state.snapshots.isFirstLost) this.#replicas.repairs.retry()
       plan = await log.sync().then(planNow)
     }
     if (plan === null || isIdle(plan)) return

@@ -14,6 +14,7 @@ import { joinDamagedController } from './metadata.js'
 import { measureRepair } from './speed.js'
 import { sweepDirectory } from './sweep-directory.js'
 import { sweepPartitions } from './sweep-partitions.js'
+import { damageTiered } from './tiered.js'
 
 interface Part {
   readonly about: string
@@ -24,6 +25,7 @@ interface Part {
 const PARTS: Readonly<Record<string, Part>> = {
   files: { about: 'damaged files of partitions, a topic for each scenario', run: damageFiles },
   node: { about: 'a long absence, a wrong clock and a damaged metadata log', run: damageNode },
+  tiered: { about: 'lost producer snapshots of transactions that began in the object store', run: damageTiered },
   partitions: {
     about: 'each file of a partition with each damage; prints a table',
     isLong: true,

@@ -7,7 +7,6 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { readLocation } from '#storage/log/reader.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { append, batchOf, marker, names, put, type Rig, restarted, rig, startMs } from '../support.js'
-import { tiered } from '../tiered-support.js'
 
 /** Make segments too large to scan in one read of batch headers, so that lookups must use the offset indexes. */
 const config = { segmentBytes: 10_000, indexIntervalBytes: 1500 }
@@ -170,32 +169,6 @@ test('all transaction indexes are rebuilt if their checkpoint is empty, or outda
     change(disk, 'txnindex-checkpoint', edit)
     for (const name of names(disk, folder)) if (name.endsWith('.txnindex')) disk.remove(`${folder}/${name}`)
     await expectRepairDespiteCrashes(disk)
-  }
-})
-
-test('a rebuild keeps the aborts of remote records, which it cannot derive if the snapshots are damaged', async () => {
-  const tiering = tiered({ localRetentionBytes: 0 })
-  for (const how of ['killed', 'without checkpoint and indexes']) {
-    const { log, disk, directory } = rig(tiering)
-    put(log, ['remote'], { ...of(1, 0), isTransactional: true })
-    log.roll(startMs)
-    put(log, ['local'], { ...of(2, 0), isTransactional: true })
-    await log.sync()
-    marker(log, 'ABORT', 2)
-    marker(log, 'ABORT', 1)
-    log.highestRemoteOffset = 0
-    log.deleteOldSegments(startMs, log.logEndOffset)
-    assert.deepEqual([log.logStartOffset, log.localStartOffset], [0, 1])
-    const expected = log.abortedTransactions(0, 1)
-    assert.equal(expected.length, 1)
-
-    if (how !== 'killed') await directory.close(1, () => log.logEndOffset)
-    const next = disk.killed()
-    for (const name of names(next, folder)) {
-      if (name.endsWith('.snapshot')) change(next, name, content => flip(content, 3))
-      else if (how !== 'killed' && /(\.index|txnindex-checkpoint)$/.test(name)) next.remove(`${folder}/${name}`)
-    }
-    assert.deepEqual(rig(tiering, next).log.abortedTransactions(0, 1), expected, how)
   }
 })
 

@@ -154,7 +154,7 @@ test('the producers are loaded once, and followed through the segments between t
 
 test('an entry of a damaged transaction index is not kept because it seems to concern remote records', async () => {
   const made = watched(tiered())
-  made.log.truncateFullyAndStartAt(10, 0)
+  made.log.restartAt({ ...(await made.log.localBeginning()), offset: 10, logStartOffset: 0 })
   put(made.log, ['a'], inTransaction(1))
   marker(made.log, 'ABORT', 1)
   await made.log.close()

@@ -36,7 +36,7 @@ export async function collectAborted(
     if (next >= partition.log.localStartOffset) {
       const markersFrom = next
       const local = await lookUpIn(partition, () =>
-        markersFrom < partition.log.localStartOffset ? null : partition.log.abortedTransactions(markersFrom, to),
+        markersFrom < partition.log.localStartOffset ? null : partition.log.abortedTransactions(markersFrom, to, true),
       )
       // Null means that local retention has just deleted the segment, so the loop continues with its remote copy.
       if (local !== null) return { from, to, transactions: transactions.concat(local) }

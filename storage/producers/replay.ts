@@ -1,0 +1,72 @@
+/*
+ * The one way to derive producer state and transaction index entries from stored batches. Loading, recovery and repair
+ * read the batches in different ways, but all begin with `startReplay` and pass each batch to `replayBatch`.
+ *
+ * In a tiered log, only a producer snapshot tells of the transactions that began in the object store. A replay without
+ * one gives a *partial* state, to which the ABORT marker of such a transaction seems to abort nothing. The log can take
+ * appends with a partial state, but nothing that is derived from that state is trusted:
+ *
+ * 1. A partial state is never written to a snapshot.
+ * 2. The segments that are indexed with it count as damaged (`markUnindexed`). So they are not uploaded, and no
+ *    `read_committed` fetch of remote records relies on them.
+ * 3. `repairSnapshots` fetches the lost snapshot from the object store. Only then can `rebuildDerived` succeed.
+ */
+import { CURRENT_MAGIC, hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { logSuffix, offsetName, snapshotSuffix } from '../file-names.js'
+import { wholeDamage } from '../integrity/damage.js'
+import type { LogState } from '../log/log-state.js'
+import type { AbortedTransaction } from '../log/log-types.js'
+import { isIntactAt } from '../segment/any-batch.js'
+import type { ScannedBatch } from '../segment/header-scan.js'
+import type { Segment } from '../segment/segment.js'
+import { ProducerState } from './producer-state.js'
+
+/** Returns the state with which a replay begins: `snapshot`, or else an empty state at the first local batch. */
+export function startReplay(log: LogState, snapshot: ProducerState | null): ProducerState {
+  const { baseOffset } = log.segments[0]!
+  const producers = snapshot ?? new ProducerState(log.localStartOffset)
+  // If an earlier compaction has passed the remote records, it has removed the aborted ones among them.
+  const needsSnapshot = log.hasRemotePart && log.integrity.purgedBelow <= baseOffset
+  producers.isPartial = needsSnapshot && (snapshot === null || snapshot.endOffset < baseOffset)
+  return producers
+}
+
+/**
+ * Applies a batch to `producers`, and returns its transaction index entry if it aborts records. If `isWhole` is false,
+ * the buffer has only the batch's header.
+ *
+ * A damaged marker is skipped. If it is part of a torn write, recovery removes it. Otherwise a repair replays it later.
+ */
+export function replayBatch(
+  producers: ProducerState,
+  segment: Segment,
+  { buffer, at, position, size }: ScannedBatch,
+  isWhole: boolean,
+): AbortedTransaction | null {
+  if (magic(buffer, at) !== CURRENT_MAGIC || !hasProducerId(buffer, at)) return null
+  if (!isControl(buffer, at)) return replayChecked(producers, buffer, at)
+  const marker = isWhole ? buffer.subarray(at, at + size) : segment.file.read(position, size)
+  try {
+    return isIntactAt(marker, 0) ? replayChecked(producers, marker, 0) : null
+  } catch (error) {
+    if (error instanceof InvalidRecordError) return null
+    throw error
+  }
+}
+
+/** Like `replayBatch`, for an intact batch that has a producer id. Throws InvalidRecordError at a malformed marker. */
+export function replayChecked(producers: ProducerState, buffer: Buffer, at: number): AbortedTransaction | null {
+  const ended = producers.apply(buffer, at)
+  return ended?.isAborted === true ? ended : null
+}
+
+/** Durably marks the segments from `offset` on for `rebuildDerived`, because a partial state indexes their aborts. */
+export function markUnindexed(log: LogState, offset: number): void {
+  const reason = `${offsetName(log.segments[0]!.baseOffset)}${snapshotSuffix} is damaged or missing`
+  const unmarked = log.segments.slice(Math.max(0, log.segmentIndexOf(offset))).filter(one => one.damage.length === 0)
+  if (unmarked.length === 0) return
+  for (const segment of unmarked) segment.damage = wholeDamage(segment, log.endOffsetOf(segment), 'derived', reason)
+  log.environment.guarded(`writing ${log.place.path}`, () => log.integrity.store())
+  log.environment.suspect(unmarked[0]!.pathOf(logSuffix), true)
+}

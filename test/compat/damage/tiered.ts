@@ -1,0 +1,57 @@
+/** Damages the files that tell of an aborted record which is only in the object store. */
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { check, type SuiteContext } from '../../harness/checks.js'
+import { storeOptions } from '../../support/tiered-topic.js'
+import { markerOf } from './batches.js'
+import { Cluster, HEALTHY, IDS, type Target, VICTIM } from './cluster.js'
+import { checkBatches, readSegments } from './disk.js'
+import { flipBit } from './faults.js'
+import { Ledger, newProducer, SMALL_SEGMENTS } from './ledger.js'
+
+const NAME = 'the first local segment aborts a tiered record, has a wrong bit, and loses its snapshot'
+const TOPIC = 'tiered'
+const CONFIGS = { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.bytes': 1 }
+/** This many records roll the log once. */
+const ROLLING_RECORDS = 460
+
+export async function damageTiered(context: SuiteContext, target: Target): Promise<void> {
+  // Kafka has no object store without a plugin.
+  if (target.kafka !== null || !NAME.includes(context.match)) return
+  const store = mkdtempSync(join(tmpdir(), 'ottla-damage-store-'))
+  context.defer(async () => rmSync(store, { recursive: true, force: true }))
+  const cluster = await Cluster.start(context, 'tiered', target, { options: storeOptions(store, 200) })
+  await check(context, NAME, () => loseSnapshot(cluster))
+}
+
+async function loseSnapshot(cluster: Cluster): Promise<void> {
+  const ledger = new Ledger(cluster, TOPIC)
+  await cluster.createTopics([TOPIC], HEALTHY, CONFIGS)
+  const [aborting, holding] = [await newProducer(cluster, 'aborting'), await newProducer(cluster, 'holding')]
+  await aborting.send(TOPIC, 0, ['aborted'])
+  await ledger.write(ROLLING_RECORDS)
+  // An open transaction keeps the second segment from being uploaded.
+  await holding.send(TOPIC, 0, ['held'])
+  ledger.values.push('held')
+  await aborting.end(false)
+  const firstLocal = (id = VICTIM) => readSegments(cluster.folder(TOPIC, id))[0]!
+  await cluster.eventually(() => {
+    for (const id of IDS) assert(firstLocal(id).batches.map(markerOf).includes('abort'), `node ${id} keeps segment 0`)
+  })
+  await ledger.write(ROLLING_RECORDS)
+
+  await cluster.site.stop(VICTIM)
+  const { stem, size, baseOffset } = firstLocal()
+  flipBit(`${stem}.log`, size - 10, 1)
+  rmSync(`${stem}.snapshot`)
+  await cluster.site.start(VICTIM)
+  await cluster.eventually(() => checkBatches(readSegments(ledger.folder)))
+
+  // The victim uploads the repaired segment, so all replicas then depend on its transaction index.
+  await cluster.lead([TOPIC], VICTIM)
+  await holding.end(true)
+  await cluster.eventually(() => assert(firstLocal().baseOffset > baseOffset, 'the repaired segment is not uploaded'))
+  await cluster.eventually(() => ledger.checkConsumers())
+}
