@@ -91,6 +91,14 @@ export class LiveReplicationConfig implements ReplicationConfig {
     return this.#config().get('log.scrub.bytes.per.second')
   }
 
+  get isRepairEnabled() {
+    return this.#config().get('log.repair.enable')
+  }
+
+  get tombstoneHoldMs() {
+    return this.#config().get('log.cleaner.tombstone.hold.ms')
+  }
+
   get scrubIntervalMs() {
     return this.#config().get('log.scrub.interval.ms')
   }

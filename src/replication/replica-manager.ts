@@ -173,6 +173,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       futures: this.futures,
       deletions: this.#deletions,
       cleaner: this.cleaner,
+      repairs: this.repairs,
       cluster: this.cluster,
       configOf: options.configOf,
       onLeadership: (partition, isLeader) => options.onLeadership?.(partition, isLeader),
@@ -193,6 +194,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       tier: () => this.tier,
       repairs: this.repairs,
       onBadBatches: partition => this.repairs.complain(partition),
+      onMissedTombstones: partition => this.repairs.onMissedTombstones(partition),
       onResigned: partition => {
         this.#deletions.onMoved(partition)
         this.#options.onLeadership?.(partition, false)

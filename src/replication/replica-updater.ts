@@ -25,6 +25,7 @@ export interface ReplicaUpdaterParts {
   readonly futures: FutureReplicas
   readonly deletions: DelayedDeletions
   readonly cleaner: BackgroundCleaner
+  readonly repairs: { retry(): void }
   readonly cluster: ClusterReplication | null
   /** The current options of a topic. */
   readonly configOf: (topic: string) => PartitionConfig
@@ -218,10 +219,11 @@ export class ReplicaUpdater {
   }
 
   #changeConfigs({ configs }: MetadataDelta, image: MetadataImage): void {
-    const { topics, cluster, cleaner } = this.#parts
+    const { topics, cluster, cleaner, repairs } = this.#parts
     if (configs.some(({ type }) => type === ResourceType.BROKER)) {
       cluster?.fetchers.optionsChanged(image)
       cleaner.optionsChanged()
+      repairs.retry()
       for (const topic of topics.all()) this.#updateConfig(topic)
       return
     }

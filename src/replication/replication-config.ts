@@ -38,6 +38,10 @@ export interface ReplicationConfig {
   readonly initialTaskDelayMs: Millis
   /** `log.scrub.bytes.per.second`; 0 turns the background scrubber off. */
   readonly scrubBytesPerSecond: number
+  /** `log.repair.enable`. */
+  readonly isRepairEnabled: boolean
+  /** `log.cleaner.tombstone.hold.ms`. */
+  readonly tombstoneHoldMs: Millis
   /** `log.scrub.interval.ms`. */
   readonly scrubIntervalMs: Millis
   /** `log.retention.check.interval.ms`. */

@@ -18,6 +18,8 @@ export interface LogCleanerOptions {
   readonly directory: LogDirectory
   /** Returns a log's last stable offset. Compaction does not go beyond it. */
   readonly lastStableOffsetOf: (log: PartitionLog) => number
+  /** Returns for how long a log keeps tombstones and markers beyond their delete horizon. */
+  readonly holdMsOf?: (log: PartitionLog) => number
   /** Creates the map for the keys of one round. */
   readonly createMap: () => OffsetMap
   /** Throttles compaction and yields to the event loop. See CompactionOptions. */
@@ -147,7 +149,7 @@ export class LogCleaner {
   }
 
   async #cleanOne({ log, plan }: Choice, nowMs: number): Promise<CleaningReport> {
-    const { directory, createMap, pace, runJob } = this.#options
+    const { directory, createMap, holdMsOf, pace, runJob } = this.#options
     const { config, logStartOffset } = log
     const earlier = this.#failures.get(log)
     const report = { log, plan, result: null, uncleanable: null, uncleanableBefore: earlier?.reason ?? null }
@@ -157,7 +159,7 @@ export class LogCleaner {
       await log.sync().catch(error => {
         throw log.isClosed && directory.offline === null ? new CompactionAbortedError('the log was closed') : error
       })
-      const result = await compact(log.state, plan, { nowMs, map: createMap(), pace, runJob })
+      const result = await compact(log.state, plan, { nowMs, holdMs: holdMsOf?.(log), map: createMap(), pace, runJob })
       this.#failures.delete(log)
       if (log.state.integrity.isDirty) log.syncInBackground()
       if (directory.get(log.topic, log.partition) === log) directory.checkpointCleanerOffset(log, result.endOffset)

@@ -13,6 +13,8 @@ export interface CompactionFilterOptions {
   readonly producers: ProducerState
   readonly work: CompactionWork
   readonly nowMs: number
+  /** Tombstones and markers stay for this long beyond their delete horizon. */
+  readonly holdMs: number
   /** `delete.retention.ms`: how long tombstones and markers stay after the first round that finds them. */
   readonly deleteRetentionMs: number
   /** Where this compaction round ends. Its last batch is kept even if empty, so that its last offset is not lost. */
@@ -42,11 +44,11 @@ export class CompactionFilter {
   /** Filters the complete, valid batch at `position`. */
   filter(buffer: Buffer, position: number): Filtered | Promise<Filtered> {
     if (batch.magic(buffer, position) !== batch.CURRENT_MAGIC) return this.#filterLegacy(buffer, position)
-    const { transactions, nowMs } = this.#options
+    const { transactions, nowMs, holdMs } = this.#options
     const isDiscardable = transactions.isDiscardable(buffer, position)
     const isControl = batch.isControl(buffer, position)
     const horizon = batch.deleteHorizonMs(buffer, position)
-    const discards = isControl ? isDiscardable && horizon !== null && horizon <= nowMs : isDiscardable
+    const discards = isControl ? isDiscardable && horizon !== null && horizon + holdMs <= nowMs : isDiscardable
     const staysEmpty = this.#staysEmpty(buffer, position)
     if (discards && isControl) this.purgedBelow = batch.lastOffset(buffer, position) + 1
     if (discards && !staysEmpty) return 'remove'
@@ -84,7 +86,7 @@ export class CompactionFilter {
       readRecord(cursor)
       if (work.count(cursor.keyLength)) await work.pause()
       const isTombstone = cursor.valueLength < 0
-      const mayHoldTombstone = horizon === null || this.#options.nowMs < horizon
+      const mayHoldTombstone = horizon === null || this.#options.nowMs < horizon + this.#options.holdMs
       if (!this.#isRetained(recordKey(cursor), firstOffset + cursor.offsetDelta, isTombstone, mayHoldTombstone))
         continue
       retained[index] = 1

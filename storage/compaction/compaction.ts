@@ -40,6 +40,8 @@ export interface CompactionPlan {
 
 export interface CompactionOptions {
   readonly nowMs: number
+  /** Tombstones and markers stay for this long beyond their delete horizon. The default is 0. */
+  readonly holdMs?: number | undefined
   readonly map: OffsetMap
   /**
    * Throttles compaction to `log.cleaner.io.max.bytes.per.second` and yields to the event loop. Called with the size of
@@ -232,13 +234,13 @@ class Compaction {
 
   async #rewrite(endOffset: number): Promise<void> {
     const state = this.#state
-    const { nowMs, map } = this.#options
+    const { nowMs, holdMs = 0, map } = this.#options
     const { deleteRetentionMs } = state.config
     const transactions = new CompactionTransactions()
     const producers = await this.#read([], () => state.producers)
     const upperBoundOffset = this.#plan.firstUncleanableOffset
     const work = this.#work
-    const options = { map, transactions, producers, work, nowMs, deleteRetentionMs, upperBoundOffset }
+    const options = { map, transactions, producers, work, nowMs, holdMs, deleteRetentionMs, upperBoundOffset }
     const filter = new CompactionFilter(options)
     const lastClean = state.segments.findLast(segment => segment.baseOffset < this.#plan.firstDirtyOffset)
     const legacyHorizonMs = lastClean === undefined ? 0 : (await this.#modifiedMs(lastClean)) - deleteRetentionMs
@@ -265,7 +267,7 @@ class Compaction {
         for (const segment of group) {
           transactions.add(await this.#abortedIn(segment.baseOffset, this.#endOf(segment)))
           modifiedMs = await this.#modifiedMs(segment)
-          filter.retainsLegacyTombstones = modifiedMs > legacyHorizonMs
+          filter.retainsLegacyTombstones = modifiedMs + holdMs > legacyHorizonMs
           await this.#copy(segment, filter, writer)
         }
         await writer.finish(modifiedMs)

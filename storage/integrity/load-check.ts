@@ -107,7 +107,7 @@ export function dropForeignEnd(
   if (integrity.isForeign || active.size < HEADER_BYTES_MAX || listed.length + orphans.length === 0) return
   const header = active.file.read(0, HEADER_BYTES_MAX)
   const first = baseOffsetAt(header, 0)
-  if (first === active.baseOffset) return
+  if (first === active.baseOffset || (first > active.baseOffset && integrity.trustsGaps)) return
 
   // Any of three signs shows that the file has another segment's content: it is larger than its recorded size, it
   // begins with an unexpected offset gap, or its first offset belongs to a later segment.
@@ -136,6 +136,39 @@ function isContradicted({ file, size }: Segment, header: Buffer): boolean {
   const next = file.read(position, HEADER_BYTES_MAX)
   if (position === size) return false
   return completeSizeAt(next, 0, size - position) === 0 || baseOffsetAt(next, 0) <= lastOffsetAt(header, 0)
+}
+
+/**
+ * Marks each closed segment whose batches reach into later segments, so that recovery leaves it to a salvage. A copy of
+ * a running node has such files. If one reaches into the last segment, the log continues in a new segment behind both.
+ */
+export function markOverlaps(state: LogState, create: (baseOffset: number) => Segment): void {
+  const { segments, active } = state
+  if (segments.length === 1 || !state.integrity.trustsGaps) return
+  const mark = (segment: Segment): void => {
+    const reason = `${offsetName(segment.baseOffset)}${logSuffix} overlaps another segment`
+    segment.damage = wholeDamage(segment, state.endOffsetOf(segment), 'unexamined', reason)
+  }
+
+  let mergedEnd = 0
+  for (const segment of segments.slice(0, -1)) {
+    const end = readEnd(state, segment)
+    if (end <= state.endOffsetOf(segment) || segment.isWide(end)) continue
+    mark(segment)
+    mergedEnd = Math.max(mergedEnd, end)
+  }
+  if (mergedEnd <= active.baseOffset) return
+  state.spliceSegments(segments.length, 0, create(Math.max(mergedEnd, readEnd(state, active))))
+  state.folder.namesChanged()
+  mark(active)
+}
+
+/** Returns the offset after the last complete batch of a segment. Unlike `readNextOffset`, it accepts a torn end. */
+function readEnd({ environment: { cursor } }: LogState, segment: Segment): number {
+  let end = segment.baseOffset
+  cursor.start(segment.file, segment.positionBefore(Infinity), segment.size, segment.baseOffset)
+  while (cursor.next()) end = lastOffsetAt(cursor.buffer, cursor.at) + 1
+  return end
 }
 
 /**

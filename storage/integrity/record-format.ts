@@ -26,6 +26,7 @@ export interface RecordContent {
   readonly purgedBelow: number
   readonly compactedBelow: number
   readonly gapsBelow: number
+  readonly thinnedBelow?: number
   readonly doubtedStart: number
   /**
    * Whether the log has a `txnindex-checkpoint` file. This flag lets us notice that the transaction indexes are lost,

@@ -27,6 +27,8 @@ export class IntegrityRecord {
   purgedBelow = 0
   /** Below this offset, compaction may have rewritten segments. */
   compactedBelow = 0
+  /** Below this offset, the log has copied batches from which another replica's compaction may have removed records. */
+  thinnedBelow = 0
   /** Below this offset, the log may have offset gaps for other reasons than compaction, as a mirrored topic does. */
   gapsBelow = 0
   /**
@@ -77,6 +79,15 @@ export class IntegrityRecord {
   /** Whether Kafka or an older version may have written the log last, so that nothing is known about its end. */
   get isForeign(): boolean {
     return !this.isEnabled || this.#log.environment.lineage!.isNew
+  }
+
+  /**
+   * Whether any gap in the offsets counts as the work of compaction, as in Kafka. That is so for the only replica of a
+   * compacted log: its files may be newer than this record, and nothing could replace the batches that we would drop.
+   */
+  get trustsGaps(): boolean {
+    const { config, environment, folder, partition } = this.#log
+    return config.cleanupPolicy.compact && environment.lineage?.isOnlyReplica?.(folder.topicId, partition) === true
   }
 
   get isDirty(): boolean {
@@ -143,11 +154,12 @@ export class IntegrityRecord {
    * Copies the offsets that describe deletions, compaction and gaps from `other`. It is either the content of this
    * log's `integrity-checkpoint` file, or comes from another log whose batches are being copied into this one.
    */
-  copyFacts(other: Pick<RecordContent, (typeof FACTS)[number] | 'doubtedStart'>): void {
+  copyFacts(other: Pick<RecordContent, (typeof FACTS)[number] | 'doubtedStart' | 'thinnedBelow'>): void {
     this.deletedBelow = other.deletedBelow
     this.doubtedStart = other.doubtedStart
     this.purgedBelow = other.purgedBelow
     this.compactedBelow = other.compactedBelow
+    this.thinnedBelow = other.thinnedBelow ?? 0
     this.gapsBelow = Math.max(this.gapsBelow, other.gapsBelow)
     this.noteChange()
   }
@@ -292,6 +304,7 @@ export class IntegrityRecord {
       compactedBelow,
       gapsBelow,
       doubtedStart,
+      ...(this.thinnedBelow > 0 && { thinnedBelow: this.thinnedBelow }),
       ...(abortedCheckpoint.isStored && { hasAborted: true }),
       segments: segments.filter(isListed).map(segment => {
         const { size, maxTimestamp, digest } = segment.record()

@@ -55,12 +55,12 @@ export class SegmentRewrite {
   }
 
   /**
-   * Replaces the damaged segments with the new ones, and keeps the damaged files so that an operator can export them.
+   * Replaces the damaged segments with the new ones, and by default keeps the damaged files for an operator.
    * The new segments count as damaged until `rebuildDerived` has rebuilt their transaction indexes and producer
    * snapshots. Below the offset `purgedBelow`, the replicas that supplied the new batches may have removed tombstones
    * or transaction markers.
    */
-  async finish(cause: SetAsideCause, purgedBelow: number): Promise<void> {
+  async finish(cause: SetAsideCause, purgedBelow: number, keepsDamaged = true): Promise<void> {
     const { state } = this.#log
     const old = this.#old.map(({ segment }) => segment)
     const toOffset = this.#old.at(-1)!.toOffset
@@ -73,7 +73,7 @@ export class SegmentRewrite {
       state.noteTruncation(old[0]!.baseOffset)
       state.integrity.notePurged(Math.min(purgedBelow, toOffset))
       state.integrity.hold(old[0]!.baseOffset, toOffset)
-      setSegmentsAside(state, kept, toOffset, cause)
+      if (keepsDamaged) setSegmentsAside(state, kept, toOffset, cause)
       const added = this.#writers.splice(0).map(({ segment }) => segment)
       // Mark the new segments before the swap, so that it keeps them in `txnindex-checkpoint`.
       for (const [index, segment] of added.entries())

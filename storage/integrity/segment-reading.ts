@@ -94,15 +94,15 @@ export class SegmentReading {
     }
   }
 
-  /** Prepares a scan of the bytes from `position` to `endPosition`, which have no offset below `fromOffset`. */
-  async scan(position: number, endPosition: number, fromOffset: number): Promise<BatchScan> {
+  /** Prepares a scan of the bytes from `position` to `endPosition`, whose offsets lie in [fromOffset, toOffset). */
+  async scan(position: number, endPosition: number, fromOffset: number, toOffset = this.toOffset): Promise<BatchScan> {
     const epochs = await this.lookUp(() => this.state.epochs)
     return new BatchScan({
       name: this.name,
       position,
       endPosition,
       fromOffset,
-      toOffset: this.toOffset,
+      toOffset,
       read: (target, from) => this.#read(target, from),
       epochOf: offset => epochs?.epochOf(offset) ?? -1,
     })

@@ -16,6 +16,7 @@ import {
   applyRecord,
   dropForeignEnd,
   loadRecord,
+  markOverlaps,
   recallLastSegment,
   resumeRebuild,
   unlistLastSegment,
@@ -132,6 +133,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
 
   if (record !== null) applyRecord(state, record)
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
+  if (!isClean) markOverlaps(state, create)
   dropForeignEnd(state, record, orphans, options.nowMs)
   if (record !== null) unlistLastSegment(state, record)
   const unindexed = new Set(segments.filter(segment => segment.size > 0 && lacksIndex(content, segment)))

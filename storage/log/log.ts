@@ -485,6 +485,18 @@ export class PartitionLog {
     this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.noteGap(endOffset))
   }
 
+  /** Call this before the log comes to lack tombstones or markers below `offset`. Throws LogError. */
+  notePurged(offset: number): void {
+    this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.notePurged(offset))
+  }
+
+  /** Call this before copying batches below `offset` from a replica that has compacted them. Throws LogError. */
+  noteThinned(offset: number): void {
+    if (offset <= this.state.integrity.thinnedBelow) return
+    this.state.integrity.thinnedBelow = offset
+    this.storeIntegrity()
+  }
+
   /** Rolls the active segment, unless it is empty. */
   roll(nowMs: number): void {
     this.#appender.roll(nowMs)

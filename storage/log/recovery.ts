@@ -265,6 +265,7 @@ export class LogRecovery {
 
   #mayBeCompacted(segment: Segment): boolean {
     const state = this.#state
+    if (state.integrity.trustsGaps) return true
     if (segment === state.active) return false
     // Without an `integrity-checkpoint` file, we cannot tell how far an interrupted compaction got. Any segment may
     // then have gaps.

@@ -122,7 +122,9 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
       tiering !== null && !segment.needsRewrite && segment.largestTimestamp > nowMs
         ? segment.modifiedMs
         : segment.largestTimestamp
-    if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, segment => nowMs - timeOf(segment) > ms)
+    // A segment whose records were all given up has the date of its repair. It must not keep older segments alive.
+    const isGivenUp = ({ size, needsRewrite }: Segment) => size === 0 && !needsRewrite && !config.cleanupPolicy.compact
+    if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, one => isGivenUp(one) || nowMs - timeOf(one) > ms)
     if (tiering !== null && plan.count > 0) void state.epochs
   })
 

@@ -91,6 +91,8 @@ const TEST_CONFIG: ReplicationConfig = {
   replicaLagMsMax: 30_000,
   initialTaskDelayMs: 30_000,
   scrubBytesPerSecond: 0,
+  isRepairEnabled: true,
+  tombstoneHoldMs: 604_800_000,
   scrubIntervalMs: 600_000,
   retentionCheckMs: 300_000,
   flushCheckMs: Infinity,

@@ -110,6 +110,17 @@ export const logOptions = {
       'default of embedded brokers. Not in Kafka.',
     { rule: atLeast(0), importance: 'MEDIUM', internal: true },
   ),
+  'log.repair.enable': boolean(
+    true,
+    'Whether a broker replaces damaged records with those of other replicas; false: it only reports them. Not in Kafka.',
+    { importance: 'MEDIUM', mode: 'cluster-wide', internal: true },
+  ),
+  'log.cleaner.tombstone.hold.ms': long(
+    604_800_000,
+    'How much longer than delete.retention.ms tombstones and transaction markers stay while a replica is out of ' +
+      'sync, so that it does not miss them. Not in Kafka.',
+    { rule: atLeast(0), importance: 'LOW', mode: 'cluster-wide', internal: true },
+  ),
   'log.scrub.interval.ms': long(
     600_000,
     'Shortest time between the starts of two scrubs of a log directory. Not in Kafka.',

@@ -25,7 +25,9 @@ export function lineageOf({ cluster, topics }: MetadataImage, nodeId: number): L
   const id = findLineageId(broker)
   const leaderEpochOf = (topicId: string | null, partition: number): number =>
     topics.partitionById(topicId ?? '', partition)?.leaderEpoch ?? Infinity
+  const isOnlyReplica = (topicId: string | null, partition: number): boolean =>
+    topics.partitionById(topicId ?? '', partition)?.replicas.length === 1
   if (id === null) return null
   const isNew = id === broker.incarnationId
-  return { id, isNew, wasKilled: wasKilled(broker), pageCacheId: findPageCacheId(broker), leaderEpochOf }
+  return { id, isNew, wasKilled: wasKilled(broker), pageCacheId: findPageCacheId(broker), leaderEpochOf, isOnlyReplica }
 }

@@ -9,6 +9,7 @@ import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 import type { Partition } from '../partition/partition.js'
+import { hasMissedTombstones } from '../repair/deletion-notes.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import type { ReplicationQuota } from '../replication-quota.js'
 import { restartCause, truncationCause } from '../set-aside/causes.js'
@@ -49,6 +50,8 @@ export interface FetcherParts {
   readonly tier: () => Pick<Tier, 'findBeginning'> | null
   /** Called when the leader has sent batches that cannot be appended. */
   readonly onBadBatches?: (partition: Partition) => void
+  /** Called when a follower has missed tombstones. Returns true if it must append nothing, because its log will go. */
+  readonly onMissedTombstones?: (partition: Partition) => boolean
 }
 
 /** The first ListOffsets version that supports the "earliest pending upload" lookup. */
@@ -266,6 +269,9 @@ export class Fetcher {
     const { log } = partition
     const endOffset = log.logEndOffset
     if (isThrottled && part.records !== null) quota.record(part.records.length, clock.now())
+    const { deletionNotes: notes, logStartOffset } = part
+    const isOutdated = notes !== undefined && hasMissedTombstones(partition, notes, logStartOffset)
+    if (isOutdated && this.#parts.onMissedTombstones?.(partition) === true) part = { ...part, records: null }
     const needsSync = appendFetched(partition, state.leaderEpoch, part, clock.wallTime())
     if (log.logEndOffset !== endOffset) this.#appended.add(state)
     if (needsSync) {

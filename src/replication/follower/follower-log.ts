@@ -1,7 +1,7 @@
 import { checkBatches } from '#storage/integrity/checked-batches.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { Partition } from '../partition/partition.js'
-import { checkPurged, type DeletionNotes } from '../repair/deletion-notes.js'
+import { adoptNotes, type DeletionNotes } from '../repair/deletion-notes.js'
 import { restartCause } from '../set-aside/causes.js'
 
 /** The data that the leader's Fetch response contains for one partition. */
@@ -29,7 +29,7 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
     const options = { leaderEpoch, nowMs, origin: 'replication' } as const
     if (end > 0) {
       startWithinBatch(partition, records, data.logStartOffset, nowMs)
-      checkPurged(partition, deletionNotes, data.logStartOffset, nowMs)
+      adoptNotes(partition, deletionNotes, data.logStartOffset)
       needsSync = log.append(records, 0, end, options).needsSync
       partition.topic.traffic.replicationBytesIn += end
     }

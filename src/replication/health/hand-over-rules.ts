@@ -13,7 +13,7 @@ export interface ReplicaMetadata {
 }
 
 /** Whether the metadata assigns the replica to the LOST directory. */
-export function isMarkedLost({ nodeId, image }: ReplicaMetadata): boolean {
+export function isMarkedLost({ nodeId, image }: Pick<ReplicaMetadata, 'nodeId' | 'image'>): boolean {
   return image.directories[image.replicas.indexOf(nodeId)] === DirectoryId.LOST
 }
 

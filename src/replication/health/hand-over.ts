@@ -37,7 +37,7 @@ export interface HandOverParts {
    * Tells which replicas are damaged. If the repair of a replica takes long, the replica leaves the ISR, as it would on
    * a stalled disk. The damaged replica still keeps fetching from the leader.
    */
-  readonly repairs?: Pick<Repairs, 'damaged' | 'isOut'>
+  readonly repairs?: Pick<Repairs, 'damaged' | 'isDamaged' | 'isOut'>
   readonly actions: HandOverActions
 }
 
@@ -99,6 +99,18 @@ export class HandOver {
   isAway(partition: Partition): boolean {
     const stage = this.#states.get(partition)?.stage
     return stage === 'leaving' || stage === 'away'
+  }
+
+  /**
+   * Whether the controller has committed that the replica is handed over, and is neither in sync nor eligible. Such a
+   * replica cannot join the ISR or be elected until this broker takes it back.
+   */
+  isReleased(partition: Partition): boolean {
+    const { nodeId } = this.#parts
+    const state = this.#states.get(partition)
+    const image = this.#parts.image()?.topics.partitionById(partition.topic.id, partition.index)
+    if (image === undefined || state?.stage !== 'away' || image.partitionEpoch <= state.askedInEpoch) return false
+    return isMarkedLost({ nodeId, image }) && !image.isr.includes(nodeId) && !image.elr.includes(nodeId)
   }
 
   isPaused(partition: Partition): boolean {
@@ -242,7 +254,7 @@ export class HandOver {
       state.askedInEpoch = image.partitionEpoch
       return
     }
-    if (this.#servingStateOf(partition) !== 'in') return
+    if (this.#servingStateOf(partition) !== 'in' || this.#parts.repairs?.isDamaged(partition) === true) return
     const wantsToLead = state.hasLed && image.replicas[0] === nodeId && image.leader !== nodeId
     if (wantsToLead && !image.isr.includes(nodeId)) return
     if (wantsToLead) round.electing.push(partition)

@@ -6,6 +6,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log/log-error.js'
 import { inSlices } from '../../base/slices.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import { isNearlyFull } from '../repair/obstacles.js'
 import type { ReplicaManager } from '../replica-manager.js'
 import type { ReplicationConfig } from '../replication-config.js'
 
@@ -52,6 +53,7 @@ export class BackgroundCleaner {
       const cleaner = new LogCleaner({
         directory,
         lastStableOffsetOf: log => this.#compactionEndOf(log),
+        holdMsOf: log => this.#holdMsOf(log),
         createMap: () =>
           new OffsetMap(config.cleanerDedupeBytesMax / replicas.directories.length, config.cleanerLoadFactor),
         pace: bytes => this.#pace(bytes),
@@ -154,6 +156,16 @@ export class BackgroundCleaner {
   #compactionEndOf(log: PartitionLog): number {
     const partition = this.#replicas.topics.byName(log.topic)?.hosted[log.partition]
     return partition?.log === log && partition.future === null ? partition.lastStableOffset : log.logStartOffset
+  }
+
+  /**
+   * Returns for how long a log keeps expired tombstones and markers. A replica that is out of sync may not have fetched
+   * them yet, and would keep the deleted values for ever. Followers keep them too, because they may become the leader.
+   */
+  #holdMsOf(log: PartitionLog): Millis {
+    const partition = this.#replicas.topics.byName(log.topic)?.hosted[log.partition]
+    if (partition === undefined || partition.replicas.every(id => partition.isr.includes(id))) return 0
+    return isNearlyFull(partition) ? 0 : this.#config.tombstoneHoldMs
   }
 
   /** Yields to the event loop. At the `log.cleaner.io.max.bytes.per.second` limit, sleeps until the next second. */

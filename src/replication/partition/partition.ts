@@ -100,13 +100,8 @@ export class Partition {
   /** True while this replica has damaged records, and no other replica has an intact copy. ReplicaRepair sets it. */
   isBeyondRepair = false
   /**
-   * True if this follower is being repaired only because it fell behind: the leader's compaction removed tombstones
-   * before the follower had fetched them. Such a repair is no sign of a bad disk.
-   */
-  hasMissedTombstones = false
-  /**
-   * While this follower catches up through the compacted part of the leader's log, this is the offset at which that
-   * part ended when the follower began. At other times it is 0. See `checkPurged`.
+   * If this follower has copied all its records from compacted logs, this is the offset up to which all of those logs
+   * were compacted. Otherwise it is 0. `adoptNotes` sets it.
    */
   copiedCleanedBelow = 0
 
@@ -217,7 +212,7 @@ export class Partition {
     if (isNewEpoch || !leads) this.log.writeGathered()
     const { leader, leaderEpoch, partitionEpoch, replicas } = image
     this.#state = { leader, leaderEpoch, partitionEpoch, replicas, isr: this.isr }
-    if (isNewEpoch) this.copiedCleanedBelow = 0
+    if (leads) this.copiedCleanedBelow = 0
     if (leads) this.#lead(image, isNewEpoch)
     else this.#follow(isNewEpoch)
     this.#state = { ...this.#state, isr: this.leader?.isr.committed ?? image.isr }

@@ -4,6 +4,7 @@ import { batchPositions } from '#protocol/records/batch.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { digestBatch } from '#storage/integrity/digest.js'
 import { readIntact } from '#storage/integrity/intact-read.js'
+import { findLostEnd } from '#storage/integrity/lost-files.js'
 import { LogError } from '#storage/log/log-error.js'
 import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { Partition } from '../partition/partition.js'
@@ -40,10 +41,13 @@ function describeStart({ log, isr, highWatermark }: Partition, fromOffset: numbe
     kind,
     nextOffset: log.logStartOffset,
     baseOffset: log.state.segments[0]!.baseOffset,
+    lostBelow: findLostEnd(log),
     deletedBelow,
     committedBelow,
   }
 }
+
+export type ReadRange = Pick<Question, 'fromOffset' | 'toOffset'> & { readonly omitsBatches?: boolean }
 
 /**
  * Reads intact batches for a repair. Also returns the offsets up to which this replica is compacted and committed. The
@@ -51,7 +55,7 @@ function describeStart({ log, isr, highWatermark }: Partition, fromOffset: numbe
  */
 export async function readForRepair(
   partition: Partition,
-  { fromOffset, toOffset }: Pick<Question, 'fromOffset' | 'toOffset'>,
+  { fromOffset, toOffset, omitsBatches }: ReadRange,
   nodeId: number,
   examiner: Examiner,
 ) {
@@ -59,17 +63,21 @@ export async function readForRepair(
   const { state } = log
   // If the log may have gaps between offsets, a batch with a damaged base offset looks like a batch after a gap. Only
   // the digest of the whole segment can reveal that damage, so check the segment before we send its batches.
+  // Also check a segment whose damage is not located yet, or the asking broker would take all of it for lost.
   const segment = state.segments[state.segmentIndexOf(fromOffset)]
-  const mayHaveGaps = fromOffset < state.integrity.contiguousFrom
-  if (mayHaveGaps && segment?.recorded?.digest != null) await examiner.examineUnlessRecent(log, segment)
+  const needsDigest = fromOffset < state.integrity.contiguousFrom && segment?.recorded?.digest != null
+  if (needsDigest || segment?.damage[0]?.kind === 'unexamined') await examiner.examineUnlessRecent(log, segment!)
 
   const read = await readIntact(log, fromOffset, toOffset)
   const committedBelow = partition.isr.includes(nodeId) ? partition.highWatermark : 0
   return {
     batches: null,
     ...read,
+    ...(omitsBatches === true && read.kind === 'intact' && { batches: null, omittedBytes: read.batches.length }),
+    isDamaged: state.integrity.isDoubted || state.damagedSegments.some(({ needsRewrite }) => needsRewrite),
     cleanedBelow: cleanedBelow(partition),
-    purgedBelow: state.integrity.purgedBelow,
+    purgedBelow: purgedBelow(partition),
+    thinnedBelow: thinnedBelow(partition),
     committedBelow,
   }
 }
@@ -77,6 +85,20 @@ export async function readForRepair(
 /** Returns the offset up to which the log is compacted: every tombstone below it has removed its key's older values. */
 export function cleanedBelow({ log: { state } }: Partition): number {
   return Math.max(state.cleanedOffset, state.integrity.purgedBelow)
+}
+
+/**
+ * Returns the offset below which the log may lack tombstones or transaction markers. `integrity.purgedBelow` misses the
+ * compactions that ran before we began to track it, so we assume that those removed tombstones too.
+ */
+export function purgedBelow({ log: { state } }: Partition): number {
+  return Math.max(state.integrity.purgedBelow, Math.min(state.integrity.gapsBelow, state.cleanedOffset))
+}
+
+/** Returns the offset below which the compaction of this or another replica may have removed records from the log. */
+export function thinnedBelow(partition: Partition): number {
+  const { integrity } = partition.log.state
+  return Math.max(cleanedBelow(partition), integrity.compactedBelow, integrity.thinnedBelow)
 }
 
 /** Whether this range can be compared between replicas: every in-sync replica must have the same batches there. */
@@ -87,7 +109,7 @@ export function isComparable(
 ): boolean {
   const { log, config, isr, highWatermark } = partition
   if (config.cleanupPolicy.compact || !isr.includes(nodeId) || leaderEpoch !== partition.leaderEpoch) return false
-  const firstOffset = Math.max(log.localStartOffset, log.state.integrity.compactedBelow, cleanedBelow(partition))
+  const firstOffset = Math.max(log.localStartOffset, thinnedBelow(partition))
   return fromOffset >= firstOffset && toOffset <= highWatermark
 }
 

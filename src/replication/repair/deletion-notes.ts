@@ -4,29 +4,30 @@
  *
  * - the leader's log start offset is higher than the follower's;
  * - the leader's log may have a gap after the fetch offset;
- * - compaction has removed a tombstone or a transaction marker at or after the fetch offset.
+ * - compaction may have removed records at or after the fetch offset.
  */
 
 import type { Reader } from '#protocol/reader.js'
 import { writeInt64 } from '#protocol/records/batch.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'
 import type { Partition } from '../partition/partition.js'
-import { cleanedBelow } from './answers.js'
+import { cleanedBelow, thinnedBelow } from './answers.js'
 
 export const DELETION_NOTES_TAG = 30_000
-const VALUE_BYTES = 32
+const VALUE_BYTES = 40
 /** The size of the field with its tag and length. */
 export const DELETION_NOTES_BYTES = 4 + VALUE_BYTES
 
 /**
  * Offsets that tell where the leader has deleted or compacted records. The fields are documented in the class
- * IntegrityRecord and at the function `cleanedBelow`.
+ * IntegrityRecord and at the functions `cleanedBelow` and `thinnedBelow`.
  */
 export interface DeletionNotes {
   readonly deletedBelow: number
   readonly purgedBelow: number
   readonly cleanedBelow: number
   readonly gapsEnd: number
+  readonly thinnedBelow: number
 }
 
 export function deletionNotesFor(
@@ -37,8 +38,9 @@ export function deletionNotesFor(
   const { integrity, logStartOffset } = partition.log.state
   if (!integrity.isEnabled) return null
   const { deletedBelow, purgedBelow, gapsEnd } = integrity
-  if (followerStart >= logStartOffset && fetchOffset >= Math.max(purgedBelow, gapsEnd)) return null
-  return { deletedBelow, purgedBelow, cleanedBelow: cleanedBelow(partition), gapsEnd }
+  const thinned = thinnedBelow(partition)
+  if (followerStart >= logStartOffset && fetchOffset >= Math.max(thinned, gapsEnd)) return null
+  return { deletedBelow, purgedBelow, cleanedBelow: cleanedBelow(partition), gapsEnd, thinnedBelow: thinned }
 }
 
 export function writeDeletionNotes(target: Buffer, at: number, notes: DeletionNotes): number {
@@ -48,6 +50,7 @@ export function writeDeletionNotes(target: Buffer, at: number, notes: DeletionNo
   writeInt64(target, at + 9, notes.purgedBelow)
   writeInt64(target, at + 17, notes.cleanedBelow)
   writeInt64(target, at + 25, notes.gapsEnd)
+  writeInt64(target, at + 33, notes.thinnedBelow)
   return at + 1 + VALUE_BYTES
 }
 
@@ -58,38 +61,37 @@ export function readDeletionNotes(reader: Reader, size: number): DeletionNotes {
     cleanedBelow: reader.int64(),
     gapsEnd: reader.int64(),
   }
+  // Versions before 0.17.0 send only the first four offsets.
+  const thinnedBelow = size < VALUE_BYTES ? notes.cleanedBelow : reader.int64()
   if (size > VALUE_BYTES) reader.take(size - VALUE_BYTES)
-  return notes
+  return { ...notes, thinnedBelow }
 }
 
 /**
- * Marks a follower's segments for repair if the follower has missed a tombstone or a transaction marker. Call this
- * before the follower appends fetched batches.
- *
- * If the leader's compaction has removed a tombstone or marker that the follower never fetched, the follower's older
- * records may still hold the deleted value or the unfinished transaction. The repair replaces those records. No repair
- * is needed if the leader had already compacted the deleted value away before the follower fetched the older records.
+ * Whether the leader has purged a tombstone or a transaction marker that this follower needs and never got. The
+ * follower's records may then hold a deleted value or an unfinished transaction. That is not so if the follower has
+ * copied them from a log whose compaction had already passed the tombstone.
  */
-export function checkPurged(
+export function hasMissedTombstones(
   partition: Partition,
-  notes: DeletionNotes | null,
+  { purgedBelow }: DeletionNotes,
   leaderStart: number,
-  nowMs: number,
-): void {
+): boolean {
+  const { log, copiedCleanedBelow } = partition
+  const harmlessBelow = Math.max(log.logEndOffset, log.state.integrity.purgedBelow, copiedCleanedBelow)
+  return purgedBelow > harmlessBelow && hasRecords(partition, leaderStart)
+}
+
+/** Records what the leader's compaction has removed from the batches that a follower is about to append. */
+export function adoptNotes(partition: Partition, notes: DeletionNotes | null, leaderStart: number): void {
   const { log } = partition
-  const { state } = log
-  if (notes === null || notes.purgedBelow <= log.logEndOffset) {
-    partition.copiedCleanedBelow = 0
-    return
-  }
-  const hasOlder = Math.max(log.localStartOffset, leaderStart) < log.logEndOffset
-  const isOutdated = hasOlder && notes.purgedBelow > partition.copiedCleanedBelow
-  if (isOutdated) {
-    const reason = `the leader has removed tombstones or markers below offset ${notes.purgedBelow} that this replica missed`
-    partition.hasMissedTombstones = state.damagedSegments.length === 0 || partition.hasMissedTombstones
-    log.markOutdated([...state.segments], reason, nowMs)
-  }
-  const isFirst = isOutdated || !hasOlder
-  partition.copiedCleanedBelow = Math.min(notes.cleanedBelow, isFirst ? Infinity : partition.copiedCleanedBelow)
-  state.environment.guarded(`writing ${log.directoryPath}`, () => state.integrity.notePurged(notes.purgedBelow))
+  const earlier = hasRecords(partition, leaderStart) ? partition.copiedCleanedBelow : Infinity
+  partition.copiedCleanedBelow = Math.min(notes?.cleanedBelow ?? 0, earlier)
+  if (notes === null) return
+  if (notes.thinnedBelow > log.logEndOffset) log.noteThinned(notes.thinnedBelow)
+  if (notes.purgedBelow > log.logEndOffset) log.notePurged(notes.purgedBelow)
+}
+
+function hasRecords({ log }: Partition, leaderStart: number): boolean {
+  return Math.max(log.localStartOffset, leaderStart) < log.logEndOffset
 }

@@ -51,7 +51,7 @@ export class Examiner {
   }
 
   async examineUnlessRecent(log: PartitionLog, segment: Segment): Promise<void> {
-    if (this.#clock.now() - this.examinedAt(segment) < RECENT_MS) return
+    if (this.#clock.now() - this.examinedAt(segment) < RECENT_MS && segment.damage[0]?.kind !== 'unexamined') return
     const running =
       this.#running.get(segment) ?? this.examine(log, segment).finally(() => this.#running.delete(segment))
     this.#running.set(segment, running)

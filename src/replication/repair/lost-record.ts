@@ -1,11 +1,13 @@
 /** Asks the other replicas which records a log should have, if the log's own files no longer show that. */
 
+import { findLostEnd, skipLostFiles } from '#storage/integrity/lost-files.js'
 import { SegmentReading } from '#storage/integrity/segment-reading.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { Segment } from '#storage/segment/segment.js'
 import { findLineageId } from '../../metadata/registration/integrity-feature.js'
 import type { Partition } from '../partition/partition.js'
 import { type Answer, askPeer } from './peer-tag.js'
+import type { OffsetRange } from './scrub-tag.js'
 import type { SourceParts } from './sources.js'
 
 /**
@@ -102,12 +104,37 @@ export async function dropExpiredStart(parts: SourceParts, partition: Partition,
 }
 
 /**
+ * If this log has lost its first files, raises its start to the first offset that any replica still has. Resolves with
+ * the skipped offsets, or null.
+ */
+export async function skipLostStart(parts: SourceParts, partition: Partition): Promise<OffsetRange | null> {
+  const { log } = partition
+  if (log.isTiered || findLostEnd(log) === 0) return null
+  const answers = await askStarts(parts, partition, log.logStartOffset + 1)
+  if (partition.log !== log || log.isClosed || log.isTiered || answers.length < partition.replicas.length - 1)
+    return null
+  const starts = answers.map(answer => {
+    if (answer === null) return 0
+    return answer.kind === 'absent' ? Infinity : Math.max(answer.nextOffset, answer.lostBelow)
+  })
+  const start = Math.min(findLostEnd(log), partition.highWatermark, ...starts)
+  const fromOffset = log.logStartOffset
+  if (start <= fromOffset) return null
+  skipLostFiles(log, start)
+  return { fromOffset, toOffset: start }
+}
+
+/**
  * Asks the other replicas where their logs start. The result has null for each broker that does not answer. Brokers
  * that run Kafka or an older version of Ottla are not asked.
  */
-function askStarts({ nodeId, peers, image }: SourceParts, partition: Partition): Promise<(Answer | null)[]> {
-  const { replicas, topic, index, log } = partition
-  const question = { action: 'start', topicId: topic.id, partition: index, fromOffset: log.localStartOffset }
+function askStarts(
+  { nodeId, peers, image }: SourceParts,
+  partition: Partition,
+  fromOffset = partition.log.localStartOffset,
+): Promise<(Answer | null)[]> {
+  const { replicas, topic, index } = partition
+  const question = { action: 'start', topicId: topic.id, partition: index, fromOffset }
   const others = replicas.filter(id => id !== nodeId && findLineageId(image()?.cluster.broker(id)) !== null)
   return Promise.all(others.map(id => askPeer(peers, id, question)))
 }

@@ -2,6 +2,7 @@
 
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import {
+  bool,
   bytes,
   type DecodedFields,
   type Encodable,
@@ -37,6 +38,8 @@ const QuestionMessage = message({
     leaderEpoch: int32.default(-1),
     fromOffset: int64.default(0),
     toOffset: int64.default(0),
+    /** With `read`: the receiver checks the batches, but sends only their size. Versions before 0.17.0 send them. */
+    omitsBatches: bool.tagged(0).default(false),
   },
 })
 
@@ -68,6 +71,14 @@ const AnswerMessage = message({
     deletedBelow: int64.default(0),
     /** The high watermark, or 0 if the replica is not in sync. */
     committedBelow: int64.default(0),
+    /** The size of the batches that a read has omitted. */
+    omittedBytes: int32.tagged(0).default(0),
+    /** Whether the replica knows of damage anywhere in its log. */
+    isDamaged: bool.tagged(1).default(false),
+    /** The offset up to which the files at the beginning of the log are gone. */
+    lostBelow: int64.tagged(2).default(0),
+    /** The offset below which the compaction of any replica may have removed records from this log. */
+    thinnedBelow: int64.tagged(3).default(0),
   },
 })
 

@@ -1,13 +1,17 @@
-import { AssertionError } from 'node:assert'
+import { AssertionError, strict as assert } from 'node:assert'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log/log-error.js'
 import { backOffMs, doubling } from '../../base/back-off.js'
+import { entryOf } from '../../base/lists.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
+import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import { mayLeave } from '../health/hand-over-rules.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaManager } from '../replica-manager.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import { apiError, ignoreLogError } from '../replication-error.js'
+import { restartCause } from '../set-aside/causes.js'
 import { answerQuestion } from './answers.js'
 import type { ClusterClock } from './cluster-clock.js'
 import { Examiner } from './examiner.js'
@@ -31,6 +35,10 @@ const RUNNING_MAX = 2
 const BACK_OFF = doubling(100, 30_000)
 /** A damaged replica leaves the ISR only if its repair takes longer than this. Most repairs are faster. */
 const HAND_OVER_MS: Millis = 1000
+/** How often a repair looks whether the controller has released its replica, or whether the replica has caught up. */
+const POLL_MS: Millis = 500
+/** If the ISR cannot spare a damaged leader, it steps down only once in this time, because that interrupts writes. */
+const STEP_DOWN_MS: Millis = 60_000
 /** A follower tells its leader about damaged batches at most once in this time, per partition. */
 const COMPLAINT_MS: Millis = 5000
 const DAMAGED_LISTED_MAX = 1000
@@ -54,6 +62,7 @@ export class Repairs {
   readonly #dueAt = new Map<ReplicaRepair, Millis>()
   readonly #running = new Map<LogDirectory, number>()
   readonly #complainedAt = new WeakMap<Partition, Millis>()
+  readonly #steppedDown = new WeakMap<ReplicaRepair, { readonly at: Millis; readonly leaderEpoch: number }>()
   readonly #reports: RepairReport[] = []
   #reportCount = 0
   #timer: Timer | null = null
@@ -68,7 +77,19 @@ export class Repairs {
     const examiner = new Examiner(clock, ({ topic, partition }, reason) =>
       this.addReport({ topic, partition, reason, ranges: [], sources: [], givenUp: [], timeMs: clock.wallTime() }),
     )
-    this.#parts = { nodeId: replicas.nodeId, peers, examiner, image: () => replicas.image, logger, ...times }
+    this.#parts = {
+      nodeId: replicas.nodeId,
+      peers,
+      examiner,
+      image: () => replicas.image,
+      logger,
+      ...times,
+      isEnabled: () => options.config.isRepairEnabled,
+      mayLeaveIsr: partition => this.#mayLeaveIsr(partition),
+      isReleased: partition => replicas.cluster?.handOver?.isReleased(partition) === true,
+      lagOf: partition => replicas.cluster?.fetchers.lagOf(partition) ?? -1,
+      refetch: partition => this.#refetch(partition),
+    }
     this.scrubber = new Scrubber({ ...options, ...this.#parts, replicas, onDamage: () => this.#takeSuspects() })
   }
 
@@ -112,13 +133,17 @@ export class Repairs {
     for (const { log, baseOffset, isExamined } of this.#replicas.directories.flatMap(one => one.takeSuspects())) {
       const partition = this.#replicas.topics.byName(log.topic)?.hosted[log.partition]
       if (partition?.log !== log) continue
-      const known = this.#repairs.get(partition)
-      const repair = known ?? new ReplicaRepair(partition, this.#parts)
+      const repair = this.#repairOf(partition)
       if (!isExamined) repair.suspects.add(baseOffset)
-      if (known !== undefined) continue
-      this.#repairs.set(partition, repair)
-      this.#dueAt.set(repair, -Infinity)
     }
+  }
+
+  #repairOf(partition: Partition): ReplicaRepair {
+    return entryOf(this.#repairs, partition, () => {
+      const repair = new ReplicaRepair(partition, this.#parts)
+      this.#dueAt.set(repair, -Infinity)
+      return repair
+    })
   }
 
   #run(): void {
@@ -155,7 +180,8 @@ export class Repairs {
     if (partition.isRemoved || partition.isOffline) this.#repairs.delete(partition)
     else if (isDone) this.#finish(repair)
     else {
-      this.#dueAt.set(repair, this.#options.clock.now() + backOffMs(BACK_OFF, repair.attempts++))
+      const pauseMs = Math.min(backOffMs(BACK_OFF, repair.attempts++), repair.isUnderWay ? POLL_MS : Infinity)
+      this.#dueAt.set(repair, this.#options.clock.now() + pauseMs)
       if (log.isTiered && !log.isClosed) ignoreLogError(() => this.#replicas.retention.enforce(partition))
     }
     this.#wakeAt(-Infinity)
@@ -203,25 +229,77 @@ export class Repairs {
     return [...this.#repairs.values()].filter(({ foundAt }) => foundAt !== Infinity).map(({ partition }) => partition)
   }
 
+  isDamaged(partition: Partition): boolean {
+    return (this.#repairs.get(partition)?.foundAt ?? Infinity) !== Infinity
+  }
+
   /**
    * Whether a damaged replica should leave the ISR, and with it any leadership.
    *
    * The replica stays if all other members of the ISR are damaged in the same place, or if its repair has only just
-   * begun. It also stays if the ISR would otherwise fall below `min.insync.replicas`. That last rule does not apply to
-   * a leader with damage above the high watermark: its followers cannot catch up, so nothing could be committed anyway.
+   * begun. It also stays if the ISR would otherwise fall below `min.insync.replicas`. But a leader then leaves for a
+   * moment if it blocks its clients: with damage above the high watermark, or with a repair that has to wait.
    */
   isOut(partition: Partition): boolean {
     const repair = this.#repairs.get(partition)
     if (repair === undefined || repair.foundAt === Infinity) return false
-    const { isr, config, replicas, highWatermark, isLeader } = partition
+    if (repair.refetchEnd > 0) return true
+    const { isr, highWatermark, isLeader, leaderEpoch } = partition
+    const now = this.#options.clock.now()
     const others = isr.filter(id => id !== this.#replicas.nodeId)
     if (others.every(id => repair.findings.damagedToo.has(id))) return false
-    if (others.length < isr.length && this.#options.clock.now() - repair.foundAt < HAND_OVER_MS) return false
-    if (others.length >= Math.min(config.minInsyncReplicas, replicas.length)) return true
-    return isLeader && repair.ranges.some(({ toOffset }) => toOffset > highWatermark)
+    if (others.length < isr.length && now - repair.foundAt < HAND_OVER_MS) return false
+    if (this.#isDispensable(partition)) return true
+    if (!isLeader) return false
+    if (repair.ranges.some(({ toOffset }) => toOffset > highWatermark)) return true
+
+    const { obstacle, undamaged } = repair.findings
+    if (obstacle === null || !others.some(id => undamaged.has(id))) return false
+    const isDue = now - (this.#steppedDown.get(repair)?.at ?? -Infinity) >= STEP_DOWN_MS
+    if (isDue) this.#steppedDown.set(repair, { at: now, leaderEpoch })
+    return this.#steppedDown.get(repair)!.leaderEpoch === leaderEpoch
+  }
+
+  #isDispensable({ isr, config, replicas }: Partition): boolean {
+    return isr.filter(id => id !== this.#replicas.nodeId).length >= Math.min(config.minInsyncReplicas, replicas.length)
+  }
+
+  #mayLeaveIsr(partition: Partition): boolean {
+    const { cluster, image: metadata, nodeId } = this.#replicas
+    const image = metadata?.topics.partitionById(partition.topic.id, partition.index)
+    if (cluster?.handOver == null || metadata === null || image === undefined) return false
+    // A Kafka leader would put the replica back into the ISR, although it is handed over.
+    if (!partition.isLeaderAccounting || !metadataAllows(metadata.features.metadataVersion, 'directoryAssignment'))
+      return false
+    const view = { nodeId, cluster: metadata.cluster, image, config: partition.config }
+    return this.#isDispensable(partition) && mayLeave(view, false)
+  }
+
+  #refetch(partition: Partition): void {
+    const { cluster, image, nodeId } = this.#replicas
+    assert.ok(!partition.isr.includes(nodeId), `the ISR has all committed records: ${partition.name} is in sync`)
+    // The leader has not verified the records below the log start. Retention decides whether they are set aside.
+    this.#replicas.retention.enforce(partition)
+    cluster!.fetchers.stop(partition)
+    partition.restartAt(partition.log.logStartOffset, restartCause(partition, this.#options.clock.wallTime()))
+    cluster!.follow([partition], image!)
   }
 
   /* ---- Other brokers and operators ---- */
+
+  /** Lets a follower that has missed tombstones fetch its log again. Returns false if it must go on as Kafka would. */
+  onMissedTombstones(partition: Partition): boolean {
+    if (!this.#parts.isEnabled()) {
+      const text = 'a follower has missed tombstones, so it may keep deleted keys: log.repair.enable is false'
+      this.#options.logger.warn({ partition: partition.name }, text)
+      return false
+    }
+    const repair = this.#repairOf(partition)
+    if (repair.isOutdated) return true
+    repair.noteOutdated()
+    this.#wakeAt(-Infinity)
+    return true
+  }
 
   /** Tells the leader that it has sent damaged batches, so that it examines its log. */
   complain(partition: Partition): void {
@@ -258,10 +336,12 @@ export class Repairs {
     this.#takeSuspects()
     const { clusterClock, quorum } = this.#options
     const damaged = [...this.#repairs.values()].filter(
-      ({ foundAt, partition }) => foundAt !== Infinity || partition.log.state.damagedSegments.length > 0,
+      ({ foundAt, findings, partition }) =>
+        foundAt !== Infinity || findings.obstacle !== null || partition.log.state.damagedSegments.length > 0,
     )
     const { damage = null, repairs = [], repairCount = 0 } = quorum?.scrubber ?? {}
-    const inMetadata = damage === null ? [] : [{ ...METADATA_LOG, reason: damage, missing: [], unreachable: [] }]
+    const inMetadata =
+      damage === null ? [] : [{ ...METADATA_LOG, reason: damage, missing: [], unreachable: [], obstacle: '' }]
     const reports = [...this.#reports, ...repairs.map(one => ({ ...METADATA_LOG, sources: [], givenUp: [], ...one }))]
     return {
       requested: this.scrubber.requested,
@@ -282,5 +362,6 @@ function describeDamage(repair: ReplicaRepair): ScrubStatus['damaged'][number] {
   const { partition, reason, ranges, findings } = repair
   const missing = repair.areFindingsCurrent ? findings.missing : []
   const unreachable = missing.length > 0 ? [...findings.unreachable] : []
-  return { topic: partition.topic.name, partition: partition.index, reason, ranges, missing, unreachable }
+  const obstacle = repair.areFindingsCurrent ? (findings.obstacle?.message ?? '') : ''
+  return { topic: partition.topic.name, partition: partition.index, reason, ranges, missing, unreachable, obstacle }
 }

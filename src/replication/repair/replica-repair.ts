@@ -1,16 +1,22 @@
 import { rebuildDerived } from '#storage/integrity/derived.js'
-import type { Logger, Millis } from '../../runtime/ports.js'
+import type { Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
-import { dropExpiredStart, settleDoubt } from './lost-record.js'
+import { verifyLeader } from './log-replacement.js'
+import { settleDoubt } from './lost-record.js'
+import { countLostBytes, Obstacle, requireSpace } from './obstacles.js'
 import { addRange, formatRanges } from './offset-ranges.js'
+import { RepairRound, type RoundParts } from './repair-round.js'
 import type { OffsetRange, ScrubStatus } from './scrub-tag.js'
-import type { SourceParts } from './sources.js'
-import { Findings, type SpanOptions, SpanRepair } from './span-repair.js'
+import { Findings, type PatchOptions } from './segment-patch.js'
 
-export interface ReplicaRepairParts extends SourceParts {
-  readonly logger: Logger
+export interface ReplicaRepairParts extends RoundParts {
   readonly now: () => Millis
-  readonly wallTime: () => Millis
+  /** Whether the controller has committed that this replica is neither in sync nor eligible, and cannot become so. */
+  readonly isReleased: (partition: Partition) => boolean
+  /** The number of committed records that a follower lacks; -1 until its leader has confirmed that their logs match. */
+  readonly lagOf: (partition: Partition) => number
+  /** Drops a follower's log, and lets it fetch from the beginning. Throws LogError. */
+  readonly refetch: (partition: Partition) => void
 }
 
 export type RepairReport = ScrubStatus['repairs'][number]
@@ -19,6 +25,10 @@ export type RepairReport = ScrubStatus['repairs'][number]
 const REEXAMINATIONS = 3
 /** The minimum time between two examinations of a suspected segment, so that false alarms cannot keep the disk busy. */
 const EXAMINE_PAUSE_MS: Millis = 2000
+/** If a refetch cannot begin within this time, the operator is told why. */
+const RELEASE_MS_MAX: Millis = 30_000
+/** If the leader's log is too large for our disk, the leader reads it again only after this time. */
+const REMEASURE_MS: Millis = 3_600_000
 
 /**
  * The repair of one replica, from the first report of possible damage until no damage is left. Each attempt checks the
@@ -29,17 +39,24 @@ export class ReplicaRepair {
   /** The base offsets of the segments to examine. */
   readonly suspects = new Set<number>()
   /** The offsets that an operator allows us to drop, and the replicas whose answers we need not wait for. */
-  expendable: SpanOptions['expendable'] = { ranges: [], unreachable: [] }
+  expendable: PatchOptions['expendable'] = { ranges: [], unreachable: [] }
   /** The result of the last complete attempt. */
   findings = new Findings()
   /** When damage was confirmed; Infinity while there are only suspicions. */
   foundAt: Millis = Infinity
   attempts = 0
+  /** While the replica fetches its whole log again, this is where the dropped log ended. Otherwise it is 0. */
+  refetchEnd = 0
   readonly #parts: ReplicaRepairParts
   /** The damage that was found so far, and what was done about it. */
   readonly #report: RepairReport
   readonly #beganAt: Millis
+  /** Where this follower was when its leader showed that it has missed tombstones. */
+  #outdatedAt: { readonly leaderEpoch: number; readonly logEndOffset: number } | null = null
+  /** By how much the leader's log was larger than ours, when it was last measured. */
+  readonly #growth = { bytes: 0, at: -Infinity }
   #loggedMissing = ''
+  #loggedObstacle: Obstacle['kind'] | null = null
   #areEpochsWrong = false
   #renewals = 0
   /** The damaged offsets and the count of `renew` calls (`#situation`), as of the last attempt's segment checks. */
@@ -72,6 +89,19 @@ export class ReplicaRepair {
     return this.partition.log.state.damagedSegments[0]?.damage[0]?.reason ?? this.#report.reason
   }
 
+  /** Whether this follower has missed tombstones. That is known only until its leader or its log end changes. */
+  get isOutdated(): boolean {
+    const { leaderEpoch, log } = this.partition
+    return this.#outdatedAt?.leaderEpoch === leaderEpoch && this.#outdatedAt.logEndOffset === log.logEndOffset
+  }
+
+  noteOutdated(): void {
+    const { leaderEpoch, log } = this.partition
+    this.#outdatedAt = { leaderEpoch, logEndOffset: log.logEndOffset }
+    this.#report.reason ||= 'the leader has removed tombstones or markers that this replica missed'
+    this.renew()
+  }
+
   /** Notes that a retry of the repair may now succeed, for example because a broker has come back. */
   renew(): void {
     this.#renewals++
@@ -100,6 +130,7 @@ export class ReplicaRepair {
     await this.#examine().finally(() => {
       this.#attempted = this.#situation
     })
+    if (this.isOutdated && !(await this.#dropOutdated())) return false
     if (log.state.damagedSegments.length > 0) {
       this.#noteDamage(onFound)
       // Try again later if a compaction is running, because it uses the same temporary file names as the repair. The
@@ -111,6 +142,7 @@ export class ReplicaRepair {
       }
     }
     if (log.state.damagedSegments.length > 0 || this.suspects.size > 0 || log.state.integrity.isDoubted) return false
+    if (this.#isCatchingUp()) return false
     if (this.#areEpochsWrong)
       await log.state.environment.readingAsync(log.directoryPath, () => log.state.epochFile.rebuild())
     if (this.foundAt !== Infinity) await log.sync()
@@ -146,32 +178,92 @@ export class ReplicaRepair {
     this.foundAt = this.#parts.now()
     this.#report.reason = reason
     const fields = { partition: partition.name, ranges: formatRanges(ranges), reason }
-    if (partition.hasMissedTombstones) this.#parts.logger.info(fields, 'replacing the older segments of a replica')
-    else this.#parts.logger.warn(fields, 'found damage in a replica')
+    this.#parts.logger.warn(fields, 'found damage in a replica')
     onFound()
   }
 
-  async #replaceSegments(): Promise<void> {
-    const { partition, expendable } = this
-    const findings = new Findings()
-    const run = (segment: Parameters<SpanRepair['run']>[0], isTrial: boolean) =>
-      new SpanRepair(this.#parts, partition, findings, { expendable, isTrial, nowMs: this.#parts.wallTime() }).run(
-        segment,
-      )
-    for (const segment of partition.log.state.damagedSegments) {
-      if (segment.isRemoved || !segment.needsRewrite || segment.damage[0]!.kind === 'unexamined') continue
-      // If the last attempt found no source for some records, first check in a trial run that all records are available
-      // now. This avoids copying the whole segment in vain.
-      if (this.findings.missing.length > 0 && !(await run(segment, true))) continue
-      findings.givenUp.length = 0
-      if (!(await run(segment, false))) continue
-      this.#report.sources = [...new Set([...this.#report.sources, ...findings.sources])].sort((a, b) => a - b)
-      for (const range of findings.givenUp) addRange(this.#report.givenUp, range)
-      this.#areEpochsWrong ||= findings.areEpochsWrong
+  /** Refetches the log of a follower that has missed tombstones. Resolves with whether the old log is gone. */
+  async #dropOutdated(): Promise<boolean> {
+    const { nodeId, logger, isEnabled } = this.#parts
+    const { partition } = this
+    // The leader purges only committed records, and this follower lacks one. So no hand-over is needed: the follower
+    // cannot join the ISR or be eligible.
+    const mayDrop = () => this.isOutdated && !partition.isr.includes(nodeId)
+    if (!isEnabled()) return true
+    const isDropped = await this.#refetch(mayDrop, this.findings)
+    this.#answered = this.#attempted
+    if (!isDropped) return false
+    logger.info({ partition: partition.name }, 'fetching a log again: its leader has removed tombstones that it missed')
+    return true
+  }
+
+  /** Drops the log once the leader has verified its own, provided that `mayDrop` holds before and after that. */
+  async #refetch(mayDrop: () => boolean, findings: Findings): Promise<boolean> {
+    const { partition } = this
+    const { lagOf, refetch, isEnabled } = this.#parts
+    // Wait until the leader has answered a fetch. By then, we have set aside any records that the leader lacks.
+    const isReady = () => mayDrop() && lagOf(partition) >= 0 && isEnabled()
+    findings.obstacle = null
+    try {
+      if (partition.leaderId < 0) throw new Obstacle('source', 'the partition has no leader')
+      if (!isReady() && this.#parts.now() - this.foundAt > RELEASE_MS_MAX) {
+        throw new Obstacle('source', 'the replica cannot leave the ISR, or cannot reach its leader')
+      }
+      if (!isReady() || !(await this.#verifyLeader()) || !isReady()) return false
+    } catch (error) {
+      if (!(error instanceof Obstacle)) throw error
+      findings.obstacle = error
+      this.#logObstacle(error)
+      return false
     }
+
+    if (this.foundAt !== Infinity) this.refetchEnd = partition.log.logEndOffset
+    this.#report.sources = [partition.leaderId]
+    this.#outdatedAt = null
+    findings.missing.length = 0
+    refetch(partition)
+    return true
+  }
+
+  /** Lets the leader verify its log, and checks that it fits on our disk. Resolves with false if the leader changes. */
+  async #verifyLeader(): Promise<boolean> {
+    const { partition } = this
+    const { log, leaderEpoch } = partition
+    const growth = this.#growth
+    const knownBytes = this.#parts.now() - growth.at < REMEASURE_MS ? growth.bytes : 0
+    await requireSpace(partition, Math.max(knownBytes, countLostBytes(partition)))
+
+    growth.bytes = await verifyLeader(this.#parts, partition)
+    growth.at = this.#parts.now()
+    await requireSpace(partition, growth.bytes)
+    await log.prepareEpochs()
+    return partition.log === log && partition.leaderEpoch === leaderEpoch && !log.isClosed
+  }
+
+  #isCatchingUp(): boolean {
+    const { log, isLeader, leaderId } = this.partition
+    const hasArrived = log.logEndOffset >= this.refetchEnd || this.#parts.lagOf(this.partition) === 0
+    if (hasArrived || isLeader || leaderId < 0) this.refetchEnd = 0
+    return this.refetchEnd > 0
+  }
+
+  /** Whether the repair waits for the controller or for ordinary replication, which it must poll. */
+  get isUnderWay(): boolean {
+    return this.refetchEnd > 0 || (this.findings.wholeLogFrom !== null && this.findings.obstacle === null)
+  }
+
+  async #replaceSegments(): Promise<void> {
+    const { partition } = this
+    const round = new RepairRound(this.#parts, partition, this.expendable, this.#report)
+    const { findings } = round
+    const next = await round.run().finally(() => {
+      this.#areEpochsWrong ||= findings.areEpochsWrong
+    })
+    if (next === 'refetch')
+      await this.#refetch(() => partition.isLeaderAccounting && this.#parts.isReleased(partition), findings)
+    if (findings.obstacle !== null) this.#logObstacle(findings.obstacle)
+
     const [first] = findings.missing
-    if (first?.fromOffset === partition.log.logStartOffset)
-      await dropExpiredStart(this.#parts, partition, first.toOffset)
     // If the log start offset has moved past the first missing offset, this attempt's list of missing offsets is
     // outdated, so do not keep it. The next attempt starts at once.
     if (first !== undefined && first.fromOffset < partition.log.logStartOffset) return
@@ -196,12 +288,16 @@ export class ReplicaRepair {
     this.#parts.logger.error(fields, `no replica has these records intact. ${remedy}`)
   }
 
+  #logObstacle({ kind, message }: Obstacle): void {
+    if (kind === this.#loggedObstacle) return
+    this.#loggedObstacle = kind
+    this.#parts.logger.warn({ partition: this.partition.name }, `the repair of a replica waits, because ${message}`)
+  }
+
   /** Logs the end of the repair, and returns its report. Returns null if nothing was damaged. */
   finish(): RepairReport | null {
-    const { hasMissedTombstones } = this.partition
     this.partition.isBeyondRepair = false
-    this.partition.hasMissedTombstones = false
-    if (this.foundAt === Infinity || (hasMissedTombstones && this.#report.givenUp.length === 0)) return null
+    if (this.foundAt === Infinity) return null
     const { reason, ranges, sources, givenUp } = this.#report
     const fields = { partition: this.partition.name, ranges: formatRanges(ranges), reason, sources }
     const tookMs = Math.round(this.#parts.now() - this.foundAt)

@@ -60,6 +60,8 @@ const ScrubStatusMessage = message({
         missing: array(range),
         /** The replicas that did not answer in the last attempt. They may have the missing records. */
         unreachable: array(int32),
+        /** Why the repair waits although the records exist, for example for lack of space. Otherwise empty. */
+        obstacle: string.tagged(0).default(''),
       }),
     ),
     /** The number of repairs that this process has finished. `repairs` lists the last 100, oldest first. */

@@ -5,11 +5,11 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { batchPositions, sizeInBytes } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { checkBatches } from '#storage/integrity/checked-batches.js'
-import { baseOffsetAt, isIntactAt, lastOffsetAt } from '#storage/segment/any-batch.js'
+import { baseOffsetAt, isIntactAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { findLineageId } from '../../metadata/registration/integrity-feature.js'
 import type { Partition } from '../partition/partition.js'
-import { readForRepair } from './answers.js'
+import { type ReadRange, readForRepair } from './answers.js'
 import type { Examiner } from './examiner.js'
 import { type Answer, askPeer, type Peers } from './peer-tag.js'
 
@@ -20,12 +20,15 @@ export interface SourceParts {
   readonly image: () => MetadataImage | null
 }
 
-type Read = Pick<Answer, 'kind' | 'nextOffset' | 'batches' | 'cleanedBelow' | 'purgedBelow' | 'committedBelow'>
+type Read = Pick<Answer, 'kind' | 'nextOffset' | 'batches' | 'cleanedBelow' | 'purgedBelow' | 'committedBelow'> &
+  Partial<Pick<Answer, 'omittedBytes' | 'isDamaged' | 'thinnedBelow'>>
 
 /** One replica's answer to a read for a repair. `batches` is empty unless the kind is `intact`. */
 export interface Piece extends Omit<Read, 'batches'> {
   readonly nodeId: number
   readonly batches: readonly Buffer[]
+  /** The size of the batches, even if the replica has omitted them. */
+  readonly bytes: number
 }
 
 /** The replica id with which Kafka lets a client read from a follower. */
@@ -37,7 +40,7 @@ export async function readPiece(
   parts: SourceParts,
   partition: Partition,
   nodeId: number,
-  range: { readonly fromOffset: number; readonly toOffset: number },
+  range: ReadRange,
 ): Promise<Piece | null> {
   let read: Read | null
   if (nodeId === parts.nodeId) read = await readForRepair(partition, range, nodeId, parts.examiner)
@@ -50,10 +53,27 @@ export async function readPiece(
   if (read === null) return null
 
   const batches = read.kind === 'intact' ? splitBatches(read.batches, read.nextOffset) : []
-  if (batches === null) return { ...read, nodeId, kind: 'damaged', nextOffset: range.toOffset, batches: [] }
+  if (batches === null) return { ...read, nodeId, kind: 'damaged', nextOffset: range.toOffset, batches: [], bytes: 0 }
   const wanted = batches.filter(batch => baseOffsetAt(batch, 0) < range.toOffset)
   const nextOffset = wanted.length < batches.length ? range.toOffset : read.nextOffset
-  return { ...read, nodeId, nextOffset, batches: wanted }
+  const bytes = wanted.reduce((sum, batch) => sum + batch.length, read.omittedBytes ?? 0)
+  return { ...read, nodeId, nextOffset, batches: wanted, bytes }
+}
+
+/**
+ * Whether a piece has the batches that our log has, or had. Two replicas have the same batch at an offset if they have
+ * the same leader epoch there, or if the offset is committed on both.
+ */
+export function isOfOurHistory(partition: Partition, piece: Piece): boolean {
+  const isCommitted = piece.nextOffset <= Math.min(partition.highWatermark, piece.committedBelow)
+  return (isCommitted && !partition.isPassedOver) || hasOurEpochs(partition, piece)
+}
+
+export function hasOurEpochs({ log }: Partition, { batches }: Piece): boolean {
+  return batches.every(batch => {
+    const offset = lastOffsetAt(batch, 0)
+    return offset < log.logStartOffset || leaderEpochAt(batch, 0) === log.epochOf(offset)
+  })
 }
 
 /** Splits bytes into batches. Returns null unless all are whole, intact, ascending and below `nextOffset`. */

@@ -59,7 +59,14 @@ function lossFinding(replicas: readonly Damage[]): Finding {
 }
 
 function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Generator<Finding> {
-  const repairing = status.damaged.filter(one => !isLost(one))
+  const waiting = status.damaged.filter(({ obstacle }) => obstacle !== '')
+  if (waiting.length > 0) {
+    yield newWarning('replica-damaged', {
+      problem: `Broker ${node} has damage in ${causeText(waiting)} ${obstacleText(waiting[0]!)}`,
+      fix: 'Remove that cause, and the repair goes on by itself. Keep the other replicas running meanwhile.',
+    })
+  }
+  const repairing = status.damaged.filter(one => !isLost(one) && one.obstacle === '')
   if (repairing.length > 0) {
     yield newWarning('replica-damaged', {
       problem: `Broker ${node} is repairing ${causeText(repairing)}`,
@@ -92,6 +99,10 @@ function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Gene
 function causeText(replicas: readonly (TopicPartition & { readonly reason: string })[]): string {
   const [first] = replicas
   return `${abridged(unique(replicas.map(nameOf)))}. It says of ${nameOf(first!)}: ${sentence(first!.reason)}`
+}
+
+export function obstacleText({ obstacle }: Pick<Damage, 'obstacle'>): string {
+  return `The repair waits, because ${sentence(obstacle)}`
 }
 
 export function giveUpCommand({ topic, partition }: TopicPartition): string {

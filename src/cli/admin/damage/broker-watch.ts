@@ -49,7 +49,8 @@ export class BrokerWatch {
 
   /** Whether the broker has finished an attempt to repair each damaged replica. */
   get hasTriedRepairs(): boolean {
-    return this.failure !== null || this.damaged.every(one => one.missing.length + one.unreachable.length > 0)
+    const hasTried = (one: Damage) => one.missing.length + one.unreachable.length > 0 || one.obstacle !== ''
+    return this.failure !== null || this.damaged.every(hasTried)
   }
 
   get unchecked(): Unchecked[] {

@@ -6,7 +6,7 @@ import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-clien
 import { covers } from '../../../replication/repair/offset-ranges.js'
 import type { ScrubRequest } from '../../../replication/repair/scrub-tag.js'
 import { nodesText } from '../../../runtime/text.js'
-import { mergeRanges, offsetsText, sentence } from '../../../tools/doctor/damage.js'
+import { mergeRanges, obstacleText, offsetsText, sentence } from '../../../tools/doctor/damage.js'
 import type { AdminSession } from '../session.js'
 import { type BrokerWatch, pollBrokers, watchBrokers } from './broker-watch.js'
 
@@ -58,8 +58,9 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
   await session.show({ ...plan, repairs }, [...(options.yes ? lines : []), ...result])
   const unfinished = targets.find(watch => watch.damaged.length > 0)
   if (unfinished === undefined) return
-  const cause =
-    unfinished.failure?.message ?? `Node ${unfinished.node} has found more damage, or a replica has stopped responding.`
+  const [damage] = unfinished.damaged
+  const other = `Node ${unfinished.node} has found more damage, or a replica has stopped responding.`
+  const cause = unfinished.failure?.message ?? (damage!.obstacle === '' ? other : obstacleText(damage!))
   throw new Failure(`${name} may still be damaged. ${cause} Run this command again`)
 }
 
@@ -80,7 +81,7 @@ async function readLoss({ terminal }: AdminSession, watches: readonly BrokerWatc
  * offsets or unreachable replicas beyond those that the user agreed to give up.
  */
 function hasEnded({ failure, damaged: [damage] }: BrokerWatch, givenUp: Pick<ScrubRequest, 'ranges' | 'unreachable'>) {
-  if (failure !== null || damage === undefined) return true
+  if (failure !== null || damage === undefined || damage.obstacle !== '') return true
   const isOtherSilent = damage.unreachable.some(node => !givenUp.unreachable.includes(node))
   return isOtherSilent || !damage.missing.every(range => covers(givenUp.ranges, range))
 }

@@ -6,7 +6,14 @@ import type { Client } from '../../../kafka-client/client.js'
 import { Failure, shellWord } from '../../../kafka-client/failure.js'
 import { choosePartitions, nameOf } from '../../../kafka-client/partitions.js'
 import { nodesText } from '../../../runtime/text.js'
-import { type Damage, giveUpCommand, offsetsText, type Repair, sentence } from '../../../tools/doctor/damage.js'
+import {
+  type Damage,
+  giveUpCommand,
+  obstacleText,
+  offsetsText,
+  type Repair,
+  sentence,
+} from '../../../tools/doctor/damage.js'
 import type { AdminSession } from '../session.js'
 import { counted, sizeText } from '../table.js'
 import { type BrokerWatch, pollBrokers, watchBrokers } from './broker-watch.js'
@@ -79,6 +86,7 @@ function damageLines(damage: Damage, session: AdminSession): string[] {
   const { node, reason, ranges, missing, unreachable } = damage
   const lines = [`Node ${node} has damage in ${offsetsText(ranges)} of ${nameOf(damage)}.`]
   lines.push(`  Cause: ${sentence(reason)}`)
+  if (damage.obstacle !== '') lines.push(`  ${obstacleText(damage)}`)
   if (unreachable.length > 0) {
     lines.push(`  The records may be intact on ${nodesText(unreachable)}, which did not respond.`)
     lines.push('  The repair goes on by itself when a replica that has them is back.')

@@ -27,7 +27,7 @@ async function compare(
   const parts = { nodeId: 2, peers: { call }, image: () => ({ cluster: { broker } }) } as unknown as SourceParts
   const log = {
     localStartOffset: 4,
-    state: { cleanedOffset: 0, integrity: { compactedBelow: 0, purgedBelow: 0 }, ...state },
+    state: { cleanedOffset: 0, integrity: { compactedBelow: 0, purgedBelow: 0, thinnedBelow: 0 }, ...state },
   }
   const config = { cleanupPolicy: { compact: false } }
   const topic = { id: 'AAAAAAAAAAAAAAAAAAAAAQ' }
@@ -60,7 +60,11 @@ test('only committed records of in-sync replicas that no compaction has touched 
   for (const changes of [{ isr: [1, 3] }, { highWatermark: 7 }, { config: { cleanupPolicy: { compact: true } } }]) {
     assert.equal(await compare(against, 4, changes), 'fine ')
   }
-  for (const state of [{ cleanedOffset: 5 }, { integrity: { compactedBelow: 5, purgedBelow: 0 } }]) {
+  for (const state of [
+    { cleanedOffset: 5 },
+    { integrity: { compactedBelow: 5, purgedBelow: 0, thinnedBelow: 0 } },
+    { integrity: { compactedBelow: 0, purgedBelow: 0, thinnedBelow: 5 } },
+  ]) {
     assert.equal(await compare(against, 4, {}, state), 'fine ')
   }
 })

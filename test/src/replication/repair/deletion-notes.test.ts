@@ -3,14 +3,15 @@ import { test } from 'node:test'
 import { Reader } from '#protocol/reader.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import {
-  checkPurged,
+  adoptNotes,
   DELETION_NOTES_BYTES,
   deletionNotesFor,
+  hasMissedTombstones,
   readDeletionNotes,
   writeDeletionNotes,
 } from '#src/replication/repair/deletion-notes.js'
-import { damageOf, filled, flip } from '../../../storage/integrity/support.js'
-import { rig, startMs } from '../../../storage/support.js'
+import { filled, flip } from '../../../storage/integrity/support.js'
+import { rig } from '../../../storage/support.js'
 import { ALL, DamagedCluster } from './support.js'
 
 const notes = (purgedBelow: number, cleanedBelow = purgedBelow) => ({
@@ -18,11 +19,12 @@ const notes = (purgedBelow: number, cleanedBelow = purgedBelow) => ({
   purgedBelow,
   cleanedBelow,
   gapsEnd: 0,
+  thinnedBelow: cleanedBelow,
 })
 
 test('the notes survive their encoding, also with fields of a later version', () => {
   const buffer = Buffer.alloc(DELETION_NOTES_BYTES + 3)
-  const sent = { deletedBelow: 2 ** 40, purgedBelow: 2, cleanedBelow: 3, gapsEnd: 4 }
+  const sent = { deletedBelow: 2 ** 40, purgedBelow: 2, cleanedBelow: 3, gapsEnd: 4, thinnedBelow: 5 }
   assert.equal(writeDeletionNotes(buffer, 0, sent), DELETION_NOTES_BYTES)
   const reader = new Reader(buffer)
   assert.deepEqual([reader.unsignedVarint(), readDeletionNotes(reader, reader.unsignedVarint() + 3)], [30_000, sent])
@@ -33,7 +35,7 @@ test('only a follower that is behind a deletion gets notes', async () => {
   const { log } = await filled()
   log.advanceStart(2)
   log.state.integrity.notePurged(9)
-  const sent = { deletedBelow: 2, purgedBelow: 9, cleanedBelow: 9, gapsEnd: 0 }
+  const sent = { deletedBelow: 2, purgedBelow: 9, cleanedBelow: 9, gapsEnd: 0, thinnedBelow: 9 }
   const at = (fetchOffset: number, start: number) => deletionNotesFor({ log } as Partition, fetchOffset, start)
   assert.deepEqual([at(9, 2), at(8, 2), at(9, 1)], [null, sent, sent])
   log.noteGap(11)
@@ -41,40 +43,29 @@ test('only a follower that is behind a deletion gets notes', async () => {
   assert.equal(deletionNotesFor({ log: rig().log } as Partition, 0, -1), null)
 })
 
-test('a follower doubts its records only if it can have missed the tombstone of one', async () => {
-  const check = async (sent: ReturnType<typeof notes> | null, copiedCleanedBelow = 0, leaderStart = 0) => {
-    const { log } = await filled()
-    const partition = { log, copiedCleanedBelow } as Partition
-    checkPurged(partition, sent, leaderStart, startMs)
-    return [damageOf(log).length, partition.copiedCleanedBelow, log.state.integrity.purgedBelow]
-  }
-  assert.deepEqual(
-    [await check(null, 5), await check(notes(16), 5)],
-    [
-      [0, 0, 0],
-      [0, 0, 0],
-    ],
-  )
-  assert.deepEqual(await check(notes(17, 30), 16), [4, 30, 17])
-  assert.deepEqual(await check(notes(17, 30), 17), [0, 17, 17])
-  assert.deepEqual(await check(notes(17, 30), 0, 16), [0, 30, 17])
+test('the notes of 0.16.0 have four offsets', () => {
+  const buffer = Buffer.alloc(DELETION_NOTES_BYTES)
+  writeDeletionNotes(buffer, 0, notes(2, 3))
+  assert.deepEqual(readDeletionNotes(new Reader(buffer.subarray(4, 36)), 32), notes(2, 3))
 })
 
-test('a replica that was away while a tombstone came and went does not bring the key back', async t => {
-  const config = { 'cleanup.policy': 'compact', 'delete.retention.ms': '0', 'min.cleanable.dirty.ratio': '0' }
-  const c = await DamagedCluster.start(t, config, { 'log.cleaner.backoff.ms': '500' })
-  await c.restart(2, async () => {
-    for (const value of [null, 'x', 'y']) {
-      await c.produce(value, value ?? 'b')
-      c.roll([1, 3])
-      await c.cluster.clock.advance(2000)
-    }
-    assert.equal(c.log(1).state.integrity.purgedBelow, 13)
-  })
-  await c.cluster.until(() => c.lines(2, /^replacing the older/).length > 0 && c.status(2).damagedCount === 0)
-  await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3')
-  assert.deepEqual(c.values(2), [...ALL.toSpliced(1, 1), 'x', 'y'])
-  assert.deepEqual([c.repairs(2), c.lines(2, /found damage/), c.partition(2).hasMissedTombstones], [[], [], false])
+test('a follower has missed a tombstone that was purged at its log end or later, if it has older records', async () => {
+  const partition = { log: (await filled()).log, copiedCleanedBelow: 0 } as Partition
+  assert.equal(hasMissedTombstones(partition, notes(16), 0), false)
+  assert.equal(hasMissedTombstones(partition, notes(17), 15), true)
+  assert.equal(hasMissedTombstones(partition, notes(17), 16), false)
+})
+
+test('a follower that copies a compacted log misses no tombstone that this compaction had passed', async () => {
+  const partition = { log: (await filled()).log, copiedCleanedBelow: 0 } as Partition
+  adoptNotes(partition, notes(20, 30), 16)
+  adoptNotes(partition, notes(25, 40), 0)
+  assert.equal(hasMissedTombstones(partition, notes(30), 0), false)
+  assert.equal(hasMissedTombstones(partition, notes(31), 0), true)
+
+  const restarted = { log: partition.log, copiedCleanedBelow: 0 } as Partition
+  assert.equal(hasMissedTombstones(restarted, notes(25), 0), false)
+  assert.equal(hasMissedTombstones(restarted, notes(26), 0), true)
 })
 
 test('a follower refuses a gap that its leader does not account for, and the leader repairs its last batch', async t => {

@@ -71,6 +71,7 @@ test('a repair waits for the only intact replica, and consumers get an error tha
     ranges: [range(5, 6)],
     missing: [range(5, 6)],
     unreachable: [2],
+    obstacle: '',
   })
   assert.match(reason, /04\.log is damaged at byte/)
   assert.deepEqual([await c.fetchError(1, 5), await c.fetchError(1, 6)], [ErrorCode.KAFKA_STORAGE_ERROR, 0])

@@ -69,6 +69,11 @@ export class DamagedCluster {
     flip(this.node(id).disk, this.fileOf(offset), (offset % 4) * this.batchBytes + at)
   }
 
+  /** Makes a node's disk of 1 GB report this much free space. */
+  setFreeBytes(id: number, usableBytes: number): void {
+    this.node(id).disk.space = () => ({ totalBytes: 1_000_000_000, usableBytes })
+  }
+
   /** Stops a node cleanly, runs `meanwhile`, and starts the node again. */
   async restart(id: number, meanwhile: () => unknown): Promise<void> {
     await this.stop(id)

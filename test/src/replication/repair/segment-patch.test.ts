@@ -5,8 +5,8 @@ import { Examiner } from '#src/replication/repair/examiner.js'
 import { formatRanges } from '#src/replication/repair/offset-ranges.js'
 import { ANSWER_TAG, type AnswerFields, type Peers, QUESTION_TAG } from '#src/replication/repair/peer-tag.js'
 import type { OffsetRange } from '#src/replication/repair/scrub-tag.js'
+import { Findings, SegmentPatch } from '#src/replication/repair/segment-patch.js'
 import type { SourceParts } from '#src/replication/repair/sources.js'
-import { Findings, SpanRepair } from '#src/replication/repair/span-repair.js'
 import { wholeDamage } from '#storage/integrity/damage.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import type { LogState } from '#storage/log/log-state.js'
@@ -57,7 +57,7 @@ function answerOf(id: number, source: Source, from: number, to: number): AnswerF
  * its id, '.' for node 1 itself, or '_' if the record is missing.
  */
 async function repair({ sources, damaged = [5], prepare, expendable = [], isTrial = false, ...setting }: Setting) {
-  const { log } = await reopen(await filled(), disk => {
+  const { log, directory } = await reopen(await filled(), disk => {
     for (const offset of damaged)
       flip(disk, fileOf(offset - (offset % 4), '.log'), ((offset % 4) + 1) * BATCH_BYTES - 2)
   })
@@ -65,7 +65,7 @@ async function repair({ sources, damaged = [5], prepare, expendable = [], isTria
   prepare?.(log.state)
   const replicas = [1, ...sources.map((_, index) => index + 2)]
   const state = { replicas, isr: replicas, highWatermark: 16, topic: { id: log.topicId }, index: 0, config: log.config }
-  const partition = { log, ...state, ...setting.partition } as Partition
+  const partition = { log, directory, ...state, ...setting.partition } as Partition
   const asked: number[] = []
   const call = async (id: number, _api: unknown, _version: number, request: object) => {
     const { fromOffset, toOffset } = QUESTION_TAG.read(request)!
@@ -76,7 +76,7 @@ async function repair({ sources, damaged = [5], prepare, expendable = [], isTria
   const examiner = new Examiner({ now: () => 0, soon: setImmediate } as never)
   const parts = { nodeId: 1, peers: { call } as unknown as Peers, examiner, image } as unknown as SourceParts
   const findings = new Findings()
-  const isDone = await new SpanRepair(parts, partition, findings, {
+  const isDone = await new SegmentPatch(parts, partition, findings, {
     expendable: { ranges: expendable, unreachable: setting.excused ?? [] },
     isTrial,
     nowMs: startMs,
@@ -173,23 +173,31 @@ test('damaged or overlapping batches from a source are refused', async () => {
   }
 })
 
-test('once any replica has removed a tombstone, the log is replaced from its start', async () => {
-  const purged = { has: except(1, 6), purgedBelow: 7, cleanedBelow: 12 }
-  const { result, log } = await repair({ sources: [purged] })
-  assert.deepEqual([result, log.state.integrity.purgedBelow], ['2_2222_2........', 7])
-  const prepare = (state: LogState) => state.integrity.notePurged(10)
-  assert.equal(await resultOf({ sources: [{}], prepare }), '222222222222....')
+test('a replica that has purged tombstones only before the damage supplies a patch', async () => {
+  const { result, log } = await repair({ sources: [{ purgedBelow: 5, cleanedBelow: 12, committedBelow: 16 }] })
+  const { purgedBelow, thinnedBelow } = log.state.integrity
+  assert.deepEqual(
+    { result, purgedBelow, thinnedBelow },
+    { result: '.....2..........', purgedBelow: 0, thinnedBelow: 8 },
+  )
 })
 
-test('a wide repair changes its source only where no deleted key can return', async () => {
+test('if either replica has purged tombstones after the damage, the whole log must be replaced', async () => {
+  const theirs = await repair({ sources: [{ purgedBelow: 6, committedBelow: 16 }] })
+  const ours = await repair({ sources: [{ committedBelow: 16 }], prepare: state => state.integrity.notePurged(6) })
+  for (const { result, findings } of [theirs, ours]) {
+    assert.deepEqual({ result, from: findings.wholeLogFrom }, { result: 'false, missing ', from: 2 })
+  }
+})
+
+test('if all replicas are damaged, they are mixed only where no deleted key can return', async () => {
   const prepare = (state: LogState) => state.integrity.notePurged(7)
-  const first = { damaged: [5], cleanedBelow: 6 }
-  const { result, findings } = await repair({ sources: [first, { purgedBelow: 7 }, { kind: 'unavailable' }], prepare })
-  assert.deepEqual([result, [...findings.unreachable].sort()], ['false, missing 5', [3, 4]])
-  assert.equal(await resultOf({ sources: [first, { purgedBelow: 6 }], prepare }), '22222333........')
-  // This replica has purged tombstones up to offset 14, but the source has compacted only up to offset 12.
-  const later = (state: LogState) => state.integrity.notePurged(14)
-  assert.equal(await resultOf({ sources: [{ cleanedBelow: 12 }], prepare: later }), 'false, missing ')
+  const from = (source: Source) => repair({ sources: [{ isDamaged: true, committedBelow: 16, ...source }], prepare })
+  assert.equal((await from({ purgedBelow: 7, cleanedBelow: 7 })).result, '.....2..........')
+  for (const source of [{ purgedBelow: 8, cleanedBelow: 8 }, { cleanedBelow: 6 }]) {
+    const { result, findings } = await from(source)
+    assert.deepEqual({ result, waitsFor: [...findings.unreachable] }, { result: 'false, missing 5', waitsFor: [2] })
+  }
 })
 
 test('a hole among the batches of this replica is not copied into the new segment', async () => {

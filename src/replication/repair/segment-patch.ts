@@ -1,11 +1,14 @@
+import { digestBatch } from '#storage/integrity/digest.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { Segment } from '#storage/segment/segment.js'
 import type { Partition } from '../partition/partition.js'
+import { cleanedBelow, purgedBelow } from './answers.js'
+import { hasSpareSpace, type Obstacle } from './obstacles.js'
 import { addRange, covers } from './offset-ranges.js'
 import type { OffsetRange, ScrubRequest } from './scrub-tag.js'
-import { type Piece, readPiece, type SourceParts } from './sources.js'
+import { hasOurEpochs, isOfOurHistory, type Piece, readPiece, type SourceParts } from './sources.js'
 
 /** What one attempt to repair a replica has learned. */
 export class Findings {
@@ -18,15 +21,24 @@ export class Findings {
   readonly unreachable = new Set<number>()
   /** The replicas that could not supply a missing offset because their own copy of it is damaged too. */
   readonly damagedToo = new Set<number>()
+  /** The replicas that have supplied batches, and know of no damage in their logs. */
+  readonly undamaged = new Set<number>()
   /** True if the repair has copied batches whose leader epoch differs from this log's epoch history. */
   areEpochsWrong = false
+  /** An undamaged in-sync replica whose batches cannot be mixed with ours, so that it must supply the whole log. */
+  wholeLogFrom: number | null = null
+  obstacle: Obstacle | null = null
 }
 
-export interface SpanOptions {
+export interface PatchOptions {
   /** The offsets that may be dropped if no replica has them, and the replicas that need not be asked. */
   readonly expendable: Pick<ScrubRequest, 'ranges' | 'unreachable'>
   /** Whether to write nothing, and only find out what is missing. */
   readonly isTrial: boolean
+  /** Whether to take batches from any replica, and to succeed only if the segment gets its recorded digest back. */
+  readonly isExact?: boolean
+  /** Is called with the size of each piece before it is used. It may reject to stop the patch. */
+  readonly onPiece?: (bytes: number) => Promise<void>
   readonly nowMs: number
 }
 
@@ -37,31 +49,31 @@ export interface SpanOptions {
  *
  * The replicas of a compacted log differ, so their batches cannot be mixed freely. Suppose that we joined our older
  * batches to those of a replica that has removed a tombstone or a transaction marker. A deleted key would then return,
- * or a transaction would never end. So if any replica involved has removed a tombstone or marker, the repair is *wide*:
- * it replaces the log from its start, and switches to another source only where `#mayFollow` allows it.
+ * or a transaction would never end. `#judgeMix` has the rules.
  */
-export class SpanRepair {
+export class SegmentPatch {
   readonly #parts: SourceParts
   readonly #partition: Partition
   readonly #log: PartitionLog
   readonly #findings: Findings
-  readonly #options: SpanOptions
+  readonly #options: PatchOptions
   /**
    * The damaged offsets, which we prefer to copy from other replicas. In the damaged part of our own file, bytes that
    * look like an intact batch may really be part of a record's value.
    */
   #doubted: OffsetRange = { fromOffset: 0, toOffset: 0 }
-  #isWide = false
   /** The offset after the last batch that the repair has accepted. */
   #takenEnd = 0
   #gapEnd = 0
+  #digest = 0
+  /** The offsets below which the copied batches may lack tombstones or markers, and may lack any records. */
+  #purgedBelow = 0
+  #thinnedBelow = 0
   /** The offset up to which every replica that has supplied batches so far has compacted its log. */
   #cleanedBelow = Infinity
-  /** The offset after the last tombstone or marker removed by any replica that has supplied batches so far. */
-  #purgedBelow = 0
   #lastSource = -1
 
-  constructor(parts: SourceParts, partition: Partition, findings: Findings, options: SpanOptions) {
+  constructor(parts: SourceParts, partition: Partition, findings: Findings, options: PatchOptions) {
     this.#parts = parts
     this.#partition = partition
     this.#log = partition.log
@@ -76,63 +88,40 @@ export class SpanRepair {
   async run(damaged: Segment): Promise<boolean> {
     const { state } = this.#log
     await this.#log.prepareEpochs()
-    const lacksRecords = damaged.damage.some(({ fromOffset, toOffset }) => fromOffset < toOffset)
-    this.#isWide = lacksRecords && this.#ownPurgedBelow > state.logStartOffset
-    return (await this.#replace(damaged)) ?? (await this.#replace(damaged))!
-  }
-
-  /**
-   * The offset below which this replica may have removed tombstones or transaction markers. `integrity.purgedBelow`
-   * misses the compactions that ran before we began to track it, so we assume that those removed tombstones too.
-   */
-  get #ownPurgedBelow(): number {
-    const { integrity, cleanedOffset } = this.#log.state
-    return Math.max(integrity.purgedBelow, Math.min(integrity.gapsBelow, cleanedOffset))
-  }
-
-  /**
-   * Does the work of `run`. Resolves with null if it finds that the log must be replaced from its start, not just in
-   * the damaged segment. The caller must then call this method again.
-   */
-  async #replace(damaged: Segment): Promise<boolean | null> {
-    const { state } = this.#log
-    const segments = this.#isWide ? this.#wideSpan() : [damaged]
-    if (damaged.isRemoved) return false
-    const span = { fromOffset: segments[0]!.baseOffset, toOffset: state.endOffsetOf(segments.at(-1)!) }
-    const narrow = { fromOffset: damaged.damage[0]!.fromOffset, toOffset: damaged.damage.at(-1)!.toOffset }
-    this.#doubted = this.#isWide ? span : narrow
+    if (damaged.isRemoved || !damaged.needsRewrite) return false
+    const { isTrial, isExact = false, nowMs: timeMs } = this.#options
+    const { fromOffset, reason, kind: damageKind } = damaged.damage[0]!
+    const span = { fromOffset: damaged.baseOffset, toOffset: state.endOffsetOf(damaged) }
+    this.#doubted = { fromOffset, toOffset: Math.min(damaged.damage.at(-1)!.toOffset, span.toOffset) }
     this.#takenEnd = span.fromOffset
-    this.#cleanedBelow = Infinity
-    const rewrite = new SegmentRewrite(this.#log, segments, this.#options.nowMs)
+
+    const rewrite = new SegmentRewrite(this.#log, [damaged], timeMs)
     try {
-      const isComplete = await this.#collect(this.#options.isTrial ? this.#doubted : span, rewrite)
-      if (isComplete !== true || this.#options.isTrial) return isComplete
+      if (!(await this.#collect(isTrial && !isExact ? this.#doubted : span, rewrite))) return false
+      if (isExact && this.#digest !== damaged.recorded?.digest) return false
+      if (isTrial) return true
+
       const kind = this.#findings.givenUp.length > 0 ? 'loss' : 'precaution'
+      const isKept = kind === 'loss' || damageKind === 'outdated' || (await hasSpareSpace(this.#partition))
+      if (this.#log.isClosed) throw state.closedError()
       const gapEnd = this.#takenEnd < span.toOffset ? span.toOffset : this.#gapEnd
       if (gapEnd > (kind === 'loss' ? 0 : state.integrity.contiguousFrom)) this.#log.noteGap(gapEnd)
-      await rewrite.finish({ kind, reason: damaged.damage[0]!.reason, timeMs: this.#options.nowMs }, this.#purgedBelow)
+      this.#log.noteThinned(Math.min(this.#thinnedBelow, span.toOffset))
+      // The rewrite lowers the cleaner's offset, from which `purgedBelow` concludes what Kafka may have purged.
+      this.#log.notePurged(purgedBelow(this.#partition))
+      await rewrite.finish({ kind, reason, timeMs }, isExact ? 0 : this.#purgedBelow, isKept)
       return true
     } finally {
       rewrite.discard()
     }
   }
 
-  /**
-   * Returns the segments to replace if the repair must begin at the start of the log. They include every damaged
-   * segment, and every segment from which this replica has removed a tombstone or marker, but never the active one.
-   */
-  #wideSpan(): Segment[] {
-    const { state } = this.#log
-    const end = Math.max(this.#ownPurgedBelow, state.segments.findLast(one => one.needsRewrite)!.baseOffset + 1)
-    return state.segments.slice(0, -1).filter(({ baseOffset }) => baseOffset < end)
-  }
-
-  async #collect({ fromOffset, toOffset }: OffsetRange, rewrite: SegmentRewrite): Promise<boolean | null> {
+  async #collect({ fromOffset, toOffset }: OffsetRange, rewrite: SegmentRewrite): Promise<boolean> {
     const { missing, givenUp } = this.#findings
     let isComplete = true
     for (let offset = fromOffset; offset < toOffset; ) {
       const found = await this.#findPiece(offset, toOffset)
-      if (found === 'wide') return null
+      if (found === 'whole log') return false
       if (typeof found === 'number') {
         const lost = { fromOffset: Math.max(offset, this.#log.logStartOffset), toOffset: found }
         const isExpendable = lost.fromOffset >= found || this.#isGivenUp(lost)
@@ -141,22 +130,20 @@ export class SpanRepair {
         offset = found
         continue
       }
-      this.#take(found)
+      this.#take(found, offset)
+      if (isComplete) await this.#options.onPiece?.(found.bytes)
       if (isComplete && !this.#options.isTrial) await rewrite.add(found.batches)
       offset = found.nextOffset
     }
-    // The rest of our own log will follow the repaired segments. So check that it has not lost a tombstone for a value
-    // that the repaired segments still contain.
-    const isLogJoined = !this.#isWide || this.#mayFollow(this.#log.state.integrity.purgedBelow, toOffset)
-    return isComplete && isLogJoined
+    return isComplete
   }
 
   /**
    * Asks the replicas in turn for the batches at `fromOffset`, and resolves with the first usable answer. If no replica
-   * has those batches, resolves with the next offset that some replica may have. Resolves with 'wide' if the repair
-   * must start again and replace the log from its start.
+   * has those batches, resolves with the next offset that some replica may have. Resolves with 'whole log' if
+   * the log must be replaced instead.
    */
-  async #findPiece(fromOffset: number, spanEnd: number): Promise<Piece | number | 'wide'> {
+  async #findPiece(fromOffset: number, spanEnd: number): Promise<Piece | number | 'whole log'> {
     const { nodeId } = this.#parts
     const { logStartOffset } = this.#log
     const toOffset = [this.#doubted.fromOffset, this.#doubted.toOffset, spanEnd].find(end => end > fromOffset)!
@@ -164,6 +151,8 @@ export class SpanRepair {
     let nextOffset = fromOffset < logStartOffset ? Math.min(logStartOffset, range.toOffset) : range.toOffset
 
     let withGap: Piece | null = null
+    let lastResort: Piece | null = null
+    let wholeLogFrom: number | null = null
     const damagedToo: number[] = []
     /**
      * The replicas that we cannot copy from now. Either they have removed tombstones that the batches copied so far may
@@ -181,16 +170,22 @@ export class SpanRepair {
       if (piece.kind === 'damaged') damagedToo.push(source)
       if (piece.kind === 'absent' && this.#log.isTiered && piece.committedBelow > fromOffset) ahead.push(source)
       if (piece.kind !== 'intact') nextOffset = Math.min(nextOffset, piece.nextOffset)
-      else if (!this.#isWide && source !== nodeId && piece.purgedBelow > logStartOffset) {
-        this.#isWide = true
-        return 'wide'
-      } else if (this.#isWide && !this.#mayFollow(piece.purgedBelow, fromOffset)) ahead.push(source)
-      else if (this.#fits(piece, spanEnd)) {
+      if (piece.kind !== 'intact' || !this.#fits(piece, spanEnd)) continue
+
+      if (piece.isDamaged !== true) this.#findings.undamaged.add(source)
+      const mix = this.#judgeMix(piece, fromOffset)
+      if (mix === 'safe') {
         const usable = this.#mayHaveGaps(piece, fromOffset) ? piece : beforeFirstGap(piece, fromOffset)
         if (usable.nextOffset > fromOffset) return usable
         withGap ??= piece
-      }
+      } else if (piece.isDamaged !== true && piece.committedBelow > 0) wholeLogFrom ??= source
+      else if (mix === 'last resort') lastResort ??= piece
+      else ahead.push(source)
     }
+
+    this.#findings.wholeLogFrom ??= wholeLogFrom
+    if (wholeLogFrom !== null) return 'whole log'
+    if (lastResort !== null) return lastResort
 
     // No replica has a batch at exactly `fromOffset`. Accept the gap if our log is known to have gaps in this part.
     const gapEnd = withGap === null ? Infinity : firstOffsetOf(withGap)
@@ -224,54 +219,54 @@ export class SpanRepair {
 
   /** Whether a replica's batches are the ones that our log had, and fit after the batches that we have copied. */
   #fits(piece: Piece, spanEnd: number): boolean {
-    const { batches, nodeId, nextOffset, committedBelow } = piece
+    const { batches, nodeId, nextOffset } = piece
     if (batches.length === 0) return true
     if (baseOffsetAt(batches[0]!, 0) < this.#takenEnd || nextOffset > spanEnd) return false
-    // Two replicas have the same batch at an offset if they have the same leader epoch there, or if the offset is
-    // committed on both.
-    const { highWatermark, isPassedOver } = this.#partition
-    const isCommitted = !isPassedOver && nextOffset <= Math.min(highWatermark, committedBelow)
     // If a leader epoch began inside the damaged range, our epoch history may place its start too late. So also accept
     // batches with the same epoch as our first record after that range: the same leader wrote them.
     const nextEpoch = this.#log.epochOf(this.#doubted.toOffset)
     const isOfNextEpoch = batches.every(batch => leaderEpochAt(batch, 0) === nextEpoch)
     const hasNext = this.#doubted.toOffset < this.#log.logEndOffset
-    return nodeId === this.#parts.nodeId || isCommitted || this.#hasOurEpochs(piece) || (hasNext && isOfNextEpoch)
-  }
-
-  #hasOurEpochs({ batches }: Piece): boolean {
-    const isDeleted = (batch: Buffer): boolean => lastOffsetAt(batch, 0) < this.#log.logStartOffset
-    return batches.every(
-      batch => isDeleted(batch) || leaderEpochAt(batch, 0) === this.#log.epochOf(lastOffsetAt(batch, 0)),
-    )
+    return nodeId === this.#parts.nodeId || isOfOurHistory(this.#partition, piece) || (hasNext && isOfNextEpoch)
   }
 
   /**
-   * Whether we may copy the batches from `offset` on from a replica that has removed its tombstones below
-   * `purgedBelow`. A missing tombstone could bring back a deleted value that we have already copied. So we may copy if
-   * the replica has removed no tombstone at or after `offset`. We may also copy if all replicas that supplied the
-   * earlier batches have compacted up to `purgedBelow`, because their batches then contain no such value.
+   * Judges whether a piece from `offset` on may be joined to our other batches:
+   *
+   * - safe: neither replica has purged a tombstone or a marker from there on;
+   * - last resort: each has compacted past what the other has purged, so no deleted key returns. But a transaction may
+   *   lose its marker, so such a piece is taken only if no replica can supply the whole log;
+   * - unsafe: a deleted key could return.
    */
-  #mayFollow(purgedBelow: number, offset: number): boolean {
-    return purgedBelow <= Math.max(offset, this.#cleanedBelow)
+  #judgeMix(piece: Piece, offset: number): 'safe' | 'last resort' | 'unsafe' {
+    if (piece.nodeId === this.#parts.nodeId || this.#options.isExact === true) return 'safe'
+    const from = Math.max(offset, this.#log.logStartOffset)
+    const ourPurged = purgedBelow(this.#partition)
+    if (Math.max(ourPurged, piece.purgedBelow) <= from) return 'safe'
+    const ourCleaned = Math.min(cleanedBelow(this.#partition), this.#cleanedBelow)
+    const isCovered = piece.purgedBelow <= Math.max(from, ourCleaned) && ourPurged <= Math.max(from, piece.cleanedBelow)
+    return isCovered ? 'last resort' : 'unsafe'
   }
 
-  #mayHaveGaps({ nodeId, cleanedBelow }: Piece, fromOffset: number): boolean {
+  #mayHaveGaps({ nodeId, cleanedBelow, thinnedBelow = 0 }: Piece, fromOffset: number): boolean {
     if (nodeId === this.#parts.nodeId && fromOffset < this.#log.state.integrity.contiguousFrom) return true
-    return this.#log.config.cleanupPolicy.compact || cleanedBelow > this.#takenEnd
+    return this.#log.config.cleanupPolicy.compact || Math.max(cleanedBelow, thinnedBelow) > this.#takenEnd
   }
 
-  #take(piece: Piece): void {
+  #take(piece: Piece, fromOffset: number): void {
     for (const batch of piece.batches) {
       if (baseOffsetAt(batch, 0) > this.#takenEnd) this.#gapEnd = baseOffsetAt(batch, 0)
       this.#takenEnd = lastOffsetAt(batch, 0) + 1
+      this.#digest = digestBatch(this.#digest, batch, 0)
     }
-    this.#cleanedBelow = Math.min(this.#cleanedBelow, piece.cleanedBelow)
-    this.#purgedBelow = Math.max(this.#purgedBelow, piece.purgedBelow)
     if (piece.nodeId === this.#parts.nodeId) return
+    const thinnedBelow = Math.max(piece.cleanedBelow, piece.thinnedBelow ?? 0)
+    if (thinnedBelow > fromOffset) this.#thinnedBelow = Math.max(this.#thinnedBelow, thinnedBelow)
+    if (piece.purgedBelow > fromOffset) this.#purgedBelow = Math.max(this.#purgedBelow, piece.purgedBelow)
+    this.#cleanedBelow = Math.min(this.#cleanedBelow, piece.cleanedBelow)
     this.#lastSource = piece.nodeId
     this.#findings.sources.add(piece.nodeId)
-    this.#findings.areEpochsWrong ||= !this.#hasOurEpochs(piece)
+    this.#findings.areEpochsWrong ||= !hasOurEpochs(this.#partition, piece)
   }
 }
 

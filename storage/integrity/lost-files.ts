@@ -1,0 +1,48 @@
+/** Segments whose files another program has deleted or shortened. */
+
+import { strict as assert } from 'node:assert'
+import type { PartitionLog } from '../log/log.js'
+import { moveStart } from '../log/retention.js'
+import type { Segment } from '../segment/segment.js'
+
+/** Returns by how many bytes the files of a log grow if its damaged segments get their recorded sizes back. */
+export function lostBytesOf({ state }: PartitionLog): number {
+  return state.damagedSegments.reduce((bytes, segment) => bytes + lostBytesIn(segment), 0)
+}
+
+export function lostBytesIn({ recorded, size, isLost }: Segment): number {
+  return Math.max(0, (recorded?.size ?? size) - (isLost ? 0 : size))
+}
+
+/** Returns the offset up to which the files at the beginning of a log are gone, or 0 if its first file exists. */
+export function findLostEnd({ state }: PartitionLog): number {
+  let end = 0
+  for (const segment of state.segments.slice(Math.max(0, state.segmentIndexOf(state.logStartOffset)), -1)) {
+    if (!isGone(segment)) break
+    if (segment.needsRewrite) end = state.endOffsetOf(segment)
+  }
+  return end
+}
+
+/** Whether nothing can be read of a segment. A deleted file that is still open can be read. */
+function isGone({ size, isLost, damage: [damage] }: Segment): boolean {
+  return size === 0 || (isLost && damage?.position === 0 && damage.endPosition === size)
+}
+
+/**
+ * Raises the log start offset over lost files, and forgets them. Unlike retention, this does not record that their
+ * offsets were deleted. So if the operator puts the files back, the next start serves them. Throws LogError.
+ */
+export function skipLostFiles(log: PartitionLog, offset: number): void {
+  const { state } = log
+  assert.ok(offset <= findLostEnd(log), `intact batches win: ${state.name} has files below offset ${offset}`)
+  state.environment.guarded(`repairing ${state.place.path}`, () => {
+    const count = state.segmentIndexOf(offset)
+    state.integrity.hold(0, state.segments[count]!.baseOffset)
+    moveStart(state, offset)
+    for (const segment of state.spliceSegments(0, count)) segment.removeFiles()
+    state.snapshots.remove(snapshot => snapshot < state.segments[0]!.baseOffset)
+    state.folder.namesChanged()
+    state.integrity.resume()
+  })
+}
