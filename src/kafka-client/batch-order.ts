@@ -36,7 +36,10 @@ const WRONG_OFFSET = 'has a wrong base offset'
 export interface TrustedBatches {
   /** The whole batches at the start of the response that are intact and in order. */
   readonly records: Uint8Array
-  /** The damage in the batch that follows `records`, or null. Fetching from the same replica again does not help. */
+  /**
+   * The damage in the batch that follows `records`, or null. One more fetch that begins at this batch is worthwhile,
+   * because Ottla checks the header of the first batch of a response, and repairs it from another replica.
+   */
   readonly damage: Failure | null
 }
 

@@ -64,6 +64,8 @@ export class Consumer {
   readonly #topics = new Map<string, Topic>()
   /** Each cursor that has received batches has an entry. */
   readonly #gapFinders = new Map<PartitionCursor, GapFinder>()
+  /** The damage that a cursor has stopped at, until a later fetch gets past it. */
+  readonly #damage = new Map<PartitionCursor, Failure>()
   /** The deadline for refreshing the leaders. Null forces a refresh before the next fetch. */
   #metadataAge: Deadline | null = null
 
@@ -166,6 +168,9 @@ export class Consumer {
       const cursor = asked[at]!
       const name = nameOf(cursor)
       if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) continue
+      // The broker cannot repair the batch. Our own finding says more than its error code.
+      if (fetched.errorCode === ErrorCode.CORRUPT_MESSAGE && this.#damage.has(cursor)) throw this.#damage.get(cursor)
+      const fetchOffset = cursor.offset
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#skipDeleted(cursor)
       else if (fetched.errorCode !== ErrorCode.NONE) this.#fail(cursor, refusal(fetched, name))
       else if (isEmpty && cursor.end < Infinity)
@@ -174,11 +179,14 @@ export class Consumer {
       cursor.lastStableOffset = fetched.lastStableOffset
       cursor.highWatermark = fetched.highWatermark
       if (fetched.records.length > 0) {
+        this.#damage.delete(cursor)
         this.#cursors.delete(name)
         this.#cursors.set(name, cursor)
         yield* this.#readVisibleBatches(cursor, fetched)
       }
-      if (fetched.damage !== null && cursor.offset < cursor.end) throw fetched.damage
+      if (fetched.damage === null || cursor.offset >= cursor.end) continue
+      if (cursor.offset === fetchOffset) throw fetched.damage
+      this.#damage.set(cursor, fetched.damage)
     }
   }
 

@@ -14,6 +14,7 @@ import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { FetchChecks } from '../permission-checks.js'
+import { OverrunCheck } from '../repair/overrun-check.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
 import { FetchOperation, type FetchOutcome } from './fetch-operation.js'
@@ -97,6 +98,7 @@ export class FetchHandler {
   readonly #preferred: PreferredReplicas
   readonly #throttle: LeaderThrottle
   readonly #ahead: ReadAhead
+  readonly #overruns: OverrunCheck
   readonly #waitMsMax: Millis
   /**
    * A scratch ReadLocation in which `bytesReadable` locates records. That method must not use the ReadLocation of the
@@ -115,6 +117,7 @@ export class FetchHandler {
     this.#waitMsMax = options.config.consumerFetchWaitMsMax ?? -1
     this.#preferred = new PreferredReplicas(options)
     this.#throttle = new LeaderThrottle(options)
+    this.#overruns = new OverrunCheck(options.clock, options.logger)
     this.#ahead = new ReadAhead(options.clock, this.#onUnexpected)
   }
 
@@ -299,6 +302,9 @@ export class FetchHandler {
     const preferred =
       rackId === '' ? -1 : this.#preferred.of(partition, asked.fetchOffset, rackId, channel.listenerName)
     pass.read(asked, partition, preferred === -1 && !this.isThrottled(partition, parameters))
+    if (asked.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && isConsumer(parameters.replicaId)) {
+      this.#overruns.onOutOfRange(partition.log, asked.fetchOffset)
+    }
     // Name a preferred replica only after the fetch offset has been validated.
     if (asked.errorCode === ErrorCode.NONE && !asked.isUnchecked) asked.preferredReadReplica = preferred
   }

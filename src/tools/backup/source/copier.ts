@@ -246,7 +246,7 @@ export class Copier {
     )
   }
 
-  /** Adds the new, intact batches of a fetch response to `all`. Then throws if a damaged batch follows them. */
+  /** Adds the new, intact batches of a fetch response to `all`. Throws if the response begins with damage. */
   async #take(log: SavedLog, fetched: LeaderFetch, sentMs: number, isFirst: boolean, all: Taken[]): Promise<void> {
     if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return
     const { position } = log
@@ -257,7 +257,7 @@ export class Copier {
     if (typeof taken === 'string') return this.#copyAnew(log, taken)
     if (log.holes.mayLackTombstones && log.holes.digest === null) return this.#restartForTombstones(log)
     if (taken !== null) all.push([log, taken])
-    if (damage !== null && !log.isDone) throw damage
+    if (damage !== null && !log.isDone && log.fetchOffset === position.offset) throw damage
   }
 
   /**

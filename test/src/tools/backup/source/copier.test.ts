@@ -195,7 +195,10 @@ test('the batches before a damaged one are kept, and damage beyond the sample do
     if (!isSampled) fill(source, 'b')
     source.batches[1]!.bytes.fill(1, 65)
     await copy()
-    assert.deepEqual([written, reasons().startsWith('t-0'), fetches], [['t-0 0..1'], isSampled, [0]])
+    assert.deepEqual(
+      [written, reasons().startsWith('t-0'), fetches],
+      [['t-0 0..1'], isSampled, isSampled ? [0, 1] : [0]],
+    )
   }
 })
 
