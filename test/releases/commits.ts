@@ -1,7 +1,7 @@
 /** The commit of each earlier version in CHANGELOG.md. Suites and benchmarks build those versions from Git. */
 export const RELEASE_COMMITS: Readonly<Record<string, string>> = {
-  '0.15.0': 'a30d4cee',
   '0.16.0': '7c32615c',
+  '0.15.0': 'a30d4cee',
   '0.14.0': 'ceed7ef0',
   '0.13.0': 'c5d71bf2',
   '0.12.1': '51ff93b4',

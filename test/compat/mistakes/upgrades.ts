@@ -7,7 +7,9 @@ import { checkStop, startCluster } from './procedures/situations.js'
 import type { Scenario } from './site.js'
 
 export const LATEST_RELEASE = '0.6.0'
-const RELEASES = ['0.1.0', '0.2.0', '0.3.0', LATEST_RELEASE]
+/** 0.16.0 keeps integrity records, so neither direction may start a repair. */
+const ROLLED_BACK = [LATEST_RELEASE, '0.16.0']
+const RELEASES = ['0.1.0', '0.2.0', '0.3.0', ...ROLLED_BACK]
 
 async function replaceNodes(operator: Operator, script: string): Promise<void> {
   const { site, ledger } = operator
@@ -29,7 +31,7 @@ async function replaceNodes(operator: Operator, script: string): Promise<void> {
 }
 
 export const upgradeScenarios: readonly Scenario[] = RELEASES.map(release => ({
-  name: `a cluster of ${release} upgrades node by node${release === LATEST_RELEASE ? ', rolls back and upgrades again' : ''}`,
+  name: `a cluster of ${release} upgrades node by node${ROLLED_BACK.includes(release) ? ', rolls back and upgrades again' : ''}`,
   isLong: true,
   async run(site) {
     const released = await installCommit(release)
@@ -38,7 +40,7 @@ export const upgradeScenarios: readonly Scenario[] = RELEASES.map(release => ({
     })
     await site.ottla('groups reset-offsets billing --topic orders --to 7 --yes')
     await replaceNodes(operator, site.script)
-    if (release === LATEST_RELEASE) {
+    if (ROLLED_BACK.includes(release)) {
       await replaceNodes(operator, released)
       await replaceNodes(operator, site.script)
     }
