@@ -143,8 +143,9 @@ export class NodeGroup {
     const command =
       kind === 'kafka'
         ? this.#programs.kafkaServer(this.#file(id), [...KAFKA_FLAGS, ...flags])
-        : ['env', `KAFKA_OPTS=${flags.join(' ')}`, process.execPath, this.#programs.ottla, 'start', this.#file(id)]
-    const program = new Program(`${this.plan.name}-${id}`, [...command, ...args], { env })
+        : [process.execPath, this.#programs.ottla, 'start', this.#file(id)]
+    const variables = kind === 'kafka' ? env : { KAFKA_OPTS: flags.join(' '), ...env }
+    const program = new Program(`${this.plan.name}-${id}`, [...command, ...args], { env: variables })
     this.#running.set(id, program)
     const [listener, protocol] = Object.entries(this.plan.listeners)[0]!
     const address = this.address(roles === 'controller' ? 'CONTROLLER' : listener, id)
