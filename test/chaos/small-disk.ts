@@ -21,11 +21,11 @@ export class SmallDisk {
     return made.status === 0 ? new SmallDisk(path) : null
   }
 
-  /** Leaves almost no free space. */
-  fill(): void {
+  /** Leaves only this much free space: by default, almost none. */
+  fill(leftKib = LEFT_KIB): void {
     const { blocks, bfree, bsize } = statfsSync(this.path)
     const usedKib = Math.ceil(((blocks - bfree) * bsize) / 1024)
-    this.#resize(`${usedKib + LEFT_KIB}k`)
+    this.#resize(`${usedKib + leftKib}k`)
   }
 
   free(): void {

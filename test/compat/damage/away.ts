@@ -7,10 +7,11 @@ import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { committedOffset } from '../../support/transactional-producer.js'
 import { type Entry, entriesOf, markerOf, replayTransactions } from './batches.js'
-import { commitOffset, leaderAddress, newRecord, OFFSETS, produce } from './client.js'
-import { type Cluster, HEALTHY, IDS, VICTIM } from './cluster.js'
-import { checkBatches, readSegments } from './disk.js'
-import { checkEachReplica, newProducer, onEachNode, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
+import { commitOffset, leaderAddress, OFFSETS } from './client.js'
+import { type Cluster, HEALTHY, OTHERS, VICTIM } from './cluster.js'
+import { checkBatches, readSegments, setAsideEntries } from './disk.js'
+import { newProducer, onEachNode, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
+import { latestValues, Table } from './table.js'
 
 const TOPIC = 'accounts'
 const GROUP = 'retired'
@@ -25,26 +26,27 @@ export const QUICK_COMPACTION = {
 }
 export const QUICK_EXPIRY = {
   'log.cleaner.backoff.ms': '100',
+  'log.segment.delete.delay.ms': '0',
   'producer.id.expiration.ms': '300',
   'producer.id.expiration.check.interval.ms': '100',
   'offsets.retention.check.interval.ms': '250',
 }
 
 export async function returnLate(cluster: Cluster): Promise<void> {
-  const expected = new Map(Array.from({ length: 2000 }, (_, index) => [`account-${index}`, `amount=${index}`]))
-  const records = [...expected, ['deleted', 'stale'] as const].map(([key, value]) => newRecord(key, value))
-  const batches = Array.from({ length: 21 }, (_, index) => records.slice(index * 100, index * 100 + 100))
+  const table = new Table(cluster, TOPIC)
   await cluster.createTopics([TOPIC], HEALTHY, QUICK_COMPACTION)
-  await produce(cluster, TOPIC, batches)
+  await table.fill(2000)
+  await table.write([['deleted', 'stale']])
   await commitOffset(cluster, GROUP, TOPIC, 1234)
   const [aborting, committing] = [await begin(cluster, 'aborted'), await begin(cluster, 'replaced')]
   await cluster.eventually(() => assert.equal(replayTransactions(batchesOf(cluster, TOPIC, VICTIM)).openCount, 2))
 
-  await cluster.site.stop(VICTIM)
-  try {
+  await cluster.whileStopped([VICTIM], async () => {
     await Promise.all([aborting.end(false), committing.end(true)])
-    await produce(cluster, TOPIC, [[newRecord('deleted', null), newRecord('replaced', 'new')]])
-    expected.set('replaced', 'new').set('filler', '')
+    await table.write([
+      ['deleted', null],
+      ['replaced', 'new'],
+    ])
     await cluster.eventually(async () => {
       const response = await askAddress(
         await leaderAddress(cluster, OFFSETS),
@@ -54,15 +56,19 @@ export async function returnLate(cluster: Cluster): Promise<void> {
       )
       assert.equal(response.results[0]!.errorCode, 0)
     })
-    await untilForgotten(cluster)
-  } finally {
-    await cluster.site.start(VICTIM)
-  }
+    await untilForgotten(table)
+  })
 
   await cluster.lead([TOPIC, OFFSETS], VICTIM)
+  await table.untilIntact()
+  const { data } = cluster.site.node(VICTIM)
   await untilAllPass(cluster, [
-    () => onEachNode('disk', id => checkDisk(cluster, id, expected)),
-    () => checkEachReplica(cluster, TOPIC, entries => compare(entries, expected)),
+    () => onEachNode('disk', id => checkGroups(cluster, id)),
+    () =>
+      assert.deepEqual(
+        [TOPIC, OFFSETS].flatMap(topic => setAsideEntries(data, topic)),
+        [],
+      ),
     async () => {
       const offset = await committedOffset(cluster.addresses, GROUP, TOPIC, 0)
       assert(offset === -1, `the deleted group has the offset ${offset}`)
@@ -84,40 +90,20 @@ function batchesOf(cluster: Cluster, topic: string, id: number) {
 }
 
 /** Rolls segments until compaction has removed all tombstones, markers and old records from the running nodes. */
-function untilForgotten(cluster: Cluster): Promise<void> {
-  return cluster.eventually(async () => {
-    await produce(cluster, TOPIC, [[newRecord('filler', '')]])
+function untilForgotten(table: Table): Promise<void> {
+  const { cluster } = table
+  return table.compactUntil(async () => {
     await commitOffset(cluster, 'filler', TOPIC, 1)
-    for (const id of IDS.filter(other => other !== VICTIM)) {
+    for (const id of OTHERS) {
       const batches = [...batchesOf(cluster, TOPIC, id), ...batchesOf(cluster, OFFSETS, id)]
       assert(!batches.some(batch => markerOf(batch) !== null), `node ${id} keeps a marker`)
       const isTrace = ({ key, value }: Entry) => value === null || value.includes('stale') || key?.includes(GROUP)
       assert(!batches.flatMap(entriesOf).some(isTrace), `node ${id} keeps a tombstone or an old record`)
     }
-  }, 60_000)
+  })
 }
 
-function checkDisk(cluster: Cluster, id: number, expected: ReadonlyMap<string, string>): void {
-  const { committed, openCount } = replayTransactions(batchesOf(cluster, TOPIC, id))
-  assert(openCount === 0, `has ${openCount} open transactions`)
-  compare(committed, expected)
+function checkGroups(cluster: Cluster, id: number): void {
   const groups = latestValues(replayTransactions(batchesOf(cluster, OFFSETS, id)).committed)
   assert(![...groups.keys()].some(key => key.includes(GROUP)), 'has the deleted group')
-}
-
-function latestValues(entries: readonly Entry[]): Map<string, string> {
-  const latest = new Map<string, string>()
-  for (const { key, value } of entries) {
-    if (value === null) latest.delete(`${key}`)
-    else latest.set(`${key}`, `${value}`)
-  }
-  return latest
-}
-
-function compare(entries: readonly Entry[], expected: ReadonlyMap<string, string>): void {
-  const latest = latestValues(entries)
-  const wrong = [...new Set([...latest.keys(), ...expected.keys()])].filter(
-    key => latest.get(key) !== expected.get(key),
-  )
-  assert(wrong.length === 0, `has ${wrong.length} wrong keys: ${wrong.slice(0, 5)}`)
 }

@@ -7,7 +7,9 @@ import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
+import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
+import { SmallDisk } from '../../chaos/small-disk.js'
 import type { SuiteContext } from '../../harness/checks.js'
 import { logPath } from '../../harness/folders.js'
 import { runOrThrow } from '../../harness/process.js'
@@ -31,6 +33,9 @@ export interface Target {
 
 interface Plan {
   readonly options?: Properties
+  readonly nodeCount?: number
+  /** Gives the victim a file system of its own, for `withFreeSpace`. That needs root. */
+  readonly hasSmallDisk?: boolean
   /** The `log.scrub.interval.ms` of the nodes that scrub often, by id. The others scrub only after each start. */
   readonly scrubIntervals?: Readonly<Record<number, number>>
 }
@@ -43,7 +48,9 @@ export const METADATA = '__cluster_metadata'
 /** The node that gets the damaged files or the wrong clock, except in scenarios that need the active controller. */
 export const VICTIM = 1
 export const HEALTHY = 2
+export const OTHERS = IDS.filter(id => id !== VICTIM)
 
+const TOPIC_RESOURCE = 2
 const SETUP_MS = 60_000
 const CLUSTER_ID = 'b3R0bGEtZGFtYWdlLXRlcw'
 const OPTIONS: Properties = {
@@ -59,10 +66,11 @@ const OPTIONS: Properties = {
   'transaction.state.log.num.partitions': '1',
 }
 
-/** Three nodes. Each topic has one partition with a replica on each node. */
+/** Three nodes, or one. Each topic has one partition with a replica on each node. */
 export class Cluster {
   readonly site: Site
   readonly target: Target
+  #smallDisk: SmallDisk | null = null
 
   private constructor(target: Target) {
     this.site = new Site(target.script)
@@ -71,16 +79,18 @@ export class Cluster {
 
   /** Starts a cluster. The output of its nodes is saved in log files whose names contain `name`. */
   static async start(context: SuiteContext, name: string, target: Target, plan: Plan): Promise<Cluster> {
-    const { options = {}, scrubIntervals = {} } = plan
+    const { options = {}, scrubIntervals = {}, nodeCount = IDS.length } = plan
     const cluster = new Cluster(target)
     const { site } = cluster
     context.defer(async () => {
       for (const { id, output } of site.nodes) writeFileSync(logPath(`damage-${name}-${id}`), output)
       await site.kill()
+      cluster.#smallDisk?.unmount()
       // Remove asynchronously. On a busy disk, blocking here would make the checks of another cluster time out.
       await rm(site.folder, { recursive: true, force: true })
     })
-    await site.install(3, { ...OPTIONS, ...options })
+    await site.install(nodeCount, { ...OPTIONS, ...options })
+    if (plan.hasSmallDisk) cluster.#smallDisk = SmallDisk.mount(site.node(VICTIM).data)
     for (const [id, intervalMs] of Object.entries(target.hasScrubber ? scrubIntervals : {})) {
       // Raise the scrub rate. At the default, a pass over a thousand small segments would take over half a minute.
       const rate = { 'log.scrub.interval.ms': String(intervalMs), 'log.scrub.bytes.per.second': '1000000000' }
@@ -103,13 +113,63 @@ export class Cluster {
   }
 
   async createTopics(names: readonly string[], leader: number, configs: TopicConfigs): Promise<void> {
-    const topics = names.map(name => placedTopic(name, [preferring(leader)], configs))
+    const replicas = preferring(leader).slice(0, this.site.nodes.length)
+    const topics = names.map(name => placedTopic(name, [replicas], configs))
     await this.eventually(async () => {
       const response = await askAddress(this.#anyAddress, CreateTopics, { topics, timeoutMs: SETUP_MS })
       const failed = response.topics.find(({ errorCode }) => errorCode !== 0)
       assert(failed === undefined, `cannot create ${failed?.name}: ${failed?.errorMessage}`)
     }, SETUP_MS)
     await this.eventually(() => this.assertInSync(names), SETUP_MS)
+  }
+
+  async configure(resourceName: string, changes: TopicConfigs): Promise<void> {
+    const configs = Object.entries(changes).map(([name, value]) => ({ name, value: `${value}`, configOperation: 0 }))
+    const request = { resources: [{ resourceType: TOPIC_RESOURCE, resourceName, configs }], validateOnly: false }
+    await this.eventually(async () => {
+      const [response] = (await askAddress(this.#anyAddress, IncrementalAlterConfigs, request)).responses
+      assert(response!.errorCode === 0, `cannot configure ${resourceName}: ${response!.errorMessage}`)
+    }, SETUP_MS)
+  }
+
+  /** Reassigns a topic, and waits until exactly these replicas are in sync. */
+  async assign(name: string, replicas: number[]): Promise<void> {
+    const topics = [{ name, partitions: [{ partitionIndex: 0, replicas }] }]
+    await this.eventually(async () => {
+      await askAddress(this.#anyAddress, AlterPartitionReassignments, { topics })
+      assert.deepEqual((await this.describe([name]))[0]!.isrNodes.toSorted(), replicas.toSorted())
+    }, SETUP_MS)
+  }
+
+  /** Stops nodes and runs `body`. Starts them again even if it fails, because later scenarios need them. */
+  async whileStopped(ids: readonly number[], body: () => unknown): Promise<void> {
+    await this.site.stop(...ids)
+    try {
+      await body()
+    } finally {
+      await this.site.start(...ids)
+    }
+  }
+
+  /**
+   * Shrinks the victim's disk until only `bytes` are free, and runs `body`. Throws if the disk runs full meanwhile.
+   * Without a small disk, `body` runs all the same, and the returned remark says so.
+   */
+  async withFreeSpace(bytes: number, body: () => Promise<void>): Promise<string> {
+    const node = this.site.node(VICTIM)
+    const known = node.output.length
+    const freeKib = Math.ceil(bytes / 1024)
+    this.#smallDisk?.fill(freeKib)
+    try {
+      await body()
+      assert(node.isRunning, 'the node has ended')
+    } finally {
+      this.#smallDisk?.free()
+      if (!node.isRunning) await this.site.start(VICTIM)
+      // A full disk explains any other failure, so this error replaces that of `body`.
+      assert(!node.output.includes('ENOSPC', known), 'the node has filled its disk')
+    }
+    return this.#smallDisk === null ? 'with unlimited space, because mounting a disk needs root' : `${freeKib} KiB free`
   }
 
   /** Returns the metadata of the only partition of each named topic. If `names` is null, it describes all topics. */

@@ -1,6 +1,6 @@
 /** Reads the files of a replica, and checks them against each other. */
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { type Batch, hasValidChecksum, markerOf, parseBatches } from './batches.js'
 
@@ -108,4 +108,20 @@ export function checkLeaderEpochs(folder: string, batches: readonly Batch[]): vo
   for (const { leaderEpoch, baseOffset } of firsts) {
     assert(lines.includes(`${leaderEpoch} ${baseOffset}`), `leader-epoch-checkpoint lacks epoch ${leaderEpoch}`)
   }
+}
+
+export function logBytes(folder: string): number {
+  return filesOf(folder, '.log').reduce((sum, file) => sum + statSync(file).size, 0)
+}
+
+/** Returns the files in a folder and its subfolders that contain `text`. It skips indexes, which have no records. */
+export function filesContaining(folder: string, text: string): string[] {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(name => !name.endsWith('index'))
+  return names.filter(name => statSync(join(folder, name)).isFile() && readFileSync(join(folder, name)).includes(text))
+}
+
+/** Returns the names of the entries that a log directory has set aside for a topic. */
+export function setAsideEntries(directory: string, topic: string): string[] {
+  const folder = join(directory, '__cluster_metadata-1.set-aside-stray')
+  return existsSync(folder) ? readdirSync(folder).filter(name => name.startsWith(`${topic}-0.`)) : []
 }

@@ -1,6 +1,8 @@
 /** Damages files. Bytes change in place, so a node that has the file open sees the change. */
 import assert from 'node:assert/strict'
-import { closeSync, openSync, readFileSync, readSync, writeSync } from 'node:fs'
+import { closeSync, openSync, readFileSync, readSync, rmSync, writeSync } from 'node:fs'
+import { basename } from 'node:path'
+import { filesOf } from './disk.js'
 
 export function overwrite(file: string, position: number, bytes: Uint8Array): void {
   const descriptor = openSync(file, 'r+')
@@ -26,4 +28,12 @@ export function flipBitNear(file: string, content: string | Buffer, distance: nu
   const position = readFileSync(file).lastIndexOf(content)
   assert(position >= 0, `${file} does not contain ${content}`)
   flipBit(file, position + distance, mask)
+}
+
+/** Deletes all files of the first `count` segments. Returns the base offset of the first segment that is left. */
+export function deleteOldestSegments(folder: string, count: number): number {
+  const offsetOf = (file: string) => Number.parseInt(basename(file), 10)
+  const startOffset = offsetOf(filesOf(folder, '.log')[count]!)
+  for (const file of filesOf(folder, '')) if (offsetOf(file) < startOffset) rmSync(file)
+  return startOffset
 }

@@ -33,6 +33,8 @@ interface Scenario {
   readonly internalTopic?: string
   /** Runs before the 2,000 records are written. It may return a function that checks more after the damage. */
   readonly prepare?: (ledger: Ledger) => Promise<(() => Promise<void>) | undefined>
+  /** The first reader after the damage, at the moment 'read'. */
+  readonly read?: (ledger: Ledger) => Promise<unknown>
   readonly damage: (folder: string) => void
 }
 
@@ -158,6 +160,26 @@ const SCENARIOS: readonly Scenario[] = [
     moment: 'read',
     damage: folder => truncateSync(log(folder, 2)),
   },
+  {
+    name: 'a raised base offset sends a consumer beyond the end of the log',
+    topic: 'read-raised',
+    moment: 'read',
+    damage: folder => flipBaseOffset(folder, 1, 4),
+  },
+  {
+    name: '`ottla consume` reads all records in spite of a raised base offset',
+    topic: 'consume-raised',
+    moment: 'read',
+    damage: folder => flipBaseOffset(folder, 1, 4),
+    read: ledger => ledger.expectCommandOutput(),
+  },
+  {
+    name: '`ottla backup` saves all records in spite of a raised base offset',
+    topic: 'backup-raised',
+    moment: 'read',
+    damage: folder => flipBaseOffset(folder, 1, 4),
+    read: ({ cluster: { site }, topic }) => site.ottla(['backup', `${site.folder}/backup`, '--topics', topic]),
+  },
 ]
 
 interface Prepared extends Scenario {
@@ -210,9 +232,10 @@ export async function damageFiles(context: SuiteContext, target: Target, isLong:
       await ledger.untilIntact()
     })
   }
-  for (const { name, ledger } of damage('read')) {
+  for (const { name, ledger, read } of damage('read')) {
     await check(context, name, async () => {
       await cluster.lead([ledger.topic], VICTIM)
+      await read?.(ledger)
       await untilAllPass(cluster, [() => ledger.checkConsumers(), () => ledger.checkDisks()])
     })
   }

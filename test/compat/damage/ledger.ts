@@ -15,7 +15,7 @@ export class Ledger {
   readonly cluster: Cluster
   readonly topic: string
   readonly values: string[] = []
-  /** The number of values at the start that DeleteRecords has removed. They may still be on a disk. */
+  /** The number of values at the start that were deleted on purpose. They may still be on a disk. */
   deletedCount = 0
 
   constructor(cluster: Cluster, topic: string) {
@@ -28,17 +28,17 @@ export class Ledger {
     return this.cluster.folder(this.topic)
   }
 
-  async write(count: number): Promise<void> {
+  async write(count: number, valueBytes = VALUE_BYTES, timestamp = Date.now()): Promise<void> {
     const values = Array.from({ length: count }, (_, index) => {
       const number = String(this.values.length + index).padStart(6, '0')
-      return `amount=${number} `.padEnd(VALUE_BYTES, '.')
+      return `amount=${number} `.padEnd(valueBytes, '.')
     })
     // Each batch has its own timestamp, so that the time index gets several entries.
     const batchCount = Math.ceil(count / BATCH_RECORDS)
     const batches = Array.from({ length: batchCount }, (_, index) =>
       values
         .slice(index * BATCH_RECORDS, (index + 1) * BATCH_RECORDS)
-        .map(value => newRecord(null, value, Date.now() - batchCount + index)),
+        .map(value => newRecord(null, value, timestamp - batchCount + index)),
     )
     await produce(this.cluster, this.topic, batches)
     this.values.push(...values)
@@ -50,7 +50,7 @@ export class Ledger {
       const folder = this.cluster.folder(this.topic, id)
       const segments = readSegments(folder)
       const batches = checkBatches(segments)
-      this.#compare(replayTransactions(batches).committed)
+      this.compare(replayTransactions(batches).committed)
       const isStopped = !this.cluster.site.node(id).isRunning
       checkIndexes(segments, isStopped)
       if (isStopped) checkLeaderEpochs(folder, batches)
@@ -63,7 +63,7 @@ export class Ledger {
   checkConsumers(): Promise<void> {
     return checkEachReplica(this.cluster, this.topic, entries => {
       assert((entries[0]?.offset ?? Infinity) >= this.deletedCount, 'gets deleted records')
-      this.#compare(entries)
+      this.compare(entries)
     })
   }
 
@@ -76,7 +76,14 @@ export class Ledger {
     ])
   }
 
-  #compare(found: readonly Entry[]): void {
+  /** Throws unless one run of `ottla consume` prints all values at their offsets. The topic must have no markers. */
+  async expectCommandOutput(): Promise<void> {
+    const lines = (await this.cluster.site.ottla(`consume ${this.topic} --json`)).split('\n').slice(0, -1)
+    const printed = lines.map(line => JSON.parse(line)).map(({ offset, value }) => ({ offset, value }))
+    assert.deepEqual(printed, this.values.map((value, offset) => ({ offset, value })).slice(this.deletedCount))
+  }
+
+  compare(found: readonly Entry[]): void {
     const entries = found.filter(({ offset }) => offset >= this.deletedCount)
     const values = this.values.slice(this.deletedCount)
     assert(entries.length === values.length, `has ${entries.length} of ${values.length} records`)

@@ -1,16 +1,26 @@
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { check, part, type SuiteContext } from '../../harness/checks.js'
 import { MATCH, number, text, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { projectDirectory } from '../broker.js'
 import { installCommit } from '../lifecycle/earlier-version.js'
+import type { Properties } from '../mistakes/site.js'
 import { installPrograms } from '../mixed/programs.js'
 import { QUICK_COMPACTION, QUICK_EXPIRY, returnLate } from './away.js'
 import { OFFSETS, TRANSACTIONS } from './client.js'
 import { jumpAhead, startAhead } from './clock.js'
-import { Cluster, HEALTHY, type Target } from './cluster.js'
+import { Cluster, HEALTHY, type Target, VICTIM } from './cluster.js'
 import { damageFiles } from './files.js'
 import { joinDamagedController } from './metadata.js'
+import { addReplicaAfterCompaction, reportOnly } from './restraint.js'
+import { damageSingleNode } from './single.js'
+import {
+  deleteOnAllNodes,
+  deleteOnOneNode,
+  flipAfterPurge,
+  returnToHeldTombstone,
+  returnToPurgedTombstone,
+} from './space.js'
 import { measureRepair } from './speed.js'
 import { sweepDirectory } from './sweep-directory.js'
 import { sweepPartitions } from './sweep-partitions.js'
@@ -22,10 +32,54 @@ interface Part {
   readonly run: (context: SuiteContext, target: Target, isLong: boolean) => Promise<void>
 }
 
+/** A scenario that affects a whole node. Those of one cluster run one after the other. */
+interface NodeScenario {
+  readonly name: string
+  readonly run: (cluster: Cluster) => Promise<unknown>
+  readonly needsOttla?: boolean
+  readonly isLong?: boolean
+}
+
+const NO_HOLD = { 'log.cleaner.tombstone.hold.ms': '0' }
+
+const NODE_SCENARIOS: readonly NodeScenario[] = [
+  { name: 'a replica of compacted topics returns after its tombstones and markers are gone', run: returnLate },
+  { name: 'the clock of a leader and follower jumps a year ahead', run: jumpAhead, needsOttla: true },
+  { name: 'a node starts with a clock that is a year ahead', run: startAhead, needsOttla: true, isLong: true },
+  { name: 'a node with a new disk joins a controller whose metadata log has a wrong bit', run: joinDamagedController },
+  { name: 'a follower whose disk is 60 % full has missed a tombstone', run: returnToPurgedTombstone },
+]
+
+const HARM_SCENARIOS: readonly NodeScenario[] = [
+  {
+    name: 'a replica is added to a topic that only its leader has compacted',
+    run: addReplicaAfterCompaction,
+    needsOttla: true,
+  },
+  { name: 'with log.repair.enable=false, a node only reports a wrong bit', run: reportOnly, needsOttla: true },
+  { name: 'a tombstone waits for a follower whose disk is 60 % full', run: returnToHeldTombstone },
+  {
+    name: 'a bit changes in a compacted log of a leader whose disk is 60 % full',
+    run: cluster => flipAfterPurge(cluster, VICTIM),
+  },
+  {
+    name: 'a bit changes in a compacted log of a follower whose disk is 60 % full',
+    run: cluster => flipAfterPurge(cluster, HEALTHY),
+    isLong: true,
+  },
+  { name: 'old segments are deleted from a full disk', run: deleteOnOneNode },
+  { name: 'different numbers of old segments are deleted on all nodes', run: deleteOnAllNodes },
+]
+
 const PARTS: Readonly<Record<string, Part>> = {
   files: { about: 'damaged files of partitions, a topic for each scenario', run: damageFiles },
-  node: { about: 'a long absence, a wrong clock and a damaged metadata log', run: damageNode },
   tiered: { about: 'lost producer snapshots of transactions that began in the object store', run: damageTiered },
+  node: {
+    about: 'a long absence, a wrong clock and a damaged metadata log',
+    run: inOneCluster('node', NODE_SCENARIOS, NO_HOLD),
+  },
+  harm: { about: 'a repair must not fill a disk, or act without need', run: inOneCluster('harm', HARM_SCENARIOS) },
+  single: { about: 'a single node with deleted segments, or from an inconsistent copy', run: damageSingleNode },
   partitions: {
     about: 'each file of a partition with each damage; prints a table',
     isLong: true,
@@ -35,14 +89,6 @@ const PARTS: Readonly<Record<string, Part>> = {
   speed: { about: 'the time to find and repair one bit in 2 GiB under load', isLong: true, run: measureRepair },
 }
 
-/** These scenarios affect a whole node, so they run one after the other. */
-const NODE_SCENARIOS = [
-  { name: 'a replica of compacted topics returns after its tombstones and markers are gone', run: returnLate },
-  { name: 'the clock of a leader and follower jumps a year ahead', run: jumpAhead, needsPreload: true },
-  { name: 'a node starts with a clock that is a year ahead', run: startAhead, needsPreload: true, isLong: true },
-  { name: 'a node with a new disk joins a controller whose metadata log has a wrong bit', run: joinDamagedController },
-]
-
 export const suite = defineSuite({
   about: `Damages the files or the clock of one of three nodes. All records must end up intact on all three disks, and
 reach consumers. The checks parse the files themselves.`,
@@ -51,12 +97,14 @@ reach consumers. The checks parse the files themselves.`,
     match: MATCH,
     long: toggle('also the long parts and scenarios'),
     release: text('VERSION', 'test an earlier release, such as 0.10.0, in which each scenario fails'),
+    ottla: text('FILE', 'test another build'),
     kafka: toggle('test Apache Kafka: the failures tell what it does'),
     patience: number('wait this many seconds for a repair', 60),
   },
   async run(context, { flags, parts, isNarrowed }) {
+    const built = resolve(flags.ottla ?? join(projectDirectory, 'dist/bundle/main.cjs'))
     const target: Target = {
-      script: flags.release ? await installCommit(flags.release) : join(projectDirectory, 'dist/bundle/main.cjs'),
+      script: flags.release ? await installCommit(flags.release) : built,
       kafka: flags.kafka ? await installPrograms() : null,
       hasScrubber: !flags.kafka && flags.release === undefined,
       patienceMs: flags.patience * 1000,
@@ -68,13 +116,16 @@ reach consumers. The checks parse the files themselves.`,
   },
 })
 
-async function damageNode(context: SuiteContext, target: Target, isLong: boolean): Promise<void> {
-  const chosen = NODE_SCENARIOS.filter(one => one.name.includes(context.match) && (isLong || !one.isLong)).filter(
-    ({ needsPreload }) => target.kafka === null || !needsPreload,
-  )
-  if (chosen.length === 0) return
-  const cluster = await Cluster.start(context, 'node', target, { options: QUICK_EXPIRY })
-  await cluster.createTopics([OFFSETS], HEALTHY, QUICK_COMPACTION)
-  await cluster.createTopics([TRANSACTIONS], HEALTHY, { 'cleanup.policy': 'compact' })
-  for (const { name, run } of chosen) await check(context, name, () => run(cluster))
+function inOneCluster(clusterName: string, scenarios: readonly NodeScenario[], options: Properties = {}): Part['run'] {
+  return async (context, target, isLong) => {
+    const chosen = scenarios
+      .filter(one => one.name.includes(context.match) && (isLong || !one.isLong))
+      .filter(({ needsOttla }) => target.kafka === null || !needsOttla)
+    if (chosen.length === 0) return
+    const plan = { options: { ...QUICK_EXPIRY, ...options }, hasSmallDisk: true }
+    const cluster = await Cluster.start(context, clusterName, target, plan)
+    await cluster.createTopics([OFFSETS], HEALTHY, QUICK_COMPACTION)
+    await cluster.createTopics([TRANSACTIONS], HEALTHY, { 'cleanup.policy': 'compact' })
+    for (const { name, run } of chosen) await check(context, name, () => run(cluster))
+  }
 }
