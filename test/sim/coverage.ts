@@ -148,6 +148,8 @@ export const WANTED: readonly string[] = [
   ...HARMS.map(harm => `damage: file ${harm}`),
   ...['node runs', 'node is stopped', 'clock moved forward', 'clock moved back'].map(what => `damage: ${what}`),
   ...FAULTY.map(faulty => `damage: faulty machines: ${faulty}`),
+  'damage: disk nearly full',
+  'damage: log fetched again',
   'damage: found by a node',
   'damage: repaired by a node',
   'admin: CreateTopics',

@@ -26,7 +26,7 @@ export async function runWorld(
   options: WorldOptions,
 ): Promise<void> {
   worldNow = world
-  const restorers = [simulateTimeAndRandomness(world, options.timerOwner), world.losses.watchLeaders()]
+  const restorers = [simulateTimeAndRandomness(world, options.timerOwner), world.losses.watchLeaders(), world.boundary.watchRefetches()]
   try {
     let isDone = false
     const phases = createPhases()

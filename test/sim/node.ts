@@ -82,6 +82,8 @@ export class SimNode {
   isAway = false
   /** The directory whose file system other programs have filled to 95 %. Writes still succeed. */
   crowdedDirectory: string | null = null
+  /** Whether all file systems of the node have only 1 MB left. Writes still succeed. */
+  isCramped = false
   /** Do not restart the node before this time. */
   restartAt: Millis = 0
   /** The id of the directory with the metadata log. */
@@ -370,7 +372,7 @@ export class SimNode {
         world.onDiskChange(this, change)
       },
       wallTime: () => Math.floor(this.clock.wallZero + scheduler.now * this.clock.rate),
-      usedShare: path => (path === this.crowdedDirectory ? 0.95 : 0.5),
+      usedShare: path => (this.isCramped ? 0.999 : path === this.crowdedDirectory ? 0.95 : 0.5),
     }
   }
 
@@ -483,7 +485,7 @@ function simLogger(world: World, node: SimNode, process: SimProcess): Logger {
     world.scheduler.note(process.name, `${level}: ${message} ${fieldsText(fields)}`)
     // Background tasks survive their errors, even a broken invariant.
     if ('err' in fields && fields.err instanceof AssertionError) world.fail(fields.err)
-    if (ALARMS.includes(message) && !node.isStandIn) world.damage.alarmed(node.id, fields)
+    if (ALARMS.includes(message) && !node.isStandIn) world.damage.alarmed(node, fields)
     if (message === 'repaired a replica') world.coverage.count('damage: repaired by a node')
     if (level === 'error' || level === 'fatal') world.onErrorLine(process.name, message, fields)
   }

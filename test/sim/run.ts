@@ -144,6 +144,7 @@ class Phases {
     const director = world.client('director')
     this.#director = director
     this.#operator = new Operator(world)
+    let endEarly = (): void => {}
     const whole = world.spawn(director.process, async () => {
       for (const topic of plan.topics) await this.#createTopic(topic)
       if (plan.assignedGroups?.hasDeadLetters) {
@@ -162,6 +163,10 @@ class Phases {
       faults.heal()
       world.isHealed = true
       world.note('sim', 'the faults have ended')
+      // Clients cannot make progress if the damage needs a person. So such a run ends before their time is up.
+      world.scheduler.after(LIVENESS_MS - 5000, null, 'boundary', () => {
+        if (world.boundary.needsPerson()) endEarly()
+      })
       await mistake
       void world.spawn(director.process, () => this.#operator.electMissingLeaders())
       await this.#balance?.settle(director)
@@ -176,7 +181,10 @@ class Phases {
       if (world.nodes.some(({ ioMode }) => ioMode === 'queued')) world.coverage.countCombination()
       director.close()
     })
-    await whole
+    await new Promise<void>(resolve => {
+      endEarly = resolve
+      void whole.then(resolve)
+    })
   }
 
   async #mistakeDuringFaults(): Promise<void> {

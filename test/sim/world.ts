@@ -17,6 +17,7 @@ import { TransactionHistory } from './checkers/transactions.js'
 import { isUsable } from './client/check-crcs.js'
 import { type Address, ClusterClient } from './client/cluster-client.js'
 import { Coverage } from './coverage.js'
+import { BoundaryChecker } from './damage/boundary.js'
 import { DamageChecker } from './damage/checker.js'
 import { RetentionChecker } from './damage/retention.js'
 import type { SlowName } from './names.js'
@@ -46,6 +47,7 @@ export class World {
   readonly pauses = new PauseChecker(this)
   readonly losses = new LossChecker(this)
   readonly damage = new DamageChecker(this)
+  readonly boundary = new BoundaryChecker(this)
   readonly retention = new RetentionChecker(this)
   /** Null in runs without tiered storage. */
   readonly bucket: SimBucket | null
@@ -214,6 +216,7 @@ export class World {
 
   #mindDiskChange(node: SimNode, change: DiskChange): void {
     this.logs.changed(node.id, node.disk, change)
+    this.boundary.changed(node, change)
     // Count a vote only once quorum-state is durable. Skip broker-only nodes: they never vote, and may lose metadata.
     const votePath = `${change.path}/quorum-state`
     if (change.kind === 'sync folder' && node.config.node.roles.controller && node.disk.exists(votePath))

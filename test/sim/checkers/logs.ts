@@ -90,6 +90,11 @@ export class NodeLog {
     }
   }
 
+  /** Forgets the files that faults have deleted. No disk event tells us when the node drops them from its log. */
+  forgetDeleted(): void {
+    for (const { baseOffset, loss } of this.inOrder()) if (loss === 'deleted') this.files.delete(baseOffset)
+  }
+
   /** The marker that ends the transaction with this record. */
   markerAfter(offset: number, producerId: number): LoggedBatch | undefined {
     const isMarker = (found: LoggedBatch) => found.endsTransactionOf === producerId && found.baseOffset >= offset

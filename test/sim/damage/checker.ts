@@ -1,5 +1,5 @@
 import { partitionLeaderEpoch } from '#protocol/records/batch.js'
-import { ResourceType } from '#src/metadata/image.js'
+import { entryOf } from '#src/base/lists.js'
 import { formatPartitionMetadata } from '#storage/directory/checkpoint.js'
 import { parentOf } from '#storage/directory/durable-directory.js'
 import { partitionMetadataName } from '#storage/file-names.js'
@@ -26,8 +26,10 @@ const POWER_FAULTS = ['power', 'power after a kill', 'crash during a stall', 'cr
  */
 export class DamageChecker {
   readonly #world: World
-  /** The replicas, as `<node> <partition>`, that have ever had a damaged file or an injected I/O error. */
-  readonly #harmed = new Set<string>()
+  /** How many damaged files and injected I/O errors each replica has had, by `<node> <partition>`. */
+  readonly #harmed = new Map<string, number>()
+  /** Each report of damage, with its process and the number of faults that its replica had had by then. */
+  readonly #alarms = new Set<string>()
   /** The replicas, as `<node> <partition>`, that have ever had a damaged segment. */
   readonly #scarred = new Set<string>()
   /** The files, as `<node> <path>`, that a fault has ever damaged. */
@@ -62,11 +64,7 @@ export class DamageChecker {
    * given, only that partition counts.
    */
   isNeeded(nodeId: number, only?: string): boolean {
-    return [...this.#scarred].some(key => {
-      const [id, partition] = key.split(' ') as [string, string]
-      const isConcerned = Number(id) !== nodeId && (only ?? partition) === partition
-      return isConcerned && this.#findDamagedBatch(this.#world.nodes[Number(id) - 1]!, partition) !== undefined
-    })
+    return [...this.damagedReplicas()].some(([partition, nodes]) => (only ?? partition) === partition && nodes.some(({ id }) => id !== nodeId))
   }
 
   /**
@@ -149,15 +147,16 @@ export class DamageChecker {
 
   /**
    * Returns the nodes that will keep their replica of a partition. It leaves out nodes that a reassignment is adding or
-   * removing, and nodes that are away or will be decommissioned.
+   * removing, and nodes that are away or will be decommissioned. It also leaves out a compacted replica that is not
+   * eligible: its leader may just have verified its own log, and the replica then drops its copy.
    */
   #keepersOf(partition: string): SimNode[] {
-    const { truth, nodes, plan } = this.#world
+    const { truth, nodes, plan, logs } = this.#world
     if (partition === METADATA_PARTITION) return nodes.filter(node => truth.isVoter(node))
     const image = truth.image.topics.partition(...splitPartition(partition))
     const staying = image?.replicas.filter(
       id => !image.removingReplicas.includes(id) && !image.addingReplicas.includes(id),
-    )
+    ).filter(id => !logs.isCompacted(partition) || this.isEligible(id, partition))
     return nodes.filter(({ id, isAway }) => staying?.includes(id) && !isAway && id !== plan.balance?.doomedNode)
   }
 
@@ -189,7 +188,7 @@ export class DamageChecker {
     // and the simulator need not model that case.
     for (const change of disk.writeBack(path)) this.#world.onDiskChange(node, change)
     disk.corrupt(path, content)
-    this.#harmed.add(`${id} ${partition}`)
+    this.#harm(id, partition)
     this.#damagedPaths.add(`${id} ${path}`)
     if (path.endsWith('/quorum-state')) this.#world.truth.voteDamaged(id, String(content))
     else if (partition === METADATA_PARTITION) this.#world.truth.damaged(id)
@@ -240,26 +239,41 @@ export class DamageChecker {
   /** Notes an injected I/O error. `what` describes the failed operation, and includes its path. */
   ioFailed(nodeId: number, what: string): void {
     const partition = /\/([^/ ]+-\d+)[/.]/.exec(what)?.[1]
-    if (partition !== undefined) this.#harmed.add(`${nodeId} ${partition}`)
+    if (partition !== undefined) this.#harm(nodeId, partition)
   }
 
-  /** Is called when a node logs that it has found damage. Fails the run if no fault explains the report. */
-  alarmed(nodeId: number, fields: { partition?: unknown }): void {
-    const partition = String(fields.partition ?? METADATA_PARTITION)
-    this.#world.coverage.count('damage: found by a node')
-    if (this.#harmed.has(`${nodeId} ${partition}`) || this.#mayMissTombstones(partition)) return
-    this.#world.fail(new Violation(`no false alarm: node ${nodeId} finds damage: ${JSON.stringify(fields)}`))
+  #harm(nodeId: number, partition: string): void {
+    const key = `${nodeId} ${partition}`
+    this.#harmed.set(key, (this.#harmed.get(key) ?? 0) + 1)
   }
 
-  /**
-   * Returns whether a replica may have been offline while compaction removed tombstones on the other replicas. Such a
-   * replica replaces its segments as if they were damaged, so its damage report is legitimate.
-   */
-  #mayMissTombstones(partition: string): boolean {
-    const { logs, truth, plan, scheduler } = this.#world
-    const configs = truth.image.configs.of(ResourceType.TOPIC, splitPartition(partition)[0])
-    const keptMs = configs.get('delete.retention.ms') ?? plan.options.get('log.cleaner.delete.retention.ms')
-    return logs.isCompacted(partition) && Number(keptMs ?? Infinity) < scheduler.now
+  /** Is called when a node logs that it has found damage. Fails the run if no new fault explains the report. */
+  alarmed({ id, incarnation }: SimNode, fields: { partition?: unknown }): void {
+    const world = this.#world
+    const faults = this.#harmed.get(`${id} ${fields.partition ?? METADATA_PARTITION}`)
+    const text = `node ${id} finds damage: ${JSON.stringify(fields)}`
+    const alarm = `${incarnation} ${faults} ${text}`
+    world.coverage.count('damage: found by a node')
+    if (faults === undefined) world.fail(new Violation(`no false alarm: ${text}`))
+    if (this.#alarms.has(alarm)) world.fail(new Violation(`no repair repeats without a new fault: ${text}`))
+    this.#alarms.add(alarm)
+  }
+
+  /** Whether a replica is in the ISR or the ELR. */
+  isEligible(nodeId: number, partition: string): boolean {
+    const { isr = [], elr = [] } = this.#world.truth.image.topics.partition(...splitPartition(partition)) ?? {}
+    return isr.includes(nodeId) || elr.includes(nodeId)
+  }
+
+  /** Returns the nodes that have a damaged batch now, by partition. */
+  damagedReplicas(): Map<string, SimNode[]> {
+    const found = new Map<string, SimNode[]>()
+    for (const key of this.#scarred) {
+      const [id, partition] = key.split(' ') as [string, string]
+      const node = this.#world.nodes[Number(id) - 1]!
+      if (this.#findDamagedBatch(node, partition) !== undefined) entryOf(found, partition, () => []).push(node)
+    }
+    return found
   }
 
   /** Returns the first batch at or after the log start offset whose bytes on disk differ from what the node wrote. */
@@ -296,12 +310,13 @@ export class DamageChecker {
    * Reads the files of all replicas. Returns a description of what is still damaged or missing, or null if all is
    * intact.
    */
-  findDamage(): string | null {
+  findDamage(skipped: readonly string[] = []): string | null {
     const { truth, nodes, plan } = this.#world
     if (plan.damage === null) return null
     for (const { name, partitions } of truth.image.topics.all()) {
       for (const [index, { replicas }] of partitions.entries()) {
         const partition = `${name}-${index}`
+        if (skipped.includes(partition)) continue
         for (const node of replicas.map(id => nodes[id - 1]!)) {
           const problem = this.#findDamageOf(node, partition) ?? this.#findOtherKeys(node, partition, replicas[0]!)
           if (problem !== null) return `damage is repaired: ${partition} on node ${node.id}: ${problem}`
@@ -363,12 +378,12 @@ export class DamageChecker {
 }
 
 /** Returns the bytes that a file has on the disk now. A missing file has none. */
-function contentOf({ disk }: SimNode, { path }: Pick<LogFile, 'path'>): Buffer {
+export function contentOf({ disk }: SimNode, { path }: Pick<LogFile, 'path'>): Buffer {
   return disk.exists(path) ? disk.lookedAt(() => disk.readFile(path)) : NONE
 }
 
 /** Returns the partition to which a file belongs, which is the name of its directory. */
-function partitionOf(path: string): string {
+export function partitionOf(path: string): string {
   const folder = parentOf(path)
   return folder.slice(folder.lastIndexOf('/') + 1)
 }

@@ -44,6 +44,10 @@ export class DamageFaults {
     this.#plan = plan
     this.#random = world.randomOf('damage')
     world.coverage.count(`damage: faulty machines: ${plan.faulty}`)
+    // Runs with automatic balancing fill disks in their own way, and check which moves that causes.
+    if (!plan.isCramped || world.plan.balance !== null) return
+    world.nodes[plan.metadataNode - 1]!.isCramped = true
+    world.coverage.count('damage: disk nearly full')
   }
 
   start(): void {
@@ -57,6 +61,11 @@ export class DamageFaults {
   heal(): void {
     this.#isOver = true
     this.#resetClock?.()
+    for (const node of this.#world.nodes.filter(({ isCramped }) => isCramped)) {
+      node.isCramped = false
+      // A node that is short of space deletes the records that it has set aside.
+      this.#world.losses.diskRemoved(node.id)
+    }
   }
 
   /**

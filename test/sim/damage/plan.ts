@@ -33,6 +33,8 @@ export interface DamagePlan {
   readonly metadataNode: number
   /** Whether wall clocks are moved by years. */
   readonly movesClocks: boolean
+  /** Whether the disks of `metadataNode` are nearly full until the faults end. */
+  readonly isCramped: boolean
 }
 
 interface DrawnDamage {
@@ -58,7 +60,7 @@ export function drawDamage(seed: number, nodes: number, wanted: boolean | Faulty
   }
 
   const weighted = <T>(all: readonly T[]): T[] => all.flatMap(one => Array<T>(random.below(3)).fill(one))
-  const damage: Omit<DamagePlan, 'faulty'> = {
+  const damage: Omit<DamagePlan, 'faulty' | 'isCramped'> = {
     intervalMs: random.pick([150, 500, 1500]),
     kinds: ['segment', 'segment', 'segment', ...weighted(FILE_KINDS)],
     harms: ['bit flipped', ...weighted(HARMS)],
@@ -76,8 +78,11 @@ export function drawDamage(seed: number, nodes: number, wanted: boolean | Faulty
   const cleaning = random.below(2) === 0 ? compacting : []
   const drawn = random.below(10) < 7 ? 'one' : 'several'
   const faulty = typeof wanted === 'string' ? wanted : drawn
+  // Without the hold, a replica that is away misses tombstones, and must fetch its log again.
+  const holding = random.below(2) === 0 ? ([['log.cleaner.tombstone.hold.ms', '0']] as const) : []
+  const isCramped = random.below(6) === 0
   return {
-    damage: { ...damage, faulty },
-    options: [...scrubbing, ...rolling, ...cleaning, ['log.retention.check.interval.ms', '1000']],
+    damage: { ...damage, faulty, isCramped },
+    options: [...scrubbing, ...rolling, ...cleaning, ...holding, ['log.retention.check.interval.ms', '1000']],
   }
 }
