@@ -9,6 +9,8 @@ import { isViolation, Violation } from './checkers/history.js'
 import { checkMutants, type Edit, type Trial } from './mutants/mutable-build.js'
 import type { Scheduler } from './scheduler.js'
 
+const LONG_SEARCH_RUNS = 16
+
 const SEARCH_FLAGS = {
   seed: number('the first seed (default 1; a mutant has its own)'),
   from: number('the same as --seed'),
@@ -69,11 +71,6 @@ interface Simulator<Declared extends Flags, Run> {
 export function runSimulator<Declared extends Flags, Run extends { readonly seed: number }>(
   simulator: Simulator<Declared, Run>,
 ): Promise<never> {
-  // A run calls thousands of functions often enough for V8 to optimize them, which costs more time than it saves. So we
-  // tell Node.js 20 to optimize only the hottest functions, and Node.js 24 to use only its quick compiler, Maglev.
-  const v8Major = Number.parseInt(process.versions.v8, 10)
-  if (v8Major === 11) setFlagsFromString('--interrupt-budget=400000')
-  if (v8Major >= 13) setFlagsFromString('--no-turbofan')
   const command = `npm run ${simulator.script} --`
   return defineSuite<Flags>({
     about: `${simulator.about} See docs/internals/simulator.md.`,
@@ -84,12 +81,23 @@ export function runSimulator<Declared extends Flags, Run extends { readonly seed
       if (![seed ?? from ?? 1, runs, every].every(Number.isInteger) || runs < 1 || every < 1) {
         throw new UsageError('--seed, --from, --runs and --every take whole numbers')
       }
+      tuneCompiler(flags.until === undefined && runs / every >= LONG_SEARCH_RUNS)
       const repeat = (only: string) => `${command} --mutants${spell({ only })}`
       if (flags.mutants) return checkMutants(context, repeat, chooseMutants(simulator, flags), simulator.sharedEdits)
       const drawn = () => Array.from({ length: runs }, (_, at) => simulator.runOf((seed ?? from ?? 1) + at, flags))
       return checkSeeds(context, simulator, takeEvery(flags.kept ? simulator.keptRuns() : drawn(), every), flags)
     },
   })(command, process.argv.slice(2))
+}
+
+/**
+ * A run calls thousands of functions often enough for V8 to optimize them, which pays only in a long search. So we tell
+ * Node.js 20 to optimize only the hottest functions, and Node.js 24 to use only its quick compiler in a short search.
+ */
+function tuneCompiler(isLong: boolean): void {
+  const v8Major = Number.parseInt(process.versions.v8, 10)
+  if (v8Major === 11) setFlagsFromString('--interrupt-budget=400000')
+  if (v8Major >= 13 && !isLong) setFlagsFromString('--no-turbofan')
 }
 
 function chooseMutants({ mutants }: { readonly mutants: readonly SimMutant[] }, flags: SearchFlags): Trial[] {
