@@ -24,9 +24,9 @@ export const QUICK_COMPACTION = {
   'delete.retention.ms': 100,
   'segment.ms': 200,
 }
+export const QUICK_CLEANER = { 'log.cleaner.backoff.ms': '250', 'log.segment.delete.delay.ms': '0' }
 export const QUICK_EXPIRY = {
-  'log.cleaner.backoff.ms': '100',
-  'log.segment.delete.delay.ms': '0',
+  ...QUICK_CLEANER,
   'producer.id.expiration.ms': '300',
   'producer.id.expiration.check.interval.ms': '100',
   'offsets.retention.check.interval.ms': '250',

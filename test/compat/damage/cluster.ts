@@ -31,11 +31,11 @@ export interface Target {
   readonly patienceMs: number
 }
 
-interface Plan {
+export interface Plan {
   readonly options?: Properties
   readonly nodeCount?: number
-  /** Gives the victim a file system of its own, for `withFreeSpace`. That needs root. */
-  readonly hasSmallDisk?: boolean
+  /** The nodes that get a file system of their own, for `withFreeSpace`. That needs root. */
+  readonly smallDisks?: readonly number[]
   /** The `log.scrub.interval.ms` of the nodes that scrub often, by id. The others scrub only after each start. */
   readonly scrubIntervals?: Readonly<Record<number, number>>
 }
@@ -70,7 +70,7 @@ const OPTIONS: Properties = {
 export class Cluster {
   readonly site: Site
   readonly target: Target
-  #smallDisk: SmallDisk | null = null
+  readonly #smallDisks = new Map<number, SmallDisk | null>()
 
   private constructor(target: Target) {
     this.site = new Site(target.script)
@@ -85,12 +85,12 @@ export class Cluster {
     context.defer(async () => {
       for (const { id, output } of site.nodes) writeFileSync(logPath(`damage-${name}-${id}`), output)
       await site.kill()
-      cluster.#smallDisk?.unmount()
+      for (const disk of cluster.#smallDisks.values()) disk?.unmount()
       // Remove asynchronously. On a busy disk, blocking here would make the checks of another cluster time out.
       await rm(site.folder, { recursive: true, force: true })
     })
     await site.install(nodeCount, { ...OPTIONS, ...options })
-    if (plan.hasSmallDisk) cluster.#smallDisk = SmallDisk.mount(site.node(VICTIM).data)
+    for (const id of plan.smallDisks ?? []) cluster.#smallDisks.set(id, SmallDisk.mount(site.node(id).data))
     for (const [id, intervalMs] of Object.entries(target.hasScrubber ? scrubIntervals : {})) {
       // Raise the scrub rate. At the default, a pass over a thousand small segments would take over half a minute.
       const rate = { 'log.scrub.interval.ms': String(intervalMs), 'log.scrub.bytes.per.second': '1000000000' }
@@ -152,24 +152,26 @@ export class Cluster {
   }
 
   /**
-   * Shrinks the victim's disk until only `bytes` are free, and runs `body`. Throws if the disk runs full meanwhile.
-   * Without a small disk, `body` runs all the same, and the returned remark says so.
+   * Shrinks the disks of these nodes until only `bytes` are free, and runs `body`. Throws if a disk runs full.
+   * Without small disks, `body` runs all the same, and the returned remark says so.
    */
-  async withFreeSpace(bytes: number, body: () => Promise<void>): Promise<string> {
-    const node = this.site.node(VICTIM)
-    const known = node.output.length
+  async withFreeSpace(ids: readonly number[], bytes: number, body: () => Promise<void>): Promise<string> {
+    const nodes = ids.map(id => this.site.node(id))
+    const disks = ids.flatMap(id => this.#smallDisks.get(id) ?? [])
+    const known = nodes.map(({ output }) => output.length)
     const freeKib = Math.ceil(bytes / 1024)
-    this.#smallDisk?.fill(freeKib)
+    for (const disk of disks) disk.fill(freeKib)
     try {
       await body()
-      assert(node.isRunning, 'the node has ended')
+      for (const { id, isRunning } of nodes) assert(isRunning, `node ${id} has ended`)
     } finally {
-      this.#smallDisk?.free()
-      if (!node.isRunning) await this.site.start(VICTIM)
+      for (const disk of disks) disk.free()
+      await Promise.all(nodes.filter(node => !node.isRunning).map(({ id }) => this.site.start(id)))
       // A full disk explains any other failure, so this error replaces that of `body`.
-      assert(!node.output.includes('ENOSPC', known), 'the node has filled its disk')
+      const full = nodes.find(({ output }, at) => output.includes('ENOSPC', known[at]))
+      assert(full === undefined, `node ${full?.id} has filled its disk`)
     }
-    return this.#smallDisk === null ? 'with unlimited space, because mounting a disk needs root' : `${freeKib} KiB free`
+    return disks.length === 0 ? 'with unlimited space, because mounting a disk needs root' : `${freeKib} KiB free`
   }
 
   /** Returns the metadata of the only partition of each named topic. If `names` is null, it describes all topics. */

@@ -4,12 +4,11 @@ import { MATCH, number, text, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { projectDirectory } from '../broker.js'
 import { installCommit } from '../lifecycle/earlier-version.js'
-import type { Properties } from '../mistakes/site.js'
 import { installPrograms } from '../mixed/programs.js'
-import { QUICK_COMPACTION, QUICK_EXPIRY, returnLate } from './away.js'
+import { QUICK_CLEANER, QUICK_COMPACTION, QUICK_EXPIRY, returnLate } from './away.js'
 import { OFFSETS, TRANSACTIONS } from './client.js'
 import { jumpAhead, startAhead } from './clock.js'
-import { Cluster, HEALTHY, type Target, VICTIM } from './cluster.js'
+import { Cluster, HEALTHY, IDS, type Plan, type Target, VICTIM } from './cluster.js'
 import { damageFiles } from './files.js'
 import { joinDamagedController } from './metadata.js'
 import { addReplicaAfterCompaction, reportOnly } from './restraint.js'
@@ -40,7 +39,8 @@ interface NodeScenario {
   readonly isLong?: boolean
 }
 
-const NO_HOLD = { 'log.cleaner.tombstone.hold.ms': '0' }
+const NODE_PLAN: Plan = { options: { ...QUICK_EXPIRY, 'log.cleaner.tombstone.hold.ms': '0' }, smallDisks: [VICTIM] }
+const HARM_PLAN: Plan = { options: QUICK_CLEANER, smallDisks: IDS }
 
 const NODE_SCENARIOS: readonly NodeScenario[] = [
   { name: 'a replica of compacted topics returns after its tombstones and markers are gone', run: returnLate },
@@ -68,7 +68,7 @@ const HARM_SCENARIOS: readonly NodeScenario[] = [
     isLong: true,
   },
   { name: 'old segments are deleted from a full disk', run: deleteOnOneNode },
-  { name: 'different numbers of old segments are deleted on all nodes', run: deleteOnAllNodes },
+  { name: 'different numbers of old segments are deleted from three full disks', run: deleteOnAllNodes },
 ]
 
 const PARTS: Readonly<Record<string, Part>> = {
@@ -76,9 +76,12 @@ const PARTS: Readonly<Record<string, Part>> = {
   tiered: { about: 'lost producer snapshots of transactions that began in the object store', run: damageTiered },
   node: {
     about: 'a long absence, a wrong clock and a damaged metadata log',
-    run: inOneCluster('node', NODE_SCENARIOS, NO_HOLD),
+    run: inOneCluster('node', NODE_SCENARIOS, NODE_PLAN),
   },
-  harm: { about: 'a repair must not fill a disk, or act without need', run: inOneCluster('harm', HARM_SCENARIOS) },
+  harm: {
+    about: 'a repair must not fill a disk, or act without need',
+    run: inOneCluster('harm', HARM_SCENARIOS, HARM_PLAN),
+  },
   single: { about: 'a single node with deleted segments, or from an inconsistent copy', run: damageSingleNode },
   partitions: {
     about: 'each file of a partition with each damage; prints a table',
@@ -116,13 +119,12 @@ reach consumers. The checks parse the files themselves.`,
   },
 })
 
-function inOneCluster(clusterName: string, scenarios: readonly NodeScenario[], options: Properties = {}): Part['run'] {
+function inOneCluster(clusterName: string, scenarios: readonly NodeScenario[], plan: Plan): Part['run'] {
   return async (context, target, isLong) => {
     const chosen = scenarios
       .filter(one => one.name.includes(context.match) && (isLong || !one.isLong))
       .filter(({ needsOttla }) => target.kafka === null || !needsOttla)
     if (chosen.length === 0) return
-    const plan = { options: { ...QUICK_EXPIRY, ...options }, hasSmallDisk: true }
     const cluster = await Cluster.start(context, clusterName, target, plan)
     await cluster.createTopics([OFFSETS], HEALTHY, QUICK_COMPACTION)
     await cluster.createTopics([TRANSACTIONS], HEALTHY, { 'cleanup.policy': 'compact' })

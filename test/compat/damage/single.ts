@@ -15,10 +15,12 @@ const MANIFEST = 'integrity-checkpoint'
 const GROUP = 'billing'
 const COMMITTED_OFFSET = 123
 const DAY_MS = 86_400_000
+const POSTPONED = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': 0, 'min.compaction.lag.ms': DAY_MS }
 
 /** A slow copy of a running node, during which a compaction has ended. */
 interface Copy {
   readonly name: string
+  readonly isLong?: boolean
   /** Chooses the files of a partition that were copied before the compaction. */
   readonly oldFiles: (folder: string) => string[]
 }
@@ -26,20 +28,28 @@ interface Copy {
 const COPIES: readonly Copy[] = [
   { name: 'a copy has a manifest that is older than its segments', oldFiles: folder => [join(folder, MANIFEST)] },
   { name: 'a copy has a manifest that is newer than its segments', oldFiles: folder => segmentFiles(folder, Infinity) },
-  { name: 'a copy has segments from before and after a compaction', oldFiles: folder => segmentFiles(folder, 2) },
+  {
+    name: 'a copy has segments from before and after a compaction',
+    oldFiles: folder => segmentFiles(folder, 2),
+    isLong: true,
+  },
 ]
-const OLDEST_DELETED = 'the oldest segments of a single node are deleted'
+const SCENARIOS = [
+  { name: 'the oldest segments of a single node are deleted', run: deleteOldest },
+  { name: 'a copy has a merged segment, and the segments that it has replaced', run: restoreReplaced, isLong: true },
+]
 
-export async function damageSingleNode(context: SuiteContext, target: Target): Promise<void> {
-  const copies = COPIES.filter(({ name }) => name.includes(context.match))
-  if (copies.length === 0 && !OLDEST_DELETED.includes(context.match)) return
+export async function damageSingleNode(context: SuiteContext, target: Target, isLong: boolean): Promise<void> {
+  const isChosen = (one: Pick<Copy, 'name' | 'isLong'>) => one.name.includes(context.match) && (isLong || !one.isLong)
+  const [copies, scenarios] = [COPIES.filter(isChosen), SCENARIOS.filter(isChosen)]
+  if (copies.length + scenarios.length === 0) return
   const options = { 'log.cleaner.backoff.ms': '100', 'log.flush.offset.checkpoint.interval.ms': '250' }
   const cluster = await Cluster.start(context, 'single', target, { options, nodeCount: 1 })
   if (copies.length > 0) {
     const table = await copyAroundCompaction(cluster)
     for (const copy of copies) await check(context, copy.name, () => startFromCopy(table, copy))
   }
-  await check(context, OLDEST_DELETED, () => deleteOldest(cluster))
+  for (const { name, run } of scenarios) await check(context, name, () => run(cluster))
 }
 
 /** Returns the logs and indexes of the first `count` segments. */
@@ -52,9 +62,8 @@ function segmentFiles(folder: string, count: number): string[] {
 async function copyAroundCompaction(cluster: Cluster): Promise<Table> {
   const { site } = cluster
   const table = new Table(cluster, 'accounts')
-  const postponed = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': 0, 'min.compaction.lag.ms': DAY_MS }
-  await cluster.createTopics([table.topic], VICTIM, { ...postponed, ...SMALL_SEGMENTS })
-  await cluster.createTopics([OFFSETS], VICTIM, { ...postponed, 'internal.segment.bytes': 1024 })
+  await cluster.createTopics([table.topic], VICTIM, { ...POSTPONED, ...SMALL_SEGMENTS })
+  await cluster.createTopics([OFFSETS], VICTIM, { ...POSTPONED, 'internal.segment.bytes': 1024 })
   await table.churn(2000)
   await commitOffset(cluster, GROUP, table.topic, COMMITTED_OFFSET)
   for (let offset = 0; offset < 40; offset++) {
@@ -111,6 +120,26 @@ async function startFromCopy(table: Table, { oldFiles }: Copy): Promise<void> {
   await untilAllPass(cluster, checks)
   assert.notDeepEqual(filesContaining(cluster.folder(OFFSETS), GROUP), [], 'the committed offset is not on the disk')
   await commitOffset(cluster, GROUP, table.topic, COMMITTED_OFFSET + 1)
+}
+
+/** A second run of rsync without `--delete` leaves such a copy. */
+async function restoreReplaced(cluster: Cluster): Promise<void> {
+  const { site } = cluster
+  const table = new Table(cluster, 'merged')
+  const { topic } = table
+  const [folder, before] = [cluster.folder(topic), join(site.folder, 'before', topic)]
+  await cluster.createTopics([topic], VICTIM, { ...POSTPONED, ...SMALL_SEGMENTS })
+  await table.churn(2000)
+  await cluster.eventually(() => cpSync(folder, before, { recursive: true }))
+  await cluster.configure(topic, { 'min.compaction.lag.ms': 0, 'internal.segment.bytes': 1_000_000 })
+  await cluster.eventually(() => assert.equal(readSegments(folder).length, 2))
+  await untilListed(cluster, folder)
+  await cluster.whileStopped([VICTIM], () => cpSync(before, folder, { recursive: true, force: false }))
+
+  const read = async () => table.compare(await consume(site.node(VICTIM).address, topic))
+  await cluster.eventually(read)
+  await site.ottla(`cluster scrub --topic ${topic}`)
+  await cluster.eventually(read)
 }
 
 async function deleteOldest(cluster: Cluster): Promise<void> {

@@ -3,15 +3,17 @@ import assert from 'node:assert/strict'
 import { QUICK_COMPACTION } from './away.js'
 import { consume, leaderAddress, untilRetentionCheck } from './client.js'
 import { type Cluster, HEALTHY, IDS, OTHERS, VICTIM } from './cluster.js'
-import { filesContaining, filesOf, logBytes } from './disk.js'
+import { filesContaining, filesOf } from './disk.js'
 import { deleteOldestSegments, flipBitNear } from './faults.js'
 import { Ledger } from './ledger.js'
 import { Table } from './table.js'
 
-/** Each log has about 6 MB, in 15 segments. */
-const RECORDS = 600
+/** Each log has about 2.4 MB, in 6 segments. */
+const RECORDS = 240
 const VALUE_BYTES = 10_000
 const SEGMENTS = { 'internal.segment.bytes': 500_000 }
+/** Room for two segments, but not for three. */
+const FREED_BYTES = 1_100_000
 const DELETED_KEY = 'deleted'
 
 /** A follower is away for longer than `delete.retention.ms`. The others keep the tombstone until it is back. */
@@ -51,7 +53,7 @@ export async function flipAfterPurge(cluster: Cluster, leader: number): Promise<
   await table.write([[DELETED_KEY, null]])
   await untilPurged(table, IDS)
   return atSixtyPercent(table, async () => {
-    await cluster.eventually(() => flipBitNear(filesOf(cluster.folder(table.topic), '.log')[3]!, 'amount', 0, 0x01))
+    await cluster.eventually(() => flipBitNear(filesOf(cluster.folder(table.topic), '.log')[2]!, 'amount', 0, 0x01))
     await cluster.site.attempt(`cluster scrub --topic ${table.topic} --timeout 10s`)
     await table.untilIntact()
   })
@@ -60,7 +62,7 @@ export async function flipAfterPurge(cluster: Cluster, leader: number): Promise<
 /** The victim's disk is full, and its operator makes room by deleting segments that the other replicas still have. */
 export async function deleteOnOneNode(cluster: Cluster): Promise<string> {
   const ledger = await createLedger(cluster, 'full-on-one')
-  const remark = await deleteFromFullDisk(ledger, { [VICTIM]: 8 })
+  const remark = await deleteFromFullDisk(ledger, { [VICTIM]: 4 })
   await ledger.untilIntact()
   return remark
 }
@@ -68,21 +70,20 @@ export async function deleteOnOneNode(cluster: Cluster): Promise<string> {
 /** The same on all nodes. Node 2 keeps the most records, and all of these must survive. */
 export async function deleteOnAllNodes(cluster: Cluster): Promise<string> {
   const ledger = await createLedger(cluster, 'full-on-all')
-  const remark = await deleteFromFullDisk(ledger, { 1: 10, 2: 2, 3: 5 })
+  const remark = await deleteFromFullDisk(ledger, { 1: 5, 2: 1, 3: 4 })
   await ledger.untilIntact()
   return remark
 }
 
-/** Deletes the given number of segments on each node. Clients must be served while the victim is short of space. */
+/** Deletes the given number of segments on each node. Clients must be served while these nodes are short of space. */
 async function deleteFromFullDisk(ledger: Ledger, counts: Readonly<Record<number, number>>): Promise<string> {
   const { cluster, topic } = ledger
   const ids = Object.keys(counts).map(Number)
   await cluster.site.stop(...ids)
-  const bytesBefore = logBytes(ledger.folder)
   ledger.deletedCount = Math.min(...IDS.map(id => deleteOldestSegments(cluster.folder(topic, id), counts[id] ?? 0)))
 
   // New records have taken some of the freed space, so not all deleted segments fit again.
-  return cluster.withFreeSpace((bytesBefore - logBytes(ledger.folder)) * 0.7, async () => {
+  return cluster.withFreeSpace(ids, FREED_BYTES, async () => {
     await cluster.site.start(...ids)
     await cluster.site.attempt(`cluster scrub --topic ${topic} --timeout 10s`)
     await ledger.write(20)
@@ -114,7 +115,7 @@ async function createTable(cluster: Cluster, topic: string, leader = HEALTHY): P
 
 /** Runs `body` while the log takes 60 % of the space that the victim's other files leave. */
 function atSixtyPercent({ cluster }: Table, body: () => Promise<void>): Promise<string> {
-  return cluster.withFreeSpace((RECORDS * VALUE_BYTES * 40) / 60, body)
+  return cluster.withFreeSpace([VICTIM], (RECORDS * VALUE_BYTES * 40) / 60, body)
 }
 
 /** Waits until the other nodes have compacted once more. */
