@@ -73,7 +73,7 @@ export class CompactionWriter {
     const segment = this.segment
     const { disk } = segment
     this.write()
-    segment.seal()
+    segment.indexes.seal()
     segment.recorded = { size: segment.size, maxTimestamp: segment.maxTimestamp, digest: this.#digest }
     for (const suffix of [logSuffix, indexSuffix, timeIndexSuffix])
       disk.setModifiedTime(segment.pathOf(suffix), modifiedMs)

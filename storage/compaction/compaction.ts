@@ -440,7 +440,7 @@ interface Source {
 }
 
 function measureSource(segment: Segment): Source {
-  return { segment, indexBytes: segment.offsetIndex.count * 8, timeIndexBytes: segment.timeIndex.count * 12 }
+  return { segment, indexBytes: segment.indexes.offsets.count * 8, timeIndexBytes: segment.indexes.times.count * 12 }
 }
 
 /**

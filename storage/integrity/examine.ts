@@ -170,7 +170,7 @@ async function checkDerived(
 ): Promise<readonly Damage[]> {
   const { segment } = reading
   const wrong = indexes.findWrong(files.indexBytes)
-  if (wrong !== null) await reading.attempt(() => segment.rebuildOffLoop(wrong))
+  if (wrong !== null) await reading.attempt(() => segment.indexes.rebuildOffLoop(wrong))
   // Report the rebuild only for a segment that we wrote or examined before. Older versions of Kafka write different
   // index entries, which are no sign of damage.
   const isOurs = segment.baseOffset >= reading.state.integrity.gapsBelow || segment.recorded?.digest != null

@@ -19,15 +19,15 @@ export class IndexCheck {
 
   /** Reads both indexes. An index that cannot be read counts as wrong. */
   static async read(reading: SegmentReading): Promise<IndexCheck> {
-    const readAll = async (name: 'offsetIndex' | 'timeIndex'): Promise<Buffer | null> => {
+    const readAll = async (name: 'offsets' | 'times'): Promise<Buffer | null> => {
       const found = await reading.lookUp(() => {
-        const { file } = reading.segment[name]
+        const { file } = reading.segment.indexes[name]
         return { bytes: file.count * file.entryBytes, content: reading.attempt(() => file.readAll()) }
       })
       const content = (await found?.content) ?? null
       return content?.length === found?.bytes ? content : null
     }
-    return new IndexCheck(reading, await readAll('offsetIndex'), await readAll('timeIndex'))
+    return new IndexCheck(reading, await readAll('offsets'), await readAll('times'))
   }
 
   private constructor(reading: SegmentReading, offsets: Buffer | null, times: Buffer | null) {

@@ -145,7 +145,7 @@ export class Appender {
     // Sync any truncation first. Otherwise a power failure could bring the truncated batches back.
     old.syncTruncation()
     if (old.isWide(nextOffset)) old.syncNow()
-    old.seal()
+    old.indexes.seal()
     this.#state.snapshots.take(nextOffset)
   }
 
@@ -291,8 +291,8 @@ export class Appender {
     if (
       size <= config.segmentBytes - bytes &&
       segment.canHold(lastOffset) &&
-      !segment.offsetIndex.isFull(config.segmentIndexBytes) &&
-      !segment.timeIndex.isFull(config.segmentIndexBytes) &&
+      !segment.indexes.offsets.isFull(config.segmentIndexBytes) &&
+      !segment.indexes.times.isFull(config.segmentIndexBytes) &&
       (size === 0 || this.#waited(segment, timestamp, nowMs) <= segmentMsMax(config) - computeJitterMs(state, segment))
     ) {
       return

@@ -70,8 +70,7 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     } else producers = null
 
     if (unindexed.has(segment)) {
-      const end = yield* segment.rebuildIndexes(state.config.indexIntervalBytes)
-      segment.seal()
+      const end = yield* segment.indexes.rebuild(state.config.indexIntervalBytes)
       notes.push(`Rebuilt the missing indexes of ${segment.pathOf(logSuffix)}`)
       if (end < segment.size) notes.push(segment.damaged(end).message)
     }

@@ -351,7 +351,7 @@ function* openSegments(
     const size = Math.max(0, environment.disk.fileSize(`${place.path}/${offsetName(baseOffset)}${logSuffix}`))
     const segment = new Segment({ environment, place, baseOffset, size, createdMs, hasAbortedIndex })
     // Create missing indexes of an empty segment. Kafka starts recovery if they are missing.
-    if (size === 0 && !(hasIndex && hasTimeIndex)) segment.seal()
+    if (size === 0 && !(hasIndex && hasTimeIndex)) segment.indexes.seal()
     segments.push(segment)
   }
   return segments

@@ -622,7 +622,7 @@ export class PartitionLog {
     if (state.isModified || state.environment.failure !== null) {
       state.environment.guarded(`closing ${state.place.path}`, () => {
         if (state.active.needsRewrite) return
-        state.active.seal()
+        state.active.indexes.seal()
         state.snapshots.take(state.logEndOffset)
       })
       await this.#syncer.sync()

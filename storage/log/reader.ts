@@ -51,7 +51,7 @@ export class LogReader {
     const found =
       segment.size <= INDEX_SLACK_BYTES
         ? 0
-        : (this.#knownBatch(segment, offset)?.position ?? segment.offsetIndex.lookup(offset))
+        : (this.#knownBatch(segment, offset)?.position ?? segment.indexes.offsets.lookup(offset))
     // Keep the position within the segment, because only `locate` checks and repairs an index.
     const position = Math.max(0, Math.min(found, segment.size))
     into.segment = segment
@@ -166,7 +166,7 @@ export class LogReader {
     // A fetch uses this bound to select its aborted transactions. If a damaged index made the bound too low, consumers
     // would see aborted records as committed.
     const mustBeRight = abortedCheckpoint.hasAborted
-    const known = segment!.offsetBehind(position + length, mustBeRight)
+    const known = segment!.indexes.offsetBehind(position + length, mustBeRight)
     if (known !== -1) return known
     return segments[this.#state.segmentIndexOf(firstBatchOffset) + 1]?.baseOffset ?? logEndOffset
   }

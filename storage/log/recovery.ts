@@ -125,7 +125,7 @@ export class LogRecovery {
         truncated = this.#cut(at, damage)
         break
       }
-      if (index < state.segments.length - 1 && !segment.needsRewrite) segment.seal()
+      if (index < state.segments.length - 1 && !segment.needsRewrite) segment.indexes.seal()
     }
     this.#undoJump(previousEnd)
     if (state.segments.slice(firstUnsynced).some(segment => segment.hasAbortedIndex))
@@ -294,7 +294,8 @@ export class LogRecovery {
 
   /** Returns the position of the first batch to check. Cuts the indexes and the log end offset back to that batch. */
   #startIn(segment: Segment, isFirst: boolean): number {
-    const position = isFirst && segment.size > 0 ? this.#trustedPosition(segment) : this.#resetIndexes(segment)
+    const position = isFirst && segment.size > 0 ? this.#trustedPosition(segment) : 0
+    if (position === 0) segment.indexes.clear()
     // Keep the log end offset at or above the segment's base offset, even if the header at `position` is corrupt.
     const offset = position > 0 ? this.#baseOffsetAtFile(segment, position) : 0
     this.#state.logEndOffset = Math.max(segment.baseOffset, offset)
@@ -306,9 +307,9 @@ export class LogRecovery {
     const state = this.#state
     const { endOffset } = point
     const [, position] = point.segments.at(-1)!
-    segment.offsetIndex.file.truncate(segment.offsetIndex.countValid(endOffset, position))
-    segment.timeIndex.file.truncate(segment.timeIndex.countValid(endOffset))
-    segment.setTimestamps(...point.maxTimestamp, 0)
+    segment.indexes.offsets.file.truncate(segment.indexes.offsets.countValid(endOffset, position))
+    segment.indexes.times.file.truncate(segment.indexes.times.countValid(endOffset))
+    segment.indexes.setTimestamps(...point.maxTimestamp, 0)
     this.#producers = ProducerState.restore(point.producers, endOffset)
 
     // The epoch file can be trusted only below the recovery point. The resume point supplies the later epochs.
@@ -482,7 +483,7 @@ export class LogRecovery {
 
   /** Returns the position where recovery starts: the last indexed batch below the recovery point, or 0. */
   #trustedPosition(segment: Segment): number {
-    const index = segment.offsetIndex
+    const index = segment.indexes.offsets
     index.file.truncate(index.countValid(this.#recoveryPoint, segment.size))
     for (let slot = index.count - 1; slot >= 0; slot--) {
       const position = index.positionAt(slot)
@@ -492,17 +493,10 @@ export class LogRecovery {
       if (!isValid || lastOffsetAt(header, 0) !== indexedOffset) continue
       // Remove this index entry too, because the scan starts at this batch and rebuilds the index from there.
       index.file.truncate(slot)
-      segment.timeIndex.file.truncate(segment.timeIndex.countValid(indexedOffset))
-      segment.rescanMaxTimestamp(position)
+      segment.indexes.times.file.truncate(segment.indexes.times.countValid(indexedOffset))
+      segment.indexes.rescanMaxTimestamp(position)
       return position
     }
-    return this.#resetIndexes(segment)
-  }
-
-  #resetIndexes(segment: Segment): number {
-    segment.offsetIndex.file.truncate(0)
-    segment.timeIndex.file.truncate(0)
-    segment.setTimestamps(-1, segment.baseOffset, 0)
     return 0
   }
 

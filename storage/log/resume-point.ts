@@ -41,14 +41,14 @@ export function takeResumePoint(state: LogState, recent: RecentBatches): ResumeP
   const slot = recent.slotOf(logEndOffset - 1)
   if (slot < 0 || !state.areProducersLoaded || state.segments.some(isDamaged)) return null
 
-  for (const { file } of [active.offsetIndex, active.timeIndex]) if (file.pendingCount > 0) file.flush()
+  for (const { file } of [active.indexes.offsets, active.indexes.times]) if (file.pendingCount > 0) file.flush()
   const unsynced = state.segments.slice(firstUnsyncedIndex(state, state.checkpointedRecoveryPoint))
   return {
     topicId: state.folder.topicId,
     endOffset: logEndOffset,
     segments: unsynced.map(segment => [segment.baseOffset, segment.size, segment.abortedDigest]),
     lastPosition: recent.positionAt(slot),
-    maxTimestamp: [active.maxTimestamp, active.maxTimestampOffset],
+    maxTimestamp: [active.maxTimestamp, active.indexes.maxTimestampOffset],
     epochs: state.epochs.entries(),
     producers: state.producers.dump(),
   }

@@ -145,13 +145,13 @@ async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promi
   const read = async (): Promise<IndexFiles> => {
     const hasAborted = await source.lookUp(() => {
       // Load these values now. Loading `maxTimestamp` also checks the last index entries against the batches.
-      void [segment.maxTimestamp, segment.offsetIndex.count, segment.timeIndex.count]
+      void [segment.maxTimestamp, segment.indexes.offsets.count, segment.indexes.times.count]
       return segment.hasAbortedIndex && segment.aborted.size + segment.aborted.digest.count > 0
     })
     const [offsetIndex, timeIndex, transactionIndex] = await source.run(() =>
       Promise.all([
-        segment.offsetIndex.file.readAll(),
-        segment.timeIndex.file.readAll(),
+        segment.indexes.offsets.file.readAll(),
+        segment.indexes.times.file.readAll(),
         hasAborted ? segment.aborted.readAll() : null,
       ]),
     )
@@ -159,7 +159,7 @@ async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promi
   }
   const files = await read()
   if (areValid(files, nextOffset - segment.baseOffset, segment.size)) return files
-  await source.run(() => segment.rebuildOffLoop(indexSuffix))
+  await source.run(() => segment.indexes.rebuildOffLoop(indexSuffix))
   return read()
 }
 

@@ -27,10 +27,11 @@ export function offsetForTime(
     const startIn = (segment: Segment): number => {
       if (segment.isRemoved || state.isClosed || segment.largestTimestamp < timestamp) return -1
       if (segment.needsRewrite) throw knownDamage(segment.damage[0]!)
-      return segment.positionForTime(timestamp, logStartOffset)
+      return segment.indexes.positionForTime(timestamp, logStartOffset)
     }
     for (const segment of [...state.segments]) {
-      if (segment.isKnownOlderThan(timestamp)) continue
+      const known = segment.indexes.knownMaxTimestamp ?? -1
+      if (known >= 0 && known < timestamp) continue
       const from = await state.environment.io.read(() => startIn(segment))
       if (from === -1) continue
       const result = await findRecord(state, segment, from, isBatch, wanted, runJob)
@@ -54,7 +55,7 @@ export function offsetOfMaxTimestamp(state: LogState, runJob?: RunBatchJob): Pro
       greatest = timestamp
     }
     const isGone = (): boolean => latest.isRemoved || state.isClosed
-    const from = await io.read(() => (isGone() ? -1 : latest.positionBefore(latest.maxTimestampOffset)))
+    const from = await io.read(() => (isGone() ? -1 : latest.positionBefore(latest.indexes.maxTimestampOffset)))
     const isBatch = (buffer: Buffer, at: number) => maxTimestampAt(buffer, at) === greatest
     const wanted = { timestamp: greatest, isExact: true, offsetMin: -Infinity }
     return from === -1 ? null : findRecord(state, latest, from, isBatch, wanted, runJob)

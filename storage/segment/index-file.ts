@@ -77,6 +77,16 @@ export class IndexFile {
     return readInt64(this.#pageOf(index), (index - this.pageStart) * this.entryBytes + field)
   }
 
+  /** Counts the entries whose ascending `field` is at most `value`, by binary search between `low` and `high`. */
+  countAtMost(field: number, bits: 32 | 64, value: number, low = 0, high = this.count): number {
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((bits === 32 ? this.int32(middle, field) : this.int64(middle, field)) <= value) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
   /** Returns the page that holds entry `index`, valid until the next call. Sets `pageStart` and `pageEnd`. */
   #pageOf(index: number): Buffer {
     const number = Math.floor(index / this.#pageEntries)

@@ -57,12 +57,7 @@ export class OffsetIndex {
       if (file.int32(pageStart, 0) <= relative) low = pageStart + 1
       if (file.int32(pageEnd - 1, 0) > relative) high = pageEnd - 1
     }
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (file.int32(middle, 0) <= relative) low = middle + 1
-      else high = middle
-    }
-    return low - 1
+    return file.countAtMost(0, 32, relative, low, high) - 1
   }
 
   /** Returns the file position from which to scan for `offset`. It is at or before the batch with that offset. */
@@ -73,14 +68,7 @@ export class OffsetIndex {
 
   /** The index of the first entry at or after the file `position`; `count` if there is none. */
   slotBehind(position: number): number {
-    let low = 0
-    let high = this.file.count
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.positionAt(middle) < position) low = middle + 1
-      else high = middle
-    }
-    return low
+    return this.file.countAtMost(4, 32, position - 1)
   }
 
   /** Removes the entries of batches whose last offset is at least `offset`. */
@@ -88,21 +76,16 @@ export class OffsetIndex {
     this.file.truncate(this.slotOf(offset - 1) + 1)
   }
 
-  /** Counts the valid entries at the start of the index: offsets and positions must ascend and lie in the segment. */
+  /** Counts the valid entries at the start. Offsets and positions must ascend and lie in the segment. */
   countValid(endOffset: number, sizeInBytes: number): number {
-    const file = this.file
-    const relativeEnd = endOffset - this.#baseOffset
-    let lastRelative = -1
-    let lastPosition = 0
-    const count = file.count
-    for (let index = 0; index < count; index++) {
-      const relative = file.int32(index, 0)
-      const position = file.int32(index, 4)
-      if (relative <= lastRelative || position <= lastPosition) return index
-      if (relative >= relativeEnd || position >= sizeInBytes) return index
-      lastRelative = relative
+    for (let slot = 0, lastOffset = this.#baseOffset - 1, lastPosition = 0; slot < this.count; slot++) {
+      const offset = this.offsetAt(slot)
+      const position = this.positionAt(slot)
+      const ascends = offset > lastOffset && position > lastPosition
+      if (!ascends || offset >= endOffset || position >= sizeInBytes) return slot
+      lastOffset = offset
       lastPosition = position
     }
-    return count
+    return this.count
   }
 }

@@ -1,8 +1,6 @@
-import { runToEnd } from '../control-flow.js'
-import { ColdRead } from '../directory-io.js'
 import { type Disk, type File, isMissing } from '../disk.js'
 import { deletedSuffix, indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
-import { type Damage, DamageError, NO_DAMAGE, wholeDamage } from '../integrity/damage.js'
+import { type Damage, DamageError, NO_DAMAGE } from '../integrity/damage.js'
 import type { RecordedSegment } from '../integrity/record-format.js'
 import type { LogEnvironment } from '../log/log-environment.js'
 import { LogError } from '../log/log-error.js'
@@ -10,13 +8,10 @@ import type { AbortedTransaction } from '../log/log-types.js'
 import { movedError } from '../system/path-steps.js'
 import { type AbortedDigest, AbortedIndex, NO_ABORTS } from './aborted-index.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from './any-batch.js'
-import { HeaderCursor } from './header-cursor.js'
-import { type ScannedBatch, scanHeaders } from './header-scan.js'
-import { IndexDraft } from './index-draft.js'
+import type { HeaderCursor } from './header-cursor.js'
 import type { IndexOwner } from './index-file.js'
 import type { IndexPageCache } from './index-page-cache.js'
-import { OffsetIndex } from './offset-index.js'
-import { TimeIndex } from './time-index.js'
+import { SparseIndexes } from './sparse-indexes.js'
 
 /** The folder of a partition, which may be renamed. */
 export interface LogPlace {
@@ -46,16 +41,6 @@ export interface FoundBatch {
 export const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 /** A segment that spans more offsets than this is wide. It takes gaps to get there. */
 const NARROW_OFFSETS_MAX = 2 ** 30 - 1
-/** The index interval for rebuilding an index when the options of the topic are not known. */
-const DEFAULT_INDEX_INTERVAL_BYTES = 4096
-/** How many bytes are read at a time while an index is rebuilt. */
-const REBUILD_BYTES = 64 * 1024
-/** An index rebuild yields after scanning this many bytes. */
-const REBUILD_STEP_BYTES = 4 * 1024 * 1024
-/**
- * If a batch begins more than this many bytes after the offset index's last entry, the index must have lost entries.
- */
-const UNINDEXED_BYTES_MAX = 4 * 1024 * 1024
 
 /**
  * One segment: a log file and its indexes. Files are opened on demand, so an idle segment holds no descriptors.
@@ -63,8 +48,6 @@ const UNINDEXED_BYTES_MAX = 4 * 1024 * 1024
  * After a truncation or a compaction, a new segment can have the same base offset and thus the same file names,
  * including the `.deleted` names. So `giveUpFiles` must be called before a segment's files are removed or replaced. It
  * keeps the old segment from opening the new segment's files.
- *
- * The offset and time indexes have no checksums, so an entry is compared with its batch before it is relied on.
  */
 export class Segment implements IndexOwner {
   readonly baseOffset: number
@@ -92,23 +75,13 @@ export class Segment implements IndexOwner {
   #suffix: string
   #hasFiles = true
   #file: File | null = null
-  #offsetIndex: OffsetIndex | null = null
-  #timeIndex: TimeIndex | null = null
+  #indexes: SparseIndexes | null = null
   #abortedIndex: AbortedIndex | null = null
   #hasAbortedIndex: boolean
-  #bytesSinceIndexEntry = 0
   #truncations = 0
-  #rebuilding: Promise<void> | null = null
   /** Whether a truncation still needs a sync. Until then, a power failure can bring the truncated bytes back. */
   #isTruncationUnsynced = false
-  /** The greatest timestamp of the batches; NaN until it is loaded. */
-  #maxTimestamp = Number.NaN
-  #maxTimestampOffset = -1
   #firstTimestamp = Number.NaN
-  /** Whether the last index entries can be trusted: this process wrote them, or has checked them against the log. */
-  #areEndsChecked: boolean
-  /** Whether this process has written all entries of the offset index. */
-  #isIndexOwn: boolean
 
   constructor(options: SegmentOptions) {
     this.#environment = options.environment
@@ -119,8 +92,6 @@ export class Segment implements IndexOwner {
     this.createdMs = options.createdMs
     this.#hasAbortedIndex = options.hasAbortedIndex
     this.#suffix = options.suffix ?? ''
-    this.#areEndsChecked = options.size === 0
-    this.#isIndexOwn = options.size === 0
   }
 
   get disk(): Disk {
@@ -135,12 +106,8 @@ export class Segment implements IndexOwner {
     return (this.#file ??= this.disk.open(this.pathOf(logSuffix)))
   }
 
-  get offsetIndex(): OffsetIndex {
-    return (this.#offsetIndex ??= new OffsetIndex(this, this.baseOffset))
-  }
-
-  get timeIndex(): TimeIndex {
-    return (this.#timeIndex ??= new TimeIndex(this, this.baseOffset))
+  get indexes(): SparseIndexes {
+    return (this.#indexes ??= new SparseIndexes(this, this.#environment))
   }
 
   /** Returns a segment file's path. After `giveUpFiles`, throws ENOENT, as another segment may reuse the path. */
@@ -154,11 +121,8 @@ export class Segment implements IndexOwner {
   createFiles(): void {
     this.#file = this.disk.open(this.pathOf(logSuffix), { create: true })
     if (this.#file.size > 0) this.#file.truncate(0)
-    this.offsetIndex.file.truncate(0)
-    this.timeIndex.file.truncate(0)
-    this.offsetIndex.file.flush()
-    this.timeIndex.file.flush()
-    this.#maxTimestamp = -1
+    this.indexes.clear()
+    this.indexes.seal()
   }
 
   /** Creates the files of an empty segment again, after another program has removed them. */
@@ -179,22 +143,23 @@ export class Segment implements IndexOwner {
    * values in memory, without reading the disk. Call this only for a closed segment.
    */
   record(): RecordedSegment {
-    const isKnown = this.damage.length === 0 && !Number.isNaN(this.#maxTimestamp)
-    return (this.recorded ??= { size: this.size, maxTimestamp: isKnown ? this.#maxTimestamp : null, digest: null })
+    const maxTimestamp = this.damage.length === 0 ? (this.#indexes?.knownMaxTimestamp ?? null) : null
+    return (this.recorded ??= { size: this.size, maxTimestamp, digest: null })
   }
 
   /** Loads the sizes and timestamps that an append needs. Can be repeated after a ColdRead. */
   loadEnds(): void {
-    void [this.file.size, this.offsetIndex.count, this.timeIndex.lastTimestamp, this.maxTimestamp, this.firstTimestamp]
+    const { offsets, times } = this.indexes
+    void [this.file.size, offsets.count, times.lastTimestamp, this.maxTimestamp, this.firstTimestamp]
   }
 
   /** Preloads the cache with the data needed for a truncation to `offset`. */
   loadForTruncation(offset: number): void {
     if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
-    this.offsetIndex.slotOf(offset - 1)
+    this.indexes.offsets.slotOf(offset - 1)
     this.checkAborted()
-    const kept = this.timeIndex.countBelow(offset)
-    const cursor = this.#cursorAt(kept === 0 ? 0 : this.positionBefore(this.timeIndex.offsetAt(kept - 1)))
+    const kept = this.indexes.times.countBelow(offset)
+    const cursor = this.cursorAt(kept === 0 ? 0 : this.positionBefore(this.indexes.times.offsetAt(kept - 1)))
     while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset);
   }
 
@@ -216,21 +181,8 @@ export class Segment implements IndexOwner {
     return this.#truncations
   }
 
-  /** The greatest timestamp of all batches, -1 if they have none. */
   get maxTimestamp(): number {
-    if (Number.isNaN(this.#maxTimestamp)) this.#loadMaxTimestamp()
-    return this.#maxTimestamp
-  }
-
-  /** The last offset of the first batch that has the greatest timestamp. */
-  get maxTimestampOffset(): number {
-    if (Number.isNaN(this.#maxTimestamp)) this.#loadMaxTimestamp()
-    return this.#maxTimestampOffset
-  }
-
-  /** Whether all batches are older than `timestamp`. Never reads: returns false if the answer is not in memory. */
-  isKnownOlderThan(timestamp: number): boolean {
-    return this.#maxTimestamp >= 0 && this.#maxTimestamp < timestamp
+    return this.indexes.maxTimestamp
   }
 
   /** The timestamp that `retention.ms` checks: the max record timestamp, or else the file's modification time. */
@@ -251,24 +203,14 @@ export class Segment implements IndexOwner {
   get firstTimestamp(): number {
     if (!Number.isNaN(this.#firstTimestamp)) return this.#firstTimestamp
     if (this.size === 0) return -1
-    const cursor = this.#cursorAt(0)
+    const cursor = this.cursorAt(0)
     return (this.#firstTimestamp = cursor.next() ? maxTimestampAt(cursor.buffer, cursor.at) : -1)
   }
 
   /** Adds a batch to the indexes, with one entry per `intervalBytes`. Call this for every batch in order. */
   noteBatch(position: number, size: number, lastOffset: number, timestamp: number, intervalBytes: number): void {
-    if (Number.isNaN(this.#maxTimestamp)) this.#loadMaxTimestamp()
+    this.indexes.add(position, size, lastOffset, timestamp, intervalBytes)
     if (position === 0) this.#firstTimestamp = timestamp
-    if (timestamp > this.#maxTimestamp) {
-      this.#maxTimestamp = timestamp
-      this.#maxTimestampOffset = lastOffset
-    }
-    if (this.#bytesSinceIndexEntry > intervalBytes) {
-      this.offsetIndex.append(lastOffset, position)
-      this.timeIndex.maybeAppend(this.#maxTimestamp, this.#maxTimestampOffset)
-      this.#bytesSinceIndexEntry = 0
-    }
-    this.#bytesSinceIndexEntry += size
   }
 
   /**
@@ -280,7 +222,7 @@ export class Segment implements IndexOwner {
     const damage = this.damage.length === 0 ? undefined : this.damage.find(({ toOffset }) => toOffset > offset)
     if (damage !== undefined && damage.fromOffset <= offset) throw knownDamage(damage)
     if (this.size === 0 && damage === undefined) return false
-    const cursor = this.damage.length === 0 ? this.#cursorNear(offset) : this.#cursorBefore(damage, offset)
+    const cursor = this.damage.length === 0 ? this.indexes.cursorNear(offset) : this.#cursorBefore(damage, offset)
     while (cursor.next()) {
       if (lastOffsetAt(cursor.buffer, cursor.at) < offset) continue
       into.position = cursor.position
@@ -310,182 +252,28 @@ export class Segment implements IndexOwner {
   /** The offset after the last batch; the base offset if there is none. Reads from the last index entry on. */
   readNextOffset(): number {
     if (this.size === 0) return this.baseOffset
-    const cursor = this.#cursorNear(Infinity)
+    const cursor = this.indexes.cursorNear(Infinity)
     let next = this.baseOffset
     while (cursor.next()) next = lastOffsetAt(cursor.buffer, cursor.at) + 1
     if (cursor.isDamaged) throw this.damaged(cursor.position)
     return next
   }
 
-  /**
-   * Returns a cursor at or before the batch that contains `offset`. If the offset index points at a wrong position,
-   * rebuilds the indexes first.
-   */
-  #cursorNear(offset: number): HeaderCursor {
-    const cursor = this.#cursorByIndex(offset)
-    if (cursor !== null) return cursor
-    this.#repairIndexes(indexSuffix)
-    return this.#cursorAt(this.offsetIndex.lookup(offset))
-  }
-
-  /** Like `#cursorNear`, but returns null if the index entry is wrong. Small files are scanned from the start. */
-  #cursorByIndex(offset: number): HeaderCursor | null {
-    const slot = this.size <= this.#environment.scratch.length ? -1 : this.offsetIndex.slotOf(offset)
-    return slot < 0 ? this.#cursorAt(0) : this.#cursorAtEntry(slot)
-  }
-
-  /** Returns a cursor at the batch to which the offset index entry `slot` points; null if the entry is wrong. */
-  #cursorAtEntry(slot: number): HeaderCursor | null {
-    const indexedOffset = this.offsetIndex.offsetAt(slot)
-    const position = this.offsetIndex.positionAt(slot)
-    const cursor = this.#cursorAt(position)
-    if (position < 0 || !cursor.next() || lastOffsetAt(cursor.buffer, cursor.at) !== indexedOffset) return null
-    cursor.stepBack()
-    return cursor
-  }
-
-  /**
-   * Returns a position from which to scan for `offset`. If the index entry is wrong, returns 0 and does not repair the
-   * index.
-   */
   positionBefore(offset: number): number {
-    return this.#isIndexOwn ? this.offsetIndex.lookup(offset) : (this.#cursorByIndex(offset)?.position ?? 0)
-  }
-
-  /** Returns a position from which to scan for `timestamp`, among the batches from `offsetMin` on. */
-  positionForTime(timestamp: number, offsetMin: number): number {
-    let slot = this.timeIndex.slotOf(timestamp)
-    if (slot >= 0 && !this.#isTimeEntryRight(slot)) {
-      this.#repairIndexes(timeIndexSuffix)
-      slot = this.timeIndex.slotOf(timestamp)
-    }
-    return this.positionBefore(Math.max(slot < 0 ? this.baseOffset : this.timeIndex.offsetAt(slot), offsetMin))
-  }
-
-  /**
-   * Returns the offset of the first index entry at or after `position`; -1 if there is none. If `mustBeRight` is true
-   * and an earlier process wrote the index, also reads the entry's batch, and returns -1 if the entry does not match
-   * it.
-   */
-  offsetBehind(position: number, mustBeRight: boolean): number {
-    const slot = this.offsetIndex.slotBehind(position)
-    if (slot === this.offsetIndex.count) return -1
-    return mustBeRight && !this.#isIndexOwn && this.#cursorAtEntry(slot) === null ? -1 : this.offsetIndex.offsetAt(slot)
+    return this.indexes.positionBefore(offset)
   }
 
   /** The leader epoch of the last batch below `offset`; -1 if there is no such batch, or if it has no epoch. */
   epochBefore(offset: number): number {
     let epoch = -1
-    const cursor = this.#cursorAt(this.positionBefore(offset - 1))
+    const cursor = this.cursorAt(this.positionBefore(offset - 1))
     while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset)
       epoch = leaderEpochAt(cursor.buffer, cursor.at)
     return epoch
   }
 
-  /** Whether a batch ends at the offset of a time index entry, and has the entry's timestamp. */
-  #isTimeEntryRight(slot: number): boolean {
-    const offset = this.timeIndex.offsetAt(slot)
-    const timestamp = this.timeIndex.timestampAt(slot)
-    for (const cursor = this.#cursorAt(this.positionBefore(offset)); cursor.next(); ) {
-      const lastOffset = lastOffsetAt(cursor.buffer, cursor.at)
-      if (lastOffset >= offset) return lastOffset === offset && maxTimestampAt(cursor.buffer, cursor.at) === timestamp
-    }
-    return false
-  }
-
-  /**
-   * Compares the last index entries of a closed segment with its last batches. Returns the file suffix of an index that
-   * is wrong, or null. A time index that has lost its last entries would make retention delete the segment too early.
-   */
-  #findWrongEnd(): string | null {
-    const { count, lastTimestamp } = this.timeIndex
-    const cursor = this.#cursorByIndex(Infinity)
-    if (cursor === null) return indexSuffix
-    for (const from = cursor.position; cursor.next(); ) {
-      if (cursor.position - from > UNINDEXED_BYTES_MAX) return indexSuffix
-      if (maxTimestampAt(cursor.buffer, cursor.at) > lastTimestamp) return timeIndexSuffix
-    }
-    return count === 0 || this.#isTimeEntryRight(count - 1) ? null : timeIndexSuffix
-  }
-
-  /**
-   * Rebuilds the offset index and the time index. `suffix` names the index that was found to be wrong. If the caller
-   * must not block, throws ColdRead instead.
-   */
-  #repairIndexes(suffix: string): void {
-    const path = this.pathOf(suffix)
-    if (this.#environment.io.mustNotWait) {
-      // Load the indexes now, so that the rebuild does not block on loading them.
-      void [this.offsetIndex.count, this.timeIndex.count]
-      throw new ColdRead(path, () => this.rebuildOffLoop(suffix))
-    }
-    this.#finishRepair(suffix, runToEnd(this.rebuildIndexes(DEFAULT_INDEX_INTERVAL_BYTES)))
-  }
-
-  /**
-   * Completes a rebuild of the indexes that has read the batches up to the position `end`. If that is before the end of
-   * the file, the rebuild has met damage, so the segment is marked for repair.
-   */
-  #finishRepair(suffix: string, end: number): void {
-    this.seal()
-    if (end < this.size && this.#environment.isRepaired(this.pathOf(logSuffix)) && this.damage.length === 0) {
-      const { message, path } = this.damaged(end)
-      this.damage = wholeDamage(this, Infinity, 'unexamined', message)
-      this.#environment.suspect(path)
-    }
-    this.#environment.onRestored(this.pathOf(suffix), 'it does not match the batches')
-  }
-
-  /**
-   * Rebuilds the offset and time indexes from the batch headers. Returns the position after the last complete batch.
-   * Nothing may use the segment while this yields.
-   */
-  *rebuildIndexes(intervalBytes: number): Generator<void, number, void> {
-    this.offsetIndex.file.truncate(0)
-    this.timeIndex.file.truncate(0)
-    this.setTimestamps(-1, this.baseOffset, 0)
-    this.#isIndexOwn = true
-    const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(REBUILD_BYTES))
-    cursor.start(this.file, 0, this.size, this.baseOffset)
-    for (let yieldAt = REBUILD_STEP_BYTES; cursor.next(); ) {
-      const { buffer, at } = cursor
-      this.noteBatch(cursor.position, cursor.size, lastOffsetAt(buffer, at), maxTimestampAt(buffer, at), intervalBytes)
-      if (cursor.position < yieldAt) continue
-      yieldAt = cursor.position + REBUILD_STEP_BYTES
-      yield
-    }
-    return cursor.position
-  }
-
-  /** Like `#repairIndexes`, but off the event loop. Has no effect if a truncation intervenes. */
-  rebuildOffLoop(suffix: string): Promise<void> {
-    const rebuild = async (): Promise<void> => {
-      const draft = new IndexDraft(this.baseOffset, DEFAULT_INDEX_INTERVAL_BYTES)
-      const { truncations } = this
-      const add = (batch: ScannedBatch): boolean => {
-        draft.add(batch)
-        return true
-      }
-      const end = await scanHeaders(this, 0, add)
-      if (end === -1 || truncations !== this.#truncations || this.isRemoved) return
-      // Add the batches that were appended after the scan ended.
-      const cursor = this.#cursorAt(end)
-      while (cursor.next()) draft.add(cursor)
-      // Write new files, because another program may have removed or replaced the old ones.
-      this.#closeIndexes()
-      for (const kind of [indexSuffix, timeIndexSuffix]) this.disk.remove(this.pathOf(kind))
-      draft.writeTo(this.offsetIndex, this.timeIndex)
-      this.setTimestamps(draft.maxTimestamp, draft.maxTimestampOffset, draft.bytesSinceEntry)
-      this.#isIndexOwn = true
-      this.#finishRepair(suffix, cursor.position)
-    }
-    return (this.#rebuilding ??= rebuild().finally(() => {
-      this.#rebuilding = null
-    }))
-  }
-
   /** Returns a cursor over the batch headers from `position` on. All synchronous reads share its buffer. */
-  #cursorAt(position: number): HeaderCursor {
+  cursorAt(position: number): HeaderCursor {
     const cursor = this.#environment.cursor
     cursor.start(this.file, position, this.size, this.baseOffset)
     return cursor
@@ -497,8 +285,7 @@ export class Segment implements IndexOwner {
 
   /** Truncates the log file at `position`. The first removed batch contains `offset`. */
   truncate(position: number, offset: number): void {
-    this.offsetIndex.truncateTo(offset)
-    this.timeIndex.truncateTo(offset)
+    this.indexes.truncateTo(offset)
     if (this.#hasAbortedIndex) this.aborted.truncateTo(offset)
     this.#truncations++
     this.recorded = null
@@ -508,9 +295,8 @@ export class Segment implements IndexOwner {
     // Keep `syncedSize` below the new size, so that the next sync does not skip the truncated file.
     this.syncedSize = Math.min(this.syncedSize, position - 1)
     this.#isTruncationUnsynced = true
-    this.#maxTimestamp = Number.NaN
     if (position === 0) this.#firstTimestamp = Number.NaN
-    this.rescanMaxTimestamp(position)
+    this.indexes.rescanMaxTimestamp(position)
   }
 
   get isTruncationUnsynced(): boolean {
@@ -530,19 +316,8 @@ export class Segment implements IndexOwner {
 
   /** Removes the index entries from `offset` on, after the write of their batches has failed. */
   forgetFrom(offset: number): void {
-    this.offsetIndex.truncateTo(offset)
-    this.timeIndex.truncateTo(offset)
-    this.#bytesSinceIndexEntry = 0
-    this.#maxTimestamp = Number.NaN
+    this.indexes.truncateTo(offset)
     if (this.size === 0) this.#firstTimestamp = Number.NaN
-  }
-
-  /** Stores a scan's results: the max timestamp, its offset, and the byte count since the last index entry. */
-  setTimestamps(maxTimestamp: number, maxTimestampOffset: number, bytesSinceIndexEntry: number): void {
-    this.#maxTimestamp = maxTimestamp
-    this.#maxTimestampOffset = maxTimestampOffset
-    this.#bytesSinceIndexEntry = bytesSinceIndexEntry
-    this.#areEndsChecked = true
   }
 
   get aborted(): AbortedIndex {
@@ -568,21 +343,13 @@ export class Segment implements IndexOwner {
     return this.#hasAbortedIndex && this.aborted.collect(from, to, found)
   }
 
-  /** Adds the max timestamp to the time index and flushes the indexes. Called when the segment becomes inactive. */
-  seal(): void {
-    if (this.size > 0 && this.maxTimestamp >= 0)
-      this.timeIndex.maybeAppend(this.#maxTimestamp, this.#maxTimestampOffset)
-    this.offsetIndex.file.flush()
-    this.timeIndex.file.flush()
-  }
-
   /** Marks the whole segment, including any truncation, as needing a sync. Used after an unclean shutdown. */
   markUnsynced(): void {
     this.syncedSize = -1
     this.#isTruncationUnsynced = true
     if (this.size === 0) return
-    this.offsetIndex.file.markUnsynced()
-    this.timeIndex.file.markUnsynced()
+    this.indexes.offsets.file.markUnsynced()
+    this.indexes.times.file.markUnsynced()
     if (this.#hasAbortedIndex) this.aborted.markUnsynced()
   }
 
@@ -597,8 +364,7 @@ export class Segment implements IndexOwner {
       const runs: (() => Promise<void>)[] = []
       if (this.syncedSize < size) runs.push(() => this.file.sync())
       if (this.#abortedIndex !== null) runs.push(() => this.aborted.sync())
-      if (withIndexes && this.#offsetIndex !== null) runs.push(() => this.offsetIndex.file.sync())
-      if (withIndexes && this.#timeIndex !== null) runs.push(() => this.timeIndex.file.sync())
+      if (withIndexes) for (const file of this.#indexes?.openFiles ?? []) runs.push(() => file.sync())
       await Promise.all(runs.map(async run => run()))
     } catch (error) {
       // A removed segment needs no sync. Neither does a lost file, which its repair replaces.
@@ -623,8 +389,8 @@ export class Segment implements IndexOwner {
       }
     }
     move(logSuffix, to => this.file.rename(to))
-    move(indexSuffix, to => this.offsetIndex.file.rename(to))
-    move(timeIndexSuffix, to => this.timeIndex.file.rename(to))
+    move(indexSuffix, to => this.indexes.offsets.file.rename(to))
+    move(timeIndexSuffix, to => this.indexes.times.file.rename(to))
     if (this.#hasAbortedIndex) move(txnIndexSuffix, to => this.aborted.rename(to))
     this.#suffix = suffix
   }
@@ -656,50 +422,15 @@ export class Segment implements IndexOwner {
   closeIdleFiles(): void {
     this.#file?.close()
     this.#file = null
-    if (this.#offsetIndex?.file.isAtRest === false || this.#timeIndex?.file.isAtRest === false) return
-    this.close()
+    if (this.#indexes?.openFiles.every(file => file.isAtRest) !== false) this.close()
   }
 
   /** Closes all files and frees their buffers. The files are reopened on demand. */
   close(): void {
     this.#file?.close()
     this.#file = null
-    this.#closeIndexes()
+    this.#indexes?.close()
     this.#abortedIndex?.close()
-  }
-
-  #closeIndexes(): void {
-    this.#offsetIndex?.file.close()
-    this.#offsetIndex = null
-    this.#timeIndex?.file.close()
-    this.#timeIndex = null
-  }
-
-  /** Reads the max timestamp from the time index's last entry, which is written when the segment rolls or closes. */
-  #loadMaxTimestamp(): void {
-    const wrong = this.#areEndsChecked ? null : this.#findWrongEnd()
-    if (wrong !== null) this.#repairIndexes(wrong)
-    this.#areEndsChecked = true
-    const count = this.timeIndex.count
-    this.#maxTimestampOffset = count === 0 ? this.baseOffset : this.timeIndex.offsetAt(count - 1)
-    this.#maxTimestamp = count === 0 ? -1 : this.timeIndex.timestampAt(count - 1)
-  }
-
-  /**
-   * Recomputes the max timestamp of the batches before the position `end`, after a truncation or a crash. Drops wrong
-   * entries at the end of the time index, and scans the batches after its last entry.
-   */
-  rescanMaxTimestamp(end: number): void {
-    const times = this.timeIndex
-    while (times.count > 0 && !this.#isTimeEntryRight(times.count - 1)) times.file.truncate(times.count - 1)
-    let timestamp = times.count === 0 ? -1 : times.timestampAt(times.count - 1)
-    let offset = times.count === 0 ? this.baseOffset : times.offsetAt(times.count - 1)
-    for (const cursor = this.#cursorAt(this.positionBefore(offset)); cursor.next() && cursor.position < end; ) {
-      if (maxTimestampAt(cursor.buffer, cursor.at) <= timestamp) continue
-      timestamp = maxTimestampAt(cursor.buffer, cursor.at)
-      offset = lastOffsetAt(cursor.buffer, cursor.at)
-    }
-    this.setTimestamps(timestamp, offset, 0)
   }
 }
 

@@ -64,14 +64,7 @@ export class TimeIndex {
 
   /** The index of the last entry whose timestamp is at most `timestamp`; -1 if there is none. */
   slotOf(timestamp: number): number {
-    let low = 0
-    let high = this.file.count
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.timestampAt(middle) <= timestamp) low = middle + 1
-      else high = middle
-    }
-    return low - 1
+    return this.file.countAtMost(0, 64, timestamp) - 1
   }
 
   /** Removes the entries of batches whose last offset is at least `offset`. */
@@ -81,30 +74,18 @@ export class TimeIndex {
 
   /** The number of entries whose offset is below `offset`. */
   countBelow(offset: number): number {
-    let low = 0
-    let high = this.file.count
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.offsetAt(middle) < offset) low = middle + 1
-      else high = middle
-    }
-    return low
+    return this.file.countAtMost(8, 32, offset - 1 - this.#baseOffset)
   }
 
-  /** Counts the valid entries at the start of the index. Valid entries ascend, with offsets below `endOffset`. */
+  /** Counts the valid entries at the start. Valid entries ascend, with offsets below `endOffset`. */
   countValid(endOffset: number): number {
-    const file = this.file
-    const relativeEnd = endOffset - this.#baseOffset
-    let lastTimestamp = -1
-    let lastRelative = -1
-    const count = file.count
-    for (let index = 0; index < count; index++) {
-      const timestamp = file.int64(index, 0)
-      const relative = file.int32(index, 8)
-      if (timestamp <= lastTimestamp || relative < lastRelative || relative < 0 || relative >= relativeEnd) return index
+    for (let slot = 0, lastTimestamp = -1, lastOffset = this.#baseOffset; slot < this.count; slot++) {
+      const timestamp = this.timestampAt(slot)
+      const offset = this.offsetAt(slot)
+      if (timestamp <= lastTimestamp || offset < lastOffset || offset >= endOffset) return slot
       lastTimestamp = timestamp
-      lastRelative = relative
+      lastOffset = offset
     }
-    return count
+    return this.count
   }
 }

@@ -74,7 +74,7 @@ export function checkLog(log: PartitionLog, options: CheckOptions = {}): void {
 type Segment = PartitionLog['state']['segments'][number]
 
 function checkIndexes(segment: Segment, ends: Map<number, number>, times: readonly number[], maxTimestamp: number) {
-  const { offsetIndex, timeIndex } = segment
+  const { offsets: offsetIndex, times: timeIndex } = segment.indexes
   let lastPosition = 0
   for (let slot = 0; slot < offsetIndex.count; slot++) {
     const position = offsetIndex.positionAt(slot)

@@ -297,7 +297,7 @@ test('an index that another program has replaced is rebuilt, although the open o
     const path = fileOf(4, suffix)
     const content = disk.readFile(path)
     const segment = log.state.segments[1]!
-    void [segment.offsetIndex.count, segment.timeIndex.count]
+    void [segment.indexes.offsets.count, segment.indexes.times.count]
     disk.corrupt(path, Buffer.concat([content, Buffer.alloc(24, 1)]))
     await examineAll(log)
     assert.equal(disk.readFile(path).includes(Buffer.alloc(8, 1)), false)

@@ -332,10 +332,10 @@ test('a copy fails if an earlier segment, which its snapshot is rebuilt from, is
 })
 
 test('an index whose read ends inside an entry is rebuilt before the upload', async context => {
-  for (const kind of ['offsetIndex', 'timeIndex'] as const) {
+  for (const kind of ['offsets', 'times'] as const) {
     const { log, restored } = await segmentsOf([0, 0])
-    const { file } = log.state.segments[0]![kind]
-    const bytes = kind === 'offsetIndex' ? Buffer.alloc(4) : (await file.readAll()).subarray(0, 8)
+    const { file } = log.state.segments[0]!.indexes[kind]
+    const bytes = kind === 'offsets' ? Buffer.alloc(4) : (await file.readAll()).subarray(0, 8)
     context.mock.method(file, 'readAll').mock.mockImplementationOnce(async () => bytes)
     await log.copyOf(0)
     assert.equal(restored.length, 1, kind)

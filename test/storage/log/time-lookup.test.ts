@@ -178,7 +178,7 @@ for (const [name, search] of Object.entries(lookups)) {
 test('a lookup gives up after three attempts that each lost a segment', async () => {
   const { log } = await segmentsOf([0, 0, 0, 0, 0])
   for (const segment of log.state.segments) {
-    segment.positionForTime = () => {
+    segment.indexes.positionForTime = () => {
       log.deleteOldSegments(Infinity, segment.baseOffset + 1)
       throw diskError('ENOENT')
     }
