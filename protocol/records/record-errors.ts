@@ -13,6 +13,7 @@ interface RecordPolicy {
 interface RecordContext {
   readonly topicPartition: string
   readonly nowMs: number
+  readonly machineAheadMs?: number
 }
 
 /** The fields of a record that are checked. A length of -1 means a null key or value. */
@@ -38,6 +39,10 @@ function formatBounds(policy: RecordPolicy, nowMs: number): string {
   const from = BigInt.asIntN(64, long(nowMs) - long(policy.timestampBeforeMaxMs))
   const to = BigInt.asIntN(64, long(nowMs) + long(policy.timestampAfterMaxMs))
   return `[${from}, ${to}]`
+}
+
+function isTimely(policy: RecordPolicy, timestamp: number, nowMs: number): boolean {
+  return timestamp >= nowMs - policy.timestampBeforeMaxMs && timestamp <= nowMs + policy.timestampAfterMaxMs
 }
 
 /** Collects an error for each record in a batch that violates the topic's configs. */
@@ -90,15 +95,16 @@ export class RecordErrors {
    * not reported. The message may then be left empty.
    */
   #problemOf(record: CheckedRecord, isNamed: boolean): string | null {
-    const { timestampType, timestampBeforeMaxMs, timestampAfterMaxMs, isCompacted } = this.#policy
-    const { topicPartition, nowMs } = this.#context
+    const { timestampType, isCompacted } = this.#policy
+    const { topicPartition, nowMs, machineAheadMs = 0 } = this.#context
     if (isCompacted && record.keyLength < 0) {
       return `Compacted topic cannot accept message without key in topic partition ${topicPartition}`
     }
     const timestamp = this.#logAppendTime ?? this.#baseTimestamp + record.timestampDelta
     const offset = this.#baseOffset + record.offsetDelta
     if (timestampType === 'CreateTime' && timestamp !== batch.NO_TIMESTAMP) {
-      if (timestamp >= nowMs - timestampBeforeMaxMs && timestamp <= nowMs + timestampAfterMaxMs) return null
+      if (isTimely(this.#policy, timestamp, nowMs) || isTimely(this.#policy, timestamp, nowMs + machineAheadMs))
+        return null
       this.#hasTimestampError = true
       if (!isNamed) return ''
       return (

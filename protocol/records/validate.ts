@@ -63,6 +63,8 @@ export interface AppendContext {
   readonly topicPartition: string
   /** The broker's clock, in ms. */
   readonly nowMs: number
+  /** How far the machine's own clock is ahead of `nowMs`. A timestamp is valid if it fits either of the two. */
+  readonly machineAheadMs?: number
   /** Whether a client sent the batch. The broker's own batches skip some checks and may be control batches. */
   readonly isFromClient: boolean
 }

@@ -73,7 +73,7 @@ export interface BrokerRoleParts {
   readonly clusterId: string
   readonly incarnationId: string
   readonly publisher: MetadataPublisher
-  readonly quorum: Pick<RaftDriver, 'waitsForDisk' | 'scrub' | 'scrubber'>
+  readonly quorum: Pick<RaftDriver, 'waitsForDisk' | 'scrub' | 'scrubber' | 'lastRunMs'>
   readonly dynamic: DynamicConfig
   readonly turn: Turn
   readonly pool: BufferPool
@@ -514,7 +514,11 @@ export class BrokerRole {
   }
 }
 
-function makeClusterClock({ config, ports }: BrokerRoleParts, peers: ConnectedBrokers): ClusterClock | undefined {
+function makeClusterClock(
+  { config, ports, quorum }: BrokerRoleParts,
+  peers: ConnectedBrokers,
+): ClusterClock | undefined {
   const skewMsMax = config.get('clock.skew.max.ms')
-  return skewMsMax < 0 ? undefined : new ClusterClock({ ...ports, nodeId: config.node.nodeId, peers, skewMsMax })
+  if (skewMsMax < 0) return undefined
+  return new ClusterClock({ ...ports, nodeId: config.node.nodeId, peers, skewMsMax, lastRunMs: quorum.lastRunMs })
 }

@@ -87,10 +87,10 @@ export interface ShardLimits {
   /** The largest batch in bytes (`max.message.bytes` of the topic). */
   readonly batchBytesMax: number
   /**
-   * True while this node's wall clock may be wrong, because the other brokers' clocks do not confirm it. The shard must
-   * expire nothing during that time.
+   * How far this node's wall time may be ahead, because no second clock confirms it. The shard must delay each expiry
+   * by this much. It may be Infinity.
    */
-  readonly isExpirySuspended?: boolean
+  readonly expiryLagMs?: Millis
 }
 
 const BATCH_HEADER_BYTES = 61

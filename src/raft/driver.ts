@@ -81,6 +81,8 @@ export interface RaftDriverOptions {
 export class RaftDriver implements MetadataLog {
   readonly guard: HistoryGuard
   readonly scrubber: MetadataScrubber
+  /** The latest timestamp at the end of the metadata log when it was opened. Null if the log had no records. */
+  readonly lastRunMs: number | null
   readonly #options: RaftDriverOptions
   readonly #raft: Raft
   readonly #snapshots: SnapshotStore
@@ -121,6 +123,8 @@ export class RaftDriver implements MetadataLog {
 
     const { snapshots, newest, start, history } = recoverMetadata(log, logger)
     this.#snapshots = snapshots
+    const lastSegment = log.state.segments.findLast(({ size }) => size > 0)
+    this.lastRunMs = lastSegment?.maxTimestamp ?? newest?.lastContainedLogTimestamp ?? null
     this.#raft = new Raft(config, logQueries(log, snapshots), start, bound => random.below(bound))
 
     this.#history = new OwnHistory(log.io.disk, log.directoryPath, { ...history, nodeId: config.nodeId })

@@ -275,8 +275,12 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     return this.#options.clusterClock?.expiryTime() ?? this.wallTime()
   }
 
-  get isExpirySuspended(): boolean {
-    return this.expiryTime() === -Infinity
+  get expiryLagMs(): Millis {
+    return this.#options.clusterClock?.expiryLagMs ?? 0
+  }
+
+  get machineAheadMs(): Millis {
+    return this.#options.clusterClock?.machineAheadMs ?? 0
   }
 
   /* ---- Finding replicas and leaders ---- */

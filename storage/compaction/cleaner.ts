@@ -94,20 +94,21 @@ export class LogCleaner {
 
   /**
    * Compacts the log that needs it most. Returns null if none does, or if a round is running. Rejects with LogError
-   * KAFKA_STORAGE_ERROR if the directory goes offline.
+   * KAFKA_STORAGE_ERROR if the directory goes offline. New delete horizons count from `nowMs`. Whether a horizon or a
+   * compaction lag has passed is judged by `expiryMs`.
    */
-  async clean(nowMs: number): Promise<CleaningReport | null> {
+  async clean(nowMs: number, expiryMs = nowMs): Promise<CleaningReport | null> {
     if (this.#isRunning) return null
     this.#isRunning = true
     try {
-      const choice = await this.#choose(nowMs)
-      return choice === null ? null : await this.#cleanOne(choice, nowMs)
+      const choice = await this.#choose(nowMs, expiryMs)
+      return choice === null ? null : await this.#cleanOne(choice, nowMs, expiryMs)
     } finally {
       this.#isRunning = false
     }
   }
 
-  async #choose(nowMs: number): Promise<Choice | null> {
+  async #choose(nowMs: number, expiryMs: number): Promise<Choice | null> {
     const { directory, pace } = this.#options
     if (directory.offline !== null) return null
     let best: Choice | null = null
@@ -118,7 +119,7 @@ export class LogCleaner {
       // Skip a log that has damaged batches or may have lost some. Compaction needs all batches to find each key's
       // latest record and each transaction's outcome.
       if (log.state.damagedSegments.length > 0 || log.state.integrity.isDoubted) continue
-      const plan = await this.#plan(log, nowMs)
+      const plan = await this.#plan(log, expiryMs)
       if (plan === null || plan.cleanableBytes === 0) {
         this.#failures.delete(log)
         continue
@@ -148,7 +149,7 @@ export class LogCleaner {
     }
   }
 
-  async #cleanOne({ log, plan }: Choice, nowMs: number): Promise<CleaningReport> {
+  async #cleanOne({ log, plan }: Choice, nowMs: number, expiryMs: number): Promise<CleaningReport> {
     const { directory, createMap, holdMsOf, pace, runJob } = this.#options
     const { config, logStartOffset } = log
     const earlier = this.#failures.get(log)
@@ -159,7 +160,8 @@ export class LogCleaner {
       await log.sync().catch(error => {
         throw log.isClosed && directory.offline === null ? new CompactionAbortedError('the log was closed') : error
       })
-      const result = await compact(log.state, plan, { nowMs, holdMs: holdMsOf?.(log), map: createMap(), pace, runJob })
+      const holdMs = (holdMsOf?.(log) ?? 0) + nowMs - expiryMs
+      const result = await compact(log.state, plan, { nowMs, holdMs, map: createMap(), pace, runJob })
       this.#failures.delete(log)
       if (log.state.integrity.isDirty) log.syncInBackground()
       if (directory.get(log.topic, log.partition) === log) directory.checkpointCleanerOffset(log, result.endOffset)

@@ -25,8 +25,8 @@ export function createShardLog(partition: Partition, wallTime: () => number): Sh
       return excessBytes >= EXCESS_BYTES_MAX && isBehind()
     },
     prepare: () => partition.log.prepare(),
-    get isExpirySuspended() {
-      return partition.isExpirySuspended
+    get expiryLagMs() {
+      return partition.expiryLagMs
     },
     get batchBytesMax() {
       return partition.config.maxMessageBytes

@@ -312,7 +312,7 @@ export function expire(turn: GroupTurn): void {
 function expireOffsets(turn: GroupTurn, group: Group, records: GroupRecord[]): boolean {
   const offsets = turn.offsets.of(group.groupId)
   if (offsets.size === 0) return true
-  if (turn.limits.isExpirySuspended === true) return false
+  const expiryMs = turn.wallTimeMs - (turn.limits.expiryLagMs ?? 0)
   const rules = rulesOf(group)
   let isBare = true
   for (const [topic, partitions] of offsets) {
@@ -322,8 +322,8 @@ function expireOffsets(turn: GroupTurn, group: Group, records: GroupRecord[]): b
       if (sinceMs === null) return false
       const isExpired =
         value.expireTimestampMs === -1
-          ? turn.wallTimeMs - sinceMs >= turn.config.offsetsRetentionMs
-          : turn.wallTimeMs >= value.expireTimestampMs
+          ? expiryMs - sinceMs >= turn.config.offsetsRetentionMs
+          : expiryMs >= value.expireTimestampMs
       if (isRead || !isExpired || turn.offsets.isUnstable(group.groupId, topic, partition)) isBare = false
       else records.push(offsetRecord(group.groupId, topic, partition, null))
     }

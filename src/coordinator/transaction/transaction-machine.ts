@@ -30,6 +30,11 @@ import { isActive, isPrepared } from './transitions.js'
 
 /** The maximum number of transactional ids to expire in one step, so that requests are not held up. */
 const EXPIRED_AT_ONCE_MAX = 1000
+/**
+ * A transaction that starts further in the future was stamped by a wrong clock. It counts as timed out, because it
+ * could otherwise block consumers until that date.
+ */
+const START_AHEAD_MS_MAX = 86_400_000
 
 /** The transactional ids of one partition of `__transaction_state`. All of their state is in the log. */
 export class TransactionMachine implements ShardMachine<TransactionCommand, TransactionResponse, TransactionRecord> {
@@ -75,7 +80,7 @@ export class TransactionMachine implements ShardMachine<TransactionCommand, Tran
       nextOffset: this.#nextOffset,
     }
     if (event.type === 'tick') {
-      const isOver = this.#parts.log.isExpirySuspended === true || expire(turn)
+      const isOver = expire(turn)
       this.#expiryAt = now + (isOver ? this.#parts.config.idExpirationCheckIntervalMs : 0)
     } else {
       turn.effects.push({ type: 'response', ticket: event.ticket, response: carryOut(turn, event.command) })
@@ -154,7 +159,8 @@ function sweep(turn: TransactionTurn, { newProducerIds }: SweepCommand): SweepRe
       continue
     }
     const { startMs, timeoutMs } = metadata
-    if (timeoutMs === NO_TIMEOUT_MS || startMs + timeoutMs >= turn.wallTimeMs) continue
+    const isOverdue = startMs + timeoutMs < turn.wallTimeMs || startMs > turn.wallTimeMs + START_AHEAD_MS_MAX
+    if (timeoutMs === NO_TIMEOUT_MS || !isOverdue) continue
     const newProducerId = newProducerIds[producerIdsUsed] ?? null
     const next = fenced(metadata, turn.transactionVersion(), newProducerId, turn.wallTimeMs)
     if (next === null) {
@@ -172,7 +178,7 @@ function sweep(turn: TransactionTurn, { newProducerIds }: SweepCommand): SweepRe
 
 /** Removes a batch of expired transactional ids. Returns false if more expired ids may remain. */
 function expire(turn: TransactionTurn): boolean {
-  const updatedBefore = turn.wallTimeMs - turn.config.idExpirationMs
+  const updatedBefore = turn.wallTimeMs - (turn.log.expiryLagMs ?? 0) - turn.config.idExpirationMs
   const records: TransactionRecord[] = []
   for (const { transactionalId, metadata } of turn.transactions.values()) {
     // The ids are ordered oldest first, but do not stop at the first unexpired one: clock skew can disorder timestamps.

@@ -12,7 +12,7 @@ export interface TransactionParts {
   readonly config: TransactionConfig
   /** The partition of `__transaction_state`. */
   readonly partition: number
-  readonly log: Pick<ShardLog, 'batchBytesMax' | 'endOffset' | 'leaderEpoch' | 'isExpirySuspended'>
+  readonly log: Pick<ShardLog, 'batchBytesMax' | 'endOffset' | 'leaderEpoch' | 'expiryLagMs'>
   /** The finalized level of the feature `transaction.version`. */
   readonly transactionVersion: () => number
   readonly account: StateAccount

@@ -125,8 +125,10 @@ export class BackgroundCleaner {
   }
 
   async #compactDirtiest({ cleaner }: DirectoryCleaner): Promise<boolean> {
-    if (this.#replicas.isExpirySuspended) return false
-    const report = await cleaner.clean(this.#clock.wallTime())
+    const expiryMs = this.#replicas.expiryTime()
+    // Just after a start, our clock may be behind, and would give tombstones a delete horizon that has already passed.
+    if (expiryMs === -Infinity) return false
+    const report = await cleaner.clean(this.#clock.wallTime(), expiryMs)
     if (report === null) return false
     const { log, plan, result, uncleanable, uncleanableBefore } = report
     const partition = `${log.topic}-${log.partition}`

@@ -42,7 +42,7 @@ export class LeaderAppender {
   readonly #partition: Partition
   readonly #host: PartitionHost
   /** `#context` and `#options` are reused for each batch, so that an append does not allocate them. */
-  readonly #context: { topicPartition: string; nowMs: number; isFromClient: boolean }
+  readonly #context: { topicPartition: string; nowMs: number; machineAheadMs: number; isFromClient: boolean }
   readonly #options: {
     readonly origin: AppendOptions['origin']
     readonly verification: { readonly transactionVerification: boolean }
@@ -56,8 +56,15 @@ export class LeaderAppender {
     this.policy = buildAppendPolicy(partition.config)
     this.#partition = partition
     this.#host = host
-    this.#context = { topicPartition: partition.name, nowMs: 0, isFromClient: true }
+    this.#context = { topicPartition: partition.name, nowMs: 0, machineAheadMs: 0, isFromClient: true }
     this.#options = { origin: 'client', verification: host.verification, leaderEpoch: -1, nowMs: 0, guard: null }
+  }
+
+  /** Returns the context in which a client's batch is validated. The next call reuses the object. */
+  contextAt(nowMs: number): AppendContext {
+    this.#context.nowMs = nowMs
+    this.#context.machineAheadMs = this.#host.machineAheadMs ?? 0
+    return this.#context
   }
 
   /**
@@ -120,9 +127,7 @@ export class LeaderAppender {
       throw apiError('NOT_ENOUGH_REPLICAS', text)
     }
 
-    const context = this.#context
-    context.nowMs = nowMs
-    validateBatch(buffer, start, this.policy, context as AppendContext, validated, checked)
+    validateBatch(buffer, start, this.policy, this.contextAt(nowMs), validated, checked)
     if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
     const { log, topic, index } = this.#partition
     const { firstSequences } = this.#host

@@ -36,10 +36,9 @@ export interface PartitionHost {
   readonly runJob?: RunBatchJob
   /** The broker's tiered storage, if it has an object store. */
   readonly tier?: Pick<Tier, 'reader'> | null
-  /**
-   * True while no majority of the brokers agrees with this node's wall clock. Nothing expires by age during that time.
-   */
-  readonly isExpirySuspended?: boolean
+  /** Both are 0 while the brokers' clocks agree; see ClusterClock. */
+  readonly expiryLagMs?: Millis
+  readonly machineAheadMs?: Millis
   /** Monotonic time. */
   now(): Millis
   /** Reads the clock, so that `mayBeDeposed` knows of a pause of this process that has just ended. */
@@ -427,8 +426,8 @@ export class Partition {
     if (log.isTiered) this.checkpointStart()
   }
 
-  get isExpirySuspended(): boolean {
-    return this.#host.isExpirySuspended === true
+  get expiryLagMs(): Millis {
+    return this.#host.expiryLagMs ?? 0
   }
 
   /* ---- High watermark, and the requests that wait for it ---- */

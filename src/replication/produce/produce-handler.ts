@@ -232,7 +232,7 @@ export class ProduceHandler {
     try {
       if (need === 'records') {
         const { policy } = partition.appender
-        const context = { topicPartition: partition.name, nowMs: clock.wallTime(), isFromClient: true }
+        const context = { ...partition.appender.contextAt(clock.wallTime()) }
         findings.schemas.add(i)
         findings.records.set(i, { policy, checked: await runJob({ kind: 'check', bytes, policy, context }) })
       } else if (this.#needsSchemaCheck(i, partition)) {

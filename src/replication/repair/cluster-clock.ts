@@ -11,44 +11,32 @@ export interface ClusterClockParts {
   readonly peers: Peers
   /** `clock.skew.max.ms`. */
   readonly skewMsMax: Millis
+  /** The latest timestamp that the metadata log had before this start, or null if it had none. */
+  readonly lastRunMs: Millis | null
 }
 
-/**
- * Another broker's clock. `own` is the wall time of that broker's machine. `confirmed` has one element, the time that
- * the broker actually uses, or is empty if the broker has not confirmed that time by comparing clocks. Both times are
- * stored as differences from our monotonic time.
- */
-interface PeerClock {
-  readonly own: Millis
-  readonly confirmed: readonly Millis[]
-}
-
-/** The pause between two comparisons of the clocks. */
+/** The pause between two comparisons of the clocks, and the shorter one while our clock is not the one in use. */
 const POLL_MS: Millis = 30_000
-/** The pause between two comparisons while the other brokers have not confirmed our clock, or disagree with it. */
-const DOUBTED_POLL_MS: Millis = 1000
+const SKEWED_POLL_MS: Millis = 1000
+/** A smaller change of our offset may be only a delay between the readings of the two clocks. */
+const JUMP_MS_MIN: Millis = 100
 const ASKED_MAX = 4
-/** How long a comparison waits for answers, so that a broker that hangs does not delay the result. */
 const ANSWER_MS_MAX: Millis = 2000
-/**
- * How often a lasting problem with the clock is logged. If the problem is only that no other broker answers, we also
- * wait this long before the first warning.
- */
+/** How long a broker waits for a first answer before it falls back on `lastRunMs`. */
+const ALONE_MS: Millis = 30_000
 const LOG_MS: Millis = 300_000
 
 /**
- * A wall clock that is checked against the other brokers' clocks. Without the check, one wrong clock could expire the
- * records of all replicas, or give records timestamps that the other brokers treat as expired.
+ * A wall clock that is checked against the other brokers' clocks, so that one wrong clock deletes nothing early.
  *
- * Each clock is stored as an *offset*: its wall time minus our monotonic time. An offset changes only when the clock is
- * set or the machine sleeps. So we notice a jump of our own clock as soon as we read it, and keep using the old offset.
+ * Data expires by the second latest clock, or by the middle one of five. Timestamps come from the same clock, unless
+ * there are only two clocks and they disagree. Timestamps then come from the later one, because a timestamp that is too
+ * old would make its record expire early.
  *
- * We then ask the other brokers for their times, and apply the first rule that fits. Rules 1 to 3 *confirm* a time.
- *
- *   1. If most clocks agree, use their time, even if our own clock differs.
- *   2. If our time was confirmed earlier and at least one clock still agrees with it, keep using it.
- *   3. If our time was not confirmed but another broker's time is, use that broker's time.
- *   4. Otherwise use the time that is furthest ahead, and let nothing expire by time.
+ * Each clock is kept as an *offset*: its wall time minus our monotonic time. So the result of a comparison stays valid
+ * while the other brokers are down, and can stand in for a missing clock. And we notice a jump of our own clock as soon
+ * as we read it. Whether the clock went wrong or the machine slept, its old and its new time count as two clocks until
+ * another broker answers.
  *
  * A broker trusts its own clock if the cluster has no other broker that supports this comparison.
  */
@@ -58,74 +46,66 @@ export class ClusterClock {
   /** How far our clock is ahead of the other brokers' at the last comparison. */
   skewMs: Millis = 0
   readonly #parts: ClusterClockParts
-  #peerIds: number[] = []
-  #hasPeers = false
-  /** The wall time that this broker uses, minus the monotonic time. */
-  #offset: Millis
-  /** This machine's wall time minus the monotonic time, as of the last comparison with the other brokers. */
-  #ownOffset: Millis
-  #isConfirmed = false
-  #isOutvoted = false
-  #isPolling = false
-  #mustRepeat = false
+  /** The running peers. Null if the cluster has no peers at all, not even stopped ones. */
+  #peerIds: readonly number[] | null = []
+  /** The offset of this machine's clock. */
+  #own: Millis
+  /** The offsets for timestamps and for expiry. The first is never below the second. */
+  #stamping: Millis
+  #expiry: Millis = -Infinity
+  /** The last offset that served both purposes, which means that one wrong clock cannot have caused it. */
+  #confirmed: Millis | null = null
+  /** The second clock of a broker that starts while its peers are down. It lags by the time that we were down. */
+  #lastRun: { readonly offset: Millis; readonly usableAt: Millis } | null
+  /** Counts the comparisons. Only the answers to the last one are used. */
+  #round = 0
   #timer: Timer | null = null
   #loggedAt: Millis = -Infinity
-  #doubtedAt: Millis
   #isClosed = false
 
   constructor(parts: ClusterClockParts) {
-    const { clock } = parts
-    this.#parts = parts
-    this.#doubtedAt = clock.now()
-    this.#offset = this.#ownOffset = clock.wallTime() - clock.now()
+    const { clock, lastRunMs } = parts
     const [now, at, soon] = [clock.now.bind(clock), clock.at.bind(clock), clock.soon.bind(clock)]
+    this.#parts = parts
+    this.#stamping = this.#own = clock.wallTime() - now()
+    this.#lastRun = { offset: (lastRunMs ?? clock.wallTime()) - now(), usableAt: now() + ALONE_MS }
     this.port = { now, at, soon, wallTime: () => this.#wallTime() }
   }
 
-  /**
-   * Answers another broker's request for our time. `wallTime` is this machine's clock. `confirmedTime` is the time that
-   * we use, or -1 if no comparison of clocks has confirmed it.
-   */
+  /** Answers another broker's request for our time. */
   describe(): { readonly wallTime: Millis; readonly confirmedTime: Millis } {
-    return { wallTime: this.#parts.clock.wallTime(), confirmedTime: this.#isConfirmed ? this.#wallTime() : -1 }
+    const used = this.#wallTime()
+    return { wallTime: this.#parts.clock.wallTime(), confirmedTime: this.#stamping === this.#expiry ? used : -1 }
   }
 
-  /**
-   * Returns the current time for decisions about expiry. Until a comparison with the other brokers has confirmed our
-   * time, it returns -Infinity, so that nothing expires.
-   */
+  /** Returns the current time for decisions about expiry, or -Infinity while no second clock is known. */
   expiryTime(): Millis {
     const wallTime = this.#wallTime()
-    return this.#isConfirmed || !this.#hasPeers ? wallTime : -Infinity
+    return this.#peerIds === null ? wallTime : Math.min(wallTime, Math.floor(this.#parts.clock.now() + this.#expiry))
   }
 
-  #wallTime(): Millis {
-    const { clock } = this.#parts
-    const wallTime = clock.wallTime()
-    if (!this.#hasPeers) return wallTime
-    const now = clock.now()
-    if (!this.#agree(wallTime - now, this.#ownOffset)) {
-      this.#ownOffset = wallTime - now
-      if (!this.#isConfirmed && !this.#isOutvoted) this.#offset = Math.max(this.#offset, this.#ownOffset)
-      this.#poll()
-    }
-    return this.#agree(wallTime - now, this.#offset) ? wallTime : Math.floor(now + this.#offset)
+  /** How far the time for expiry is behind the time for timestamps. */
+  get expiryLagMs(): Millis {
+    return this.#peerIds === null ? 0 : this.#stamping - this.#expiry
+  }
+
+  /** How far this machine's clock is ahead of `port`. */
+  get machineAheadMs(): Millis {
+    return this.#peerIds === null || this.#agree(this.#own, this.#stamping) ? 0 : this.#own - this.#stamping
   }
 
   /** Updates the list of brokers whose clocks are compared with ours. Call this when the brokers have changed. */
   setBrokers({ cluster, topics }: MetadataImage): void {
-    const { nodeId, clock } = this.#parts
+    const { nodeId } = this.#parts
     const peers = [...cluster.brokers.values()].filter(broker => broker.id !== nodeId && findLineageId(broker) !== null)
-    if (!this.#hasPeers) this.#offset = this.#ownOffset = clock.wallTime() - clock.now()
     const ids = peers.filter(({ fenced }) => !fenced).map(({ id }) => id)
     // A fenced broker counts as a peer only if it has replicas. Otherwise it may have left the cluster for good.
     const hasReplicas = ({ id }: { id: number }): boolean =>
       [...topics.all()].some(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(id)))
-    this.#hasPeers = ids.length > 0 || peers.some(hasReplicas)
-    this.#isConfirmed &&= this.#hasPeers
     const isChanged = String(ids) !== String(this.#peerIds)
-    this.#peerIds = ids
-    if (this.#hasPeers && (this.#timer === null || (isChanged && !this.#isConfirmed))) this.#poll()
+    this.#peerIds = ids.length > 0 || peers.some(hasReplicas) ? ids : null
+    if (this.#peerIds === null) this.skewMs = 0
+    if (isChanged || this.#timer === null) this.#compareAfter(0)
   }
 
   close(): void {
@@ -137,88 +117,84 @@ export class ClusterClock {
     return Math.abs(left - right) <= this.#parts.skewMsMax
   }
 
-  #poll(): void {
-    this.#mustRepeat = this.#isPolling
-    if (this.#isPolling || this.#isClosed) return
-    this.#isPolling = true
-    this.#timer?.cancel()
-    // Our caller may be in the middle of an append, so compare the clocks in a later turn of the event loop.
-    this.#parts.clock.soon(() => void this.#compare())
-  }
-
-  async #compare(): Promise<void> {
+  #wallTime(): Millis {
     const { clock } = this.#parts
-    const answers: (PeerClock | null)[] = []
-    const asking = this.#peerIds.slice(0, ASKED_MAX).map(async id => {
-      const answer = await this.#askOffset(id)
-      answers.push(answer)
-      // While our time is unconfirmed, we may be giving records wrong timestamps. So do not wait for all answers: use
-      // the time of any broker that reports a confirmed time.
-      if (!this.#isConfirmed) this.#offset = answer?.confirmed[0] ?? this.#offset
-    })
-    await pauseUntil(
-      clock,
-      clock.now() + ANSWER_MS_MAX,
-      Promise.all(asking).then(() => {}),
-    )
-    this.#isPolling = false
-    if (this.#isClosed) return
-    this.#judge(answers.filter(offset => offset !== null))
-    const isSettled = this.#isConfirmed && !this.#isOutvoted
-    const pauseMs = this.#mustRepeat ? 0 : isSettled ? POLL_MS : DOUBTED_POLL_MS
-    this.#timer = clock.at(clock.now() + pauseMs, () => this.#poll())
-  }
-
-  async #askOffset(nodeId: number): Promise<PeerClock | null> {
-    const { clock, peers, skewMsMax } = this.#parts
-    const askedAt = clock.now()
-    const answer = this.#isClosed ? null : await askPeer(peers, nodeId, { action: 'time' })
-    const tookMs = clock.now() - askedAt
-    if (answer === null || tookMs > skewMsMax) return null
-    const offsetOf = (time: Millis): Millis => time - askedAt - tookMs / 2
-    return {
-      own: offsetOf(answer.wallTime),
-      confirmed: answer.confirmedTime < 0 ? [] : [offsetOf(answer.confirmedTime)],
+    const wallTime = clock.wallTime()
+    if (this.#peerIds === null) return wallTime
+    const now = clock.now()
+    const hasJumped = Math.abs(wallTime - now - this.#own) > Math.max(this.#parts.skewMsMax, JUMP_MS_MIN)
+    this.#own = wallTime - now
+    if (hasJumped) {
+      this.#stamping = Math.max(this.#own, this.#confirmed ?? this.#stamping)
+      this.#expiry = Math.min(this.#own, this.#confirmed ?? this.#expiry)
+      this.#compareAfter(0)
     }
+    return this.#agree(this.#own, this.#stamping) ? wallTime : Math.floor(now + this.#stamping)
   }
 
-  #judge(peers: readonly PeerClock[]): void {
-    const { clock, logger } = this.#parts
-    const own = clock.wallTime() - clock.now()
-    const others = peers.map(peer => peer.own)
-    const all = [own, ...others]
-    const votesFor = (offset: Millis): number => all.filter(other => this.#agree(other, offset)).length
-    const majority = all.find(offset => votesFor(offset) > Math.max(1, all.length / 2))
-    const trusted = majority ?? (this.#isConfirmed ? undefined : peers.flatMap(peer => peer.confirmed)[0])
-    const wasSettled = this.#isConfirmed && !this.#isOutvoted
-    this.#ownOffset = own
-    this.#offset = trusted ?? this.#offset
-    const isSupported = all.some(offset => this.#agree(offset, this.#offset))
-    this.#isConfirmed = trusted !== undefined || (this.#isConfirmed && isSupported)
-    // If we cannot tell which clock is right, use the one that is furthest ahead. We then never reject a valid
-    // timestamp as being in the future, and no other broker treats the timestamps that we assign as expired.
-    if (!this.#isConfirmed) this.#offset = Math.max(this.#offset, ...others, this.#isOutvoted ? -Infinity : own)
-    this.#isOutvoted = !this.#agree(own, this.#offset) && (this.#isConfirmed || this.#isOutvoted)
-    const [nearest] = others.sort((left, right) => Math.abs(left - own) - Math.abs(right - own))
-    if (nearest !== undefined) this.skewMs = own - (this.#isOutvoted ? this.#offset : nearest)
-
-    const isSettled = this.#isConfirmed && !this.#isOutvoted
-    if (wasSettled) this.#doubtedAt = clock.now()
-    if (isSettled && this.#loggedAt !== -Infinity)
-      logger.info({}, 'the clock of this node agrees with the other brokers again')
-    if (isSettled) this.#loggedAt = -Infinity
-    else this.#logDoubt(others.length > 0)
+  #compareAfter(pauseMs: Millis): void {
+    const { clock } = this.#parts
+    const round = ++this.#round
+    this.#timer?.cancel()
+    if (this.#isClosed || this.#peerIds === null) return
+    this.#timer = clock.at(clock.now() + pauseMs, () => void this.#compare(round))
   }
 
-  #logDoubt(hasAnswers: boolean): void {
+  async #compare(round: number): Promise<void> {
+    const { clock, peers, skewMsMax } = this.#parts
+    // A late answer would make its clock seem to be behind.
+    const deadline = clock.now() + Math.min(ANSWER_MS_MAX, skewMsMax)
+    const others: Millis[] = []
+    let standIn = this.#confirmed
+    const isCurrent = (): boolean => {
+      // If our clock has jumped, reading it starts another round.
+      this.#wallTime()
+      return round === this.#round && !this.#isClosed
+    }
+    const asking = (this.#peerIds ?? []).slice(0, ASKED_MAX).map(async id => {
+      const answer = await askPeer(peers, id, { action: 'time' })
+      if (answer === null || clock.now() > deadline || !isCurrent()) return
+      others.push(answer.wallTime - clock.now())
+      if (answer.confirmedTime >= 0) standIn ??= answer.confirmedTime - clock.now()
+      // Our timestamps may be wrong now, so do not wait for a broker that hangs.
+      if (this.expiryLagMs > 0) this.#choose(others, standIn)
+    })
+    const answered = Promise.all(asking).then(() => {})
+    await pauseUntil(clock, deadline, answered)
+    if (!isCurrent()) return
+
+    if (others.length > 0) {
+      this.#choose(others, standIn)
+      this.#report(others)
+    } else if (this.#lastRun !== null && clock.now() >= this.#lastRun.usableAt) {
+      this.#stamping = Math.max(this.#own, this.#lastRun.offset)
+      this.#expiry = Math.min(this.#own, this.#lastRun.offset)
+    }
+    this.#compareAfter(this.expiryLagMs === 0 && this.machineAheadMs === 0 ? POLL_MS : SKEWED_POLL_MS)
+  }
+
+  /** Chooses the offsets. If only one peer has answered, `standIn` is the third clock. */
+  #choose(others: readonly Millis[], standIn: Millis | null): void {
+    const clocks = [this.#own, ...others]
+    if (clocks.length === 2 && standIn !== null) clocks.push(standIn)
+    clocks.sort((left, right) => right - left)
+    this.#expiry = clocks[clocks.length < 5 ? 1 : 2]!
+    this.#stamping = clocks.length > 2 || this.#agree(clocks[0]!, this.#expiry) ? this.#expiry : clocks[0]!
+    if (this.#stamping === this.#expiry) this.#confirmed = this.#expiry
+    this.#lastRun = null
+  }
+
+  #report(others: readonly Millis[]): void {
     const { clock, logger } = this.#parts
-    if (clock.now() - (hasAnswers ? this.#loggedAt : Math.max(this.#loggedAt, this.#doubtedAt)) < LOG_MS) return
-    this.#loggedAt = clock.now()
-    const effect = this.#isConfirmed ? 'this node uses their time' : 'nothing expires by time on this node'
-    if (!hasAnswers) logger.warn({}, `no other broker confirms the clock of this node: ${effect}`)
-    else {
-      const stamping = this.#isConfirmed ? '' : ', so it stamps records with the latest of the clocks'
-      const text = `the clock of this node disagrees with the other brokers${stamping}: ${effect}`
+    const skews = others.map(other => this.#own - other).sort((left, right) => Math.abs(left) - Math.abs(right))
+    this.skewMs = this.machineAheadMs || skews[0]!
+    if (this.expiryLagMs === 0 && this.machineAheadMs === 0) {
+      if (this.#loggedAt !== -Infinity) logger.info({}, 'the clock of this node agrees with the other brokers again')
+      this.#loggedAt = -Infinity
+    } else if (clock.now() - this.#loggedAt >= LOG_MS) {
+      this.#loggedAt = clock.now()
+      const effect = this.expiryLagMs > 0 ? 'data expires by the earlier clock' : 'this node uses their time'
+      const text = `the clock of this node disagrees with the other brokers: ${effect}`
       logger.error({ skewMs: Math.round(this.skewMs) }, text)
     }
   }

@@ -9,8 +9,8 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
     name: 'expires records by a clock that the other brokers contradict',
     seed: 72,
     file: 'src/replication/repair/cluster-clock.js',
-    find: 'return this.#isConfirmed || !this.#hasPeers ? wallTime : -Infinity;',
-    put: 'return this.ownWallTime();',
+    find: 'return this.#peerIds === null ? wallTime : Math.min(wallTime, Math.floor(this.#parts.clock.now() + this.#expiry));',
+    put: 'return this.#parts.clock.wallTime();',
     breaks: 'no record expires early',
   },
   {

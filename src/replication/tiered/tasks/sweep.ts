@@ -143,10 +143,10 @@ export class Sweep {
   }
 
   async #sweepLive(segments: PartitionSegments): Promise<void> {
-    const { store, clock, safeAgeMs, warnings } = this.#context
+    const { store, replicas, safeAgeMs, warnings } = this.#context
     const { signal } = this.#parts
     const folder = folderOf(segments.of)
-    const oldBeforeMs = clock.wallTime() - safeAgeMs
+    const oldBeforeMs = replicas.expiryTime() - safeAgeMs
 
     /** The ids of segments that are fully uploaded but not in the metadata. They may be the only copy of records. */
     const completeIds = new Set<string>()

@@ -52,7 +52,7 @@ class TransactionScript {
     idExpirationCheckIntervalMs: 3_600_000,
     isTwoPhaseCommitEnabled: false,
   }
-  readonly #log = { batchBytesMax: 1_048_588, endOffset: 0, leaderEpoch: 5 }
+  readonly #log = { batchBytesMax: 1_048_588, endOffset: 0, leaderEpoch: 5, expiryLagMs: 0 }
   #budget = new StateBudget(100_000_000)
   #machine!: TransactionMachine
   #transactionVersion = 2
@@ -115,7 +115,7 @@ class TransactionScript {
   }
 
   #configure(name: string, value: string): void {
-    if (name === 'batchBytesMax') this.#log.batchBytesMax = Number(value)
+    if (name === 'batchBytesMax' || name === 'expiryLagMs') this.#log[name] = Number(value)
     else if (name === 'stateBytesMax') this.#start(new StateBudget(Number(value)))
     else if (name === 'log') this.#showsLog = value === 'on'
     else if (name === 'version') this.#transactionVersion = Number(value)

@@ -3,10 +3,12 @@ import { test } from 'node:test'
 import type { MetadataImage } from '#src/metadata/image.js'
 import { ClusterClock } from '#src/replication/repair/cluster-clock.js'
 import { ANSWER_TAG, type Peers } from '#src/replication/repair/peer-tag.js'
+import { batchOf } from '../../../storage/support.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { ALL, DamagedCluster } from './support.js'
 
+const HOUR = 3_600_000
 const YEAR = 365 * 86_400_000
 
 /**
@@ -16,7 +18,7 @@ const YEAR = 365 * 86_400_000
 async function begin(
   skews: (number | null)[],
   own = 0,
-  { fenced = false, replicas = [1, 2, 3], name = 'ottla.integrity:a' } = {},
+  { fenced = false, replicas = [1, 2, 3], name = 'ottla.integrity:a', downMs = HOUR } = {},
 ) {
   const clock = new VirtualClock()
   const logger = keepingLogger()
@@ -33,7 +35,8 @@ async function begin(
       : ANSWER_TAG.write({ wallTime: trueTime() + skews[id - 2]!, confirmedTime: confirmed.has(id) ? trueTime() : -1 })
   }
   setOwn(own)
-  const made = new ClusterClock({ nodeId: 1, clock, logger, peers: { call } as unknown as Peers, skewMsMax: 1000 })
+  const peers = { call } as unknown as Peers
+  const made = new ClusterClock({ nodeId: 1, clock, logger, peers, skewMsMax: 1000, lastRunMs: trueTime() - downMs })
   const setBrokers = (count = skews.length + 1) => {
     const brokers = new Map(
       Array.from({ length: count }, (_, at) => [at + 1, { id: at + 1, fenced, features: [{ name }] }]),
@@ -64,12 +67,12 @@ test('nothing expires before another broker has confirmed the clock, which is th
   assert.equal(clock.timerCount, 0)
 })
 
-test('a clock that jumps is never used, is reported once, and is used again when it is right', async () => {
+test('a clock that jumps expires nothing early, is reported once, and is used again when it is right', async () => {
   for (const skew of [YEAR, -YEAR, 1001]) {
     const { setOwn, errors, after, lines, made } = await begin([0, 0])
     await after(1)
     setOwn(skew)
-    assert.deepEqual([errors(), await after(5000), made.skewMs], [[0, 0], [0, 0], skew])
+    assert.deepEqual([errors(), await after(5000), made.skewMs], [[Math.max(0, skew), Math.min(0, skew)], [0, 0], skew])
     assert.deepEqual(
       [lines(), made.describe().wallTime - made.port.wallTime()],
       [['error this node uses their time'], skew],
@@ -77,7 +80,7 @@ test('a clock that jumps is never used, is reported once, and is used again when
     setOwn(5)
     assert.deepEqual(
       [await after(1000), lines()],
-      [[5, 5], ['info the clock of this node agrees with the other brokers again']],
+      [[5, 0], ['info the clock of this node agrees with the other brokers again']],
     )
   }
 })
@@ -86,7 +89,7 @@ test('a majority corrects a clock that was wrong at the start, and is not misled
   assert.deepEqual(await (await begin([0, 0], YEAR)).after(1), [0, 0])
   const right = await begin([YEAR, 0])
   assert.deepEqual([await right.after(1), right.lines(), right.made.skewMs], [[0, 0], [], 0])
-  assert.deepEqual(await (await begin([YEAR, YEAR, 0])).after(1), [YEAR, -Infinity])
+  assert.deepEqual(await (await begin([YEAR, YEAR, 0, 0])).after(1), [0, 0])
 })
 
 test('of two brokers, the one whose clock has not changed goes on', async () => {
@@ -100,12 +103,9 @@ test('of two brokers, the one whose clock has not changed goes on', async () => 
   own.errors()
   assert.deepEqual(await own.after(1), [0, 0])
   own.skews[0] = null
-  assert.deepEqual(await own.after(1000), [0, -Infinity])
+  assert.deepEqual(await own.after(1000), [0, 0])
   const unknown = await begin([0], YEAR)
-  assert.deepEqual(
-    [await unknown.after(1), unknown.lines()],
-    [[YEAR, -Infinity], ['error nothing expires by time on this node']],
-  )
+  assert.deepEqual([await unknown.after(1), unknown.lines()], [[YEAR, 0], ['error data expires by the earlier clock']])
 })
 
 test('after a sleep, the later time is used at once, and counts for expiry when the others confirm it', async () => {
@@ -114,20 +114,77 @@ test('after a sleep, the later time is used at once, and counts for expiry when 
     await after(1)
     skews.fill(null)
     setOwn(skew)
-    errors()
-    assert.deepEqual(await after(1), [Math.max(0, skew), -Infinity])
+    const cautious = [Math.max(0, skew), Math.min(0, skew)]
+    assert.deepEqual([errors(), await after(1)], [cautious, cautious])
     skews.fill(skew)
     assert.deepEqual(await after(1000), [skew, skew])
   }
 })
 
-test('a broker whose peers are down warns after five minutes, and asks again when one returns', async () => {
-  const { after, lines, skews, setBrokers } = await begin([null])
-  assert.deepEqual([await after(299_000), lines()], [[0, -Infinity], []])
-  assert.deepEqual([await after(3500), lines()], [[0, -Infinity], ['warn nothing expires by time on this node']])
-  skews.push(0)
-  setBrokers()
+test('a broker that starts while its peers are down expires by the time of its last run, until one returns', async () => {
+  for (const own of [0, YEAR]) {
+    const { after, skews, setBrokers, confirmed } = await begin([null], own)
+    assert.deepEqual(await after(29_000), [own, -Infinity])
+    assert.deepEqual(await after(2000), [own, -HOUR])
+    skews.push(0)
+    confirmed.add(3)
+    setBrokers()
+    assert.deepEqual(await after(1), [0, 0])
+  }
+})
+
+test('the time of the last run does not count once a peer has answered', async () => {
+  const { after, skews } = await begin([0], YEAR, { downMs: -YEAR })
+  await after(1)
+  skews.fill(null)
+  assert.deepEqual(await after(60_000), [YEAR, 0])
+})
+
+test('expiry goes on while the peers are down', async () => {
+  const { after, skews } = await begin([0, 0])
+  await after(1)
+  skews.fill(null)
+  assert.deepEqual(await after(HOUR), [0, 0])
+})
+
+test('two clocks that are 90 s apart delay expiry by 90 s', async () => {
+  const { after, made } = await begin([-90_000])
+  assert.deepEqual(await after(5000), [0, -90_000])
+  assert.equal(made.expiryLagMs, 90_000)
+})
+
+test('of three clocks that all disagree, the second latest counts', async () => {
+  assert.deepEqual(await (await begin([90_000, 180_000])).after(1), [90_000, 90_000])
+})
+
+test('clocks that are ahead one after the other do not confirm each other', async () => {
+  const { after, skews, setOwn, errors } = await begin([YEAR, 0])
+  await after(1)
+  skews.fill(0)
+  setOwn(YEAR)
+  assert.deepEqual(errors(), [YEAR, 0])
   assert.deepEqual(await after(1), [0, 0])
+})
+
+test('a leader accepts the timestamps of its own clock while the other brokers are still behind', async t => {
+  const c = await DamagedCluster.start(t)
+  c.node(1).skewMs = 8 * HOUR
+  await c.cluster.until(() => c.status(1).clockSkewMs > HOUR)
+  const isAccepted = async (aheadMs: number) => {
+    const batch = batchOf({ values: ['v'], timestamp: c.cluster.clock.wallTime() + aheadMs })
+    return (await c.cluster.produce(1, 't', 0, 5000, batch)) === 0
+  }
+  assert.deepEqual(
+    { theirs: await isAccepted(0), own: await isAccepted(8 * HOUR), later: await isAccepted(10 * HOUR) },
+    { theirs: true, own: true, later: false },
+  )
+})
+
+test('a node reads the time of its last run from the metadata log', async t => {
+  const c = await DamagedCluster.start(t)
+  const stoppedMs = c.cluster.clock.wallTime()
+  await c.restart(3, () => (c.node(3).skewMs = YEAR))
+  assert.ok(Math.abs(c.node(3).broker.parts!.quorum.lastRunMs! - stoppedMs) < 10_000)
 })
 
 test('a broker that is alone, or only with Kafka or with brokers that have left, believes its clock', async () => {
@@ -145,7 +202,7 @@ test('a broker that is alone, or only with Kafka or with brokers that have left,
   shrunk.setBrokers(1)
   shrunk.setOwn(YEAR)
   shrunk.setBrokers(2)
-  assert.deepEqual(shrunk.errors(), [YEAR, -Infinity])
+  assert.deepEqual(shrunk.errors(), [YEAR, 0])
 })
 
 test('a leader whose clock is a year ahead deletes nothing, and says so', async t => {
@@ -162,7 +219,7 @@ test('a leader whose clock is a year ahead deletes nothing, and says so', async 
 
 test('a clock that is behind at the start stamps no record, even if there is only one other broker', async () => {
   const { made, after, confirmed } = await begin([0], -YEAR)
-  assert.deepEqual([await after(1), made.describe().confirmedTime], [[0, -Infinity], -1])
+  assert.deepEqual([await after(1), made.describe().confirmedTime], [[0, -YEAR], -1])
   confirmed.add(2)
   assert.deepEqual([await after(1000), made.describe().confirmedTime], [[0, 0], made.port.wallTime()])
   const ahead = await begin([0], YEAR)
@@ -177,7 +234,7 @@ test('a broker that hangs delays neither a corrected clock nor the verdict', asy
   assert.deepEqual(
     [errors(), await after(2000)],
     [
-      [0, -Infinity],
+      [0, -YEAR],
       [0, 0],
     ],
   )
@@ -186,7 +243,7 @@ test('a broker that hangs delays neither a corrected clock nor the verdict', asy
 test('a broker that starts with a wrong clock takes the first confirmed time, although another broker hangs', async () => {
   const { confirmed, after } = await begin([0, Infinity], -YEAR)
   confirmed.add(2)
-  assert.deepEqual(await after(1), [0, -Infinity])
+  assert.deepEqual(await after(1), [0, 0])
 })
 
 test('a closed clock asks nobody', async () => {

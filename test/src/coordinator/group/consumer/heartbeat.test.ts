@@ -149,6 +149,18 @@ test('offsets expire only when their topic is no longer subscribed, and the empt
   assert.deepEqual([shard.state, shard.budget.bytes], ['none', 0])
 })
 
+test('offsets expire later by as much as the clock may be ahead', () => {
+  const shard = new TestShard({}, { offsetsRetentionMs: 1000, offsetsRetentionCheckIntervalMs: 1000 })
+  shard.limits.expiryLagMs = 5000
+  shard.beat('a', 0)
+  shard.commit('a', 2, 0)
+  shard.beat('a', -1)
+  shard.advance(5000)
+  assert.equal(shard.machine.offsets.of('g').size, 1)
+  shard.advance(1000)
+  assert.equal(shard.machine.offsets.of('g').size, 0)
+})
+
 test('with fast rebalances, the member of a vanished group is told to join again', () => {
   assert.equal(new TestShard().beat('a', 2), 'GROUP_ID_NOT_FOUND')
   assert.equal(new TestShard({}, { isFastRebalanceEnabled: true }).beat('a', 2), 'UNKNOWN_MEMBER_ID')

@@ -46,6 +46,7 @@ export class TestShard {
   readonly cluster: TestCluster
   readonly budget: StateBudget
   readonly topicId: string
+  readonly limits = { batchBytesMax: 100_000, expiryLagMs: 0 }
   readonly #config: GroupConfig
   /** The responses by ticket. */
   readonly outcomes: (object | undefined)[] = []
@@ -86,7 +87,7 @@ export class TestShard {
   reload(batches = this.batches): void {
     this.machine?.close()
     this.batches = [...batches]
-    this.machine = new GroupMachine(this.#config, { batchBytesMax: 100_000 }, this.budget.open(), this.cluster.view)
+    this.machine = new GroupMachine(this.#config, this.limits, this.budget.open(), this.cluster.view)
     for (const { key, value } of batches.flat()) this.machine.replay(decodeGroupRecord(key, value)!, ORIGIN)
     this.#step({ type: 'loaded', wallTimeMs: WALL_TIME_MS + this.now })
   }
