@@ -16,6 +16,7 @@ import { Forwarder } from '../peers/forwarder.js'
 import { PeerError } from '../peers/peer.js'
 import type { RaftDriver } from '../raft/driver.js'
 import { awaitClose, DirectoryWatches } from '../replication/health/directory-watches.js'
+import { findDeletion } from '../replication/set-aside/deleted.js'
 import { SetAsideKeeper } from '../replication/set-aside/keeper.js'
 import type { AuditLog } from '../request/audit/audit-log.js'
 import { RequestAudit } from '../request/audit/request-audit.js'
@@ -333,6 +334,7 @@ export class Node {
       clock: this.#ports.clock,
       logger: this.#ports.logger.child({ component: 'disks' }),
       expiryTime: () => this.#broker?.replicas.expiryTime() ?? this.#ports.clock.wallTime(),
+      findDeletion: entry => findDeletion(entry, this.#image().topics, this.#broker?.replicas.topics),
       limits: {
         retentionMs: this.#config.get('log.set.aside.retention.ms'),
         retentionBytes: this.#config.get('log.set.aside.retention.bytes'),

@@ -92,6 +92,8 @@ export interface TopicsImage {
   partitionById(id: string, partition: number): PartitionImage | undefined
   /** Whether an unclean election passed over the replica on `nodeId`, and it has not rejoined the ISR since. */
   isPassedOver(id: string, partition: number, nodeId: number): boolean
+  /** Whether this process has replayed the deletion of a topic. Snapshots do not show deletions. */
+  isDeleted(id: string): boolean
   /** All topics in any order. */
   all(): IterableIterator<TopicImage>
   /** Finds a topic whose name differs from `name` only in '.' and '_', which metric names cannot distinguish. */

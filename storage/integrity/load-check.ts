@@ -207,8 +207,10 @@ export function adoptLog(state: LogState): void {
   integrity.isComplete = integrity.isEnabled
   // If Kafka or an older Ottla ran last, no log has an `integrity-checkpoint` file yet, so we trust the segments that
   // we find. Otherwise this log may have lost that file, and some segments with it.
-  if (environment.lineage?.isNew === true) integrity.noteDeleted(logStartOffset)
-  else if (integrity.isEnabled) {
+  if (environment.lineage?.isNew === true) {
+    // An empty log may just have set its records aside because of a wrong start offset. Nobody has deleted those.
+    if (state.size > 0) integrity.noteDeleted(logStartOffset)
+  } else if (integrity.isEnabled) {
     const { baseOffset } = state.segments[0]!
     const isExplained = state.isTiered ? logStartOffset >= baseOffset : logStartOffset > baseOffset
     const start = isExplained ? 0 : baseOffset

@@ -71,6 +71,8 @@ export class LogState {
    * under these limits, even if the current ones are higher.
    */
   readonly lowestRetention = { ms: Infinity, bytes: Infinity }
+  /** Since the process started, retention has deleted the records below this offset without setting any aside. */
+  expiredBelow = 0
   #config: LogConfig
   /** The segments in ascending order. There is always at least one, and only the last segment changes its size. */
   #segments: Segment[] = []

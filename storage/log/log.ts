@@ -26,7 +26,7 @@ import type {
 import { Preparer } from './preparer.js'
 import { LogReader, outOfRange } from './reader.js'
 import { type ResumePoint, takeResumePoint } from './resume-point.js'
-import { deleteOldSegments, moveStart } from './retention.js'
+import { deleteOldSegments, moveStart, noteRaisedRetention } from './retention.js'
 import { closedSegments, copyOf, readLocalBeginning } from './segment-copy.js'
 import { Syncer } from './syncer.js'
 import type { ClosedSegment, LocalBeginning, SegmentUpload } from './tiering-types.js'
@@ -412,6 +412,17 @@ export class PartitionLog {
     return true
   }
 
+  /** The records below this offset were deleted on purpose. */
+  get deletedBelow(): number {
+    return Math.min(this.state.integrity.deletedBelow, this.state.logStartOffset)
+  }
+
+  /** Starts a sync if a crash could make the log forget that its first records were deleted on purpose. */
+  syncDeletion(): void {
+    const { integrity, segments } = this.state
+    if (integrity.isDirty && integrity.deletedBelow > segments[0]!.baseOffset) this.syncInBackground()
+  }
+
   /**
    * Applies retention and returns the deleted segments. Their files are removed after `file.delete.delay.ms`.
    * `expiryMs` is the current time for time-based retention. While the broker is not sure that its wall clock is right,
@@ -603,6 +614,7 @@ export class PartitionLog {
       if (state.hasRemotePart) moveStart(state, state.localStartOffset)
       state.highestRemoteOffset = -1
     }
+    noteRaisedRetention(state, config)
     state.setConfig(config)
     this.#announceFlush()
   }

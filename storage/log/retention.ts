@@ -3,6 +3,7 @@ import type { Segment } from '../segment/segment.js'
 import { setSegmentsAside } from '../set-aside/dropped-records.js'
 import type { Appender } from './appender.js'
 import { expectOrderedBounds } from './invariants.js'
+import type { LogConfig } from './log-config.js'
 import type { LogState } from './log-state.js'
 import type { DeletedSegment } from './log-types.js'
 import { expectCopied } from './tiering-invariants.js'
@@ -64,8 +65,24 @@ export function deleteOldSegments(
     for (const { reason, count } of sweeps) {
       deleted.push(...removeFirst(state, Math.min(count, state.segments.length - 1), nowMs, reason))
     }
+    if (total > 0 && doubted.length === 0) state.expiredBelow = state.logStartOffset
   })
   return deleted
+}
+
+/**
+ * Call this before the log gets the config `next`. If that keeps records longer, what has expired so far counts as
+ * deleted on purpose. A follower that was down knows only the new config, and would otherwise set those records aside.
+ */
+export function noteRaisedRetention(
+  { config, integrity, expiredBelow, logStartOffset }: LogState,
+  next: LogConfig,
+): void {
+  const isRaised = (limit: 'retentionMs' | 'retentionBytes'): boolean =>
+    config[limit] >= 0 && (next[limit] < 0 || next[limit] > config[limit] || !next.cleanupPolicy.delete)
+  if (config.cleanupPolicy.delete && (isRaised('retentionMs') || isRaised('retentionBytes'))) {
+    integrity.noteDeleted(Math.min(expiredBelow, logStartOffset))
+  }
 }
 
 /** Plans which segments `deleteOldSegments` deletes. Changes no file, and caches the data that it reads. */

@@ -5,6 +5,8 @@ import type { MetadataRecordValues } from '../record.js'
 import { changedPartition, NO_PARTITION_CHANGE, partitionOfRecord } from './partition-state.js'
 import { PassedOverReplicas } from './passed-over.js'
 
+const DELETED_IDS_MAX = 10_000
+
 interface OwnedTopic extends TopicImage {
   readonly partitions: PartitionImage[]
 }
@@ -26,6 +28,8 @@ export class TopicsState implements TopicsImage {
   readonly #byId = new Map<string, TopicImage>()
   #touched = new Map<string, Touched>()
   readonly #passedOver = new PassedOverReplicas()
+  /** The ids of the most recently deleted topics, oldest first. */
+  #deletedIds = new Set<string>()
   #partitionCount = 0
   #sortedNames: readonly string[] | null = null
   /** Topic names that contain '.' or '_', keyed by normalized name. For example, 'a.b' has the key 'a_b'. */
@@ -58,6 +62,10 @@ export class TopicsState implements TopicsImage {
 
   isPassedOver(id: string, partition: number, nodeId: number): boolean {
     return this.#passedOver.has(id, partition, nodeId)
+  }
+
+  isDeleted(id: string): boolean {
+    return this.#deletedIds.has(id) && !this.#byId.has(id)
   }
 
   all(): IterableIterator<TopicImage> {
@@ -121,6 +129,8 @@ export class TopicsState implements TopicsImage {
     }
     this.#byId.delete(topicId)
     this.#passedOver.removeTopic(topicId)
+    this.#deletedIds.add(topicId)
+    if (this.#deletedIds.size > DELETED_IDS_MAX) this.#deletedIds.delete(this.#deletedIds.values().next().value!)
     this.#byName.delete(topic.name)
     const similar = this.#similarNames.get(unified(topic.name))
     if (similar?.delete(topic.name) && similar.size === 0) this.#similarNames.delete(unified(topic.name))
@@ -160,6 +170,7 @@ export class TopicsState implements TopicsImage {
 
   copyFrom(other: TopicsState): void {
     this.#passedOver.copyFrom(other.#passedOver)
+    this.#deletedIds = new Set(other.#deletedIds)
     this.#byName.clear()
     this.#byId.clear()
     this.#similarNames.clear()

@@ -34,6 +34,8 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
       partition.topic.traffic.replicationBytesIn += end
     }
   }
+  // A log that has begun anew has the leader's start offset already, but does not know the reason for it.
+  if (deletionNotes !== null) log.advanceStart(log.logStartOffset, deletionNotes.deletedBelow)
   partition.followLeader(data.highWatermark, data.logStartOffset, fetchOffset, deletionNotes?.deletedBelow)
   return needsSync
 }

@@ -45,6 +45,12 @@ function createChores(replicas: ReplicaManager, { config }: ChoreOptions): reado
       intervalMs: () => config.retentionCheckMs,
       run: () => enforceRetention(replicas),
     },
+    {
+      name: 'the sync of deleted offsets',
+      initialDelayMs: initialTaskDelayMs,
+      intervalMs: () => config.logStartCheckpointMs,
+      run: () => syncDeletions(replicas),
+    },
     ...replicas.directories.flatMap(directory => createCheckpointChores(directory, replicas, config)),
     {
       name: 'ISR expiration',
@@ -205,6 +211,17 @@ function* flushDue(replicas: ReplicaManager): Generator<void, void, void> {
     if (partition.isRemoved || partition.isOffline) continue
     const { log } = partition
     if (log.nextFlushDueMs <= replicas.wallTime()) log.syncInBackground()
+    yield
+  }
+}
+
+/**
+ * Stores why log start offsets have moved, as often as the offsets themselves. After a crash, a replica that knew only
+ * the offset would set the deleted records aside.
+ */
+function* syncDeletions(replicas: ReplicaManager): Generator<void, void, void> {
+  for (const { log } of replicas.onlinePartitions()) {
+    log.syncDeletion()
     yield
   }
 }

@@ -3,6 +3,7 @@
  * purpose. Kafka's followers ignore the field. The leader sends it only in these cases:
  *
  * - the leader's log start offset is higher than the follower's;
+ * - the follower fetches from the start of a log with deleted records, as it does after it has begun its log anew;
  * - the leader's log may have a gap after the fetch offset;
  * - compaction may have removed records at or after the fetch offset.
  */
@@ -39,7 +40,8 @@ export function deletionNotesFor(
   if (!integrity.isEnabled) return null
   const { deletedBelow, purgedBelow, gapsEnd } = integrity
   const thinned = thinnedBelow(partition)
-  if (followerStart >= logStartOffset && fetchOffset >= Math.max(thinned, gapsEnd)) return null
+  const knowsStart = followerStart >= logStartOffset && (fetchOffset > logStartOffset || deletedBelow === 0)
+  if (knowsStart && fetchOffset >= Math.max(thinned, gapsEnd)) return null
   return { deletedBelow, purgedBelow, cleanedBelow: cleanedBelow(partition), gapsEnd, thinnedBelow: thinned }
 }
 

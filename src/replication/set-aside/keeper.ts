@@ -11,13 +11,15 @@ export interface KeeperParts {
   readonly clock: Clock
   /** Returns the current wall time for decisions about expiry. The default is `clock.wallTime`. */
   readonly expiryTime?: () => number
+  /** Returns how a user has deleted an entry's records, or null if the entry must stay. */
+  readonly findDeletion?: (entry: SetAsideEntry) => string | null
   readonly logger: Logger
   readonly limits: SetAsideLimits
 }
 
 const CHECK_MS: Millis = 5000
 
-/** Reports a node's set-aside records in the broker log, and deletes them when they exceed their age or size limit. */
+/** Reports a node's set-aside records in the broker log, and deletes them at their limits or after a user's deletion. */
 export class SetAsideKeeper {
   /** How many set-aside entries this process has deleted that probably held lost records (the kind `loss`). */
   lossesGivenUp = 0
@@ -74,6 +76,10 @@ export class SetAsideKeeper {
     await this.#attempt(directory, async () => {
       await setAside.refresh()
       for (const entry of setAside.entries) if (entry.kind === 'loss') this.#announce(directory, entry)
+      for (const entry of setAside.entries) {
+        const why = this.#isUsable(directory) ? this.#parts.findDeletion?.(entry) : null
+        if (why != null) await this.#attempt(directory, () => this.#giveUp(directory, entry, why))
+      }
       if (setAside.entries.length === 0) return
       await io.measureSpace()
       for (const { entry, why } of entriesToGiveUp(setAside.entries, limits, io.disk.space(path), expiryTime())) {

@@ -136,6 +136,14 @@ export class LossChecker {
 
   /** Call when all replicas are in sync. */
   expectSetAside(): void {
+    // A client that has asked for the deletion of these offsets has given up their set-aside copies too.
+    const { nodes, history } = this.#world
+    for (const { id } of nodes) {
+      this.#setAside.release(
+        id,
+        (name, { lastOffset }) => lastOffset < (history.partitions.get(name)?.requestedEnd ?? 0),
+      )
+    }
     this.#setAside.check((partition, found) => this.committedLog(partition).has(found))
   }
 
