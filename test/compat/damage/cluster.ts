@@ -215,11 +215,11 @@ export class Cluster {
     })
   }
 
-  /** Moves the wall clock of the victim to the real time plus `shiftMs`. */
-  async shiftClock(shiftMs: number): Promise<void> {
-    const node = this.site.node(VICTIM)
+  /** Moves the wall clock of a node to the real time plus `shiftMs`. */
+  async shiftClock(shiftMs: number, id = VICTIM): Promise<void> {
+    const node = this.site.node(id)
     const known = node.output.length
-    writeFileSync(this.#shiftFile, String(shiftMs))
+    writeFileSync(this.#shiftFile(id), String(shiftMs))
     if (!node.isRunning) return
     node.signal('SIGUSR2')
     await this.eventually(() => assert(node.output.includes(`clock by ${shiftMs} ms`, known), 'the clock is unchanged'))
@@ -235,8 +235,8 @@ export class Cluster {
     return this.addresses().at(-1)!
   }
 
-  get #shiftFile(): string {
-    return join(this.site.folder, 'clock-shift')
+  #shiftFile(id: number): string {
+    return join(this.site.folder, `clock-shift-${id}`)
   }
 
   async #prepare(node: SiteNode): Promise<void> {
@@ -244,10 +244,10 @@ export class Cluster {
     if (kafka !== null) {
       node.command = kafka.kafkaServer(node.file, ['-Dorg.slf4j.simpleLogger.log.org.apache.kafka.raft=warn'])
       await runOrThrow(...kafka.kafkaTool('kafka.tools.StorageTool', ['format', '-t', CLUSTER_ID, '-c', node.file]))
-    } else if (node.id === VICTIM) {
-      writeFileSync(this.#shiftFile, '0')
+    } else {
+      writeFileSync(this.#shiftFile(node.id), '0')
       const preload = fileURLToPath(new URL('shifted-clock.cjs', import.meta.url))
-      const environment = ['env', '-u', 'NODE_EXTRA_CA_CERTS', `CLOCK_SHIFT_FILE=${this.#shiftFile}`]
+      const environment = ['env', '-u', 'NODE_EXTRA_CA_CERTS', `CLOCK_SHIFT_FILE=${this.#shiftFile(node.id)}`]
       node.command = [...environment, process.execPath, '--require', preload, script, 'start', node.file]
     }
   }
