@@ -97,6 +97,7 @@ export function readChecked(
         epochOf,
       })
       if (size === 0) throw damaged(offset, 'it is incomplete')
+      if (lastOffsetAt(found.buffer, 0) < offset) throw damaged(offset, 'an earlier batch is in its place')
       return { ...found, buffer: found.buffer.subarray(0, size) }
     } catch (error) {
       suspectOffset(log, offset)

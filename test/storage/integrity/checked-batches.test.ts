@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkBatches, readChecked, suspectOffset } from '#storage/integrity/checked-batches.js'
 import { fileOf } from '../log/support.js'
-import { BATCH_BYTES, batchAt, corrupt, filled, flip, reopen, suspectsOf } from './support.js'
+import { BATCH_BYTES, batchAt, corrupt, filled, flip, overwrite, reopen, suspectsOf } from './support.js'
 
 const at = (...offsets: number[]) => Buffer.concat(offsets.map(offset => batchAt(offset)))
 const inEpochs = (...epochs: number[]) => Buffer.concat(epochs.map((epoch, offset) => batchAt(offset, epoch)))
@@ -64,4 +64,11 @@ test('a checked read refuses a last batch whose base offset or leader epoch has 
     await assert.rejects(async () => readChecked(made.log, 15, 1000), corrupt)
     assert.deepEqual(suspectsOf(made), [12])
   }
+})
+
+test('a checked read refuses a file that holds the batches of an earlier segment', async () => {
+  const made = await filled()
+  overwrite(made.disk, fileOf(4, '.log'), 0, made.disk.readFile(fileOf(0, '.log')))
+  await assert.rejects(async () => readChecked(made.log, 4, 1000), /an earlier batch is in its place/)
+  assert.deepEqual(suspectsOf(made), [4, 8])
 })
