@@ -31,15 +31,12 @@ export async function deleteWhileAway(cluster: Cluster): Promise<void> {
   await cluster.site.attempt('cluster scrub')
   await cluster.eventually(() => assert.equal(entries().length, 2))
 
-  await cluster.site.stop(VICTIM)
-  try {
+  await cluster.whileStopped([VICTIM], async () => {
     const { address } = cluster.site.node(HEALTHY)
     const topics = names.slice(0, 2).map(name => ({ name, partitions: [{ partitionIndex: 0, offset: 910 }] }))
     await askAddress(address, DeleteRecords, { topics, timeoutMs: 30_000 })
     await askAddress(address, DeleteTopics, { topicNames: names.slice(2), timeoutMs: 30_000 }, 5)
-  } finally {
-    await cluster.site.start(VICTIM)
-  }
+  })
   await cluster.eventually(() => cluster.assertInSync(names.slice(0, 2)))
   await untilRetentionCheck(cluster)
   await cluster.eventually(() => assert(entries().length === 0, `still set aside: ${entries()}`))

@@ -7,8 +7,9 @@ import { installCommit } from '../lifecycle/earlier-version.js'
 import { installPrograms } from '../mixed/programs.js'
 import { QUICK_CLEANER, QUICK_COMPACTION, QUICK_EXPIRY, returnLate } from './away.js'
 import { OFFSETS, TRANSACTIONS } from './client.js'
-import { jumpAhead, startAhead } from './clock.js'
+import { driftApart, jumpAhead, sleepTogether, startAhead } from './clock.js'
 import { Cluster, HEALTHY, IDS, type Plan, type Target, VICTIM } from './cluster.js'
+import { deleteWhileAway } from './deleted.js'
 import { damageFiles } from './files.js'
 import { joinDamagedController } from './metadata.js'
 import { addReplicaAfterCompaction, reportOnly } from './restraint.js'
@@ -71,6 +72,13 @@ const HARM_SCENARIOS: readonly NodeScenario[] = [
   { name: 'different numbers of old segments are deleted from three full disks', run: deleteOnAllNodes },
 ]
 
+/** The sleep comes last, because it leaves the clocks ahead. */
+const EXPIRY_SCENARIOS: readonly NodeScenario[] = [
+  { name: 'records and a topic are deleted while a follower is down', run: deleteWhileAway, needsOttla: true },
+  { name: 'the clocks of two brokers are 90 s apart', run: driftApart, needsOttla: true },
+  { name: 'three nodes sleep for eight hours', run: sleepTogether, needsOttla: true },
+]
+
 const PARTS: Readonly<Record<string, Part>> = {
   files: { about: 'damaged files of partitions, a topic for each scenario', run: damageFiles },
   tiered: { about: 'lost producer snapshots of transactions that began in the object store', run: damageTiered },
@@ -81,6 +89,10 @@ const PARTS: Readonly<Record<string, Part>> = {
   harm: {
     about: 'a repair must not fill a disk, or act without need',
     run: inOneCluster('harm', HARM_SCENARIOS, HARM_PLAN),
+  },
+  expiry: {
+    about: 'ordinary deletions and clocks',
+    run: inOneCluster('expiry', EXPIRY_SCENARIOS, { options: QUICK_EXPIRY }),
   },
   single: { about: 'a single node with deleted segments, or from an inconsistent copy', run: damageSingleNode },
   partitions: {

@@ -128,6 +128,22 @@ test('a tombstone stays for delete.retention.ms after the round that saw it firs
   checkLog(log, { isContiguous: false })
 })
 
+test('of two clocks, the later sets the delete horizon, and the earlier must reach it', async () => {
+  const { log, directory } = rig({ ...compacted, minCleanableDirtyRatio: 0 })
+  const createMap = () => new OffsetMap(1 << 20, 0.9)
+  const cleaner = new LogCleaner({ directory, lastStableOffsetOf: one => one.logEndOffset, createMap })
+  const leftAt = async (nowMs: number): Promise<string[]> => {
+    put(log, ['end=1'])
+    log.roll(startMs)
+    await cleaner.clean(nowMs, nowMs - 90_000)
+    return left(log)
+  }
+  put(log, ['a='])
+  await leftAt(startMs)
+  assert.deepEqual(await leftAt(startMs + 90_999), ['a=', 'end=1'])
+  assert.deepEqual(await leftAt(startMs + 91_000), ['end=1'])
+})
+
 test('the batch with the last sequence of a producer stays, without records', async () => {
   let now = rig(compacted)
   put(now.log, ['a=1'], { producerId: 7, producerEpoch: 2, baseSequence: 0 })

@@ -68,6 +68,8 @@ test('a checked read refuses a last batch whose base offset or leader epoch has 
 
 test('a checked read refuses a file that holds the batches of an earlier segment', async () => {
   const made = await filled()
+  // After this read, the log knows the position of offset 4 without looking at the file.
+  await readChecked(made.log, 4, BATCH_BYTES)
   overwrite(made.disk, fileOf(4, '.log'), 0, made.disk.readFile(fileOf(0, '.log')))
   await assert.rejects(async () => readChecked(made.log, 4, 1000), /an earlier batch is in its place/)
   assert.deepEqual(suspectsOf(made), [4, 8])
