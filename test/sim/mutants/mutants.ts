@@ -278,7 +278,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'never aborts abandoned transactions',
     seed: 2,
     file: 'src/coordinator/transaction/transaction-machine.js',
-    find: 'startMs + timeoutMs >= turn.wallTimeMs',
+    find: '!isOverdue',
     put: 'true',
     nodes: 1,
     focus: TRANSACTIONS,

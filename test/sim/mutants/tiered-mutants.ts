@@ -73,7 +73,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
     name: 'tiered: the sweep removes young objects',
     seed: 101,
     file: `${FOLDER}/tasks/sweep.js`,
-    find: 'clock.wallTime() - safeAgeMs',
+    find: 'replicas.expiryTime() - safeAgeMs',
     put: 'Infinity',
     breaks: LIVE,
   },
